@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use futures_util::future::BoxFuture;
 use metrics::counter;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
@@ -111,7 +112,13 @@ impl Listener {
     }
 
     /// Serves `router` until `stop`, then waits for requests in flight until the drain timeout.
-    pub async fn serve(self, router: Router, stop: CancellationToken) -> Drained {
+    #[inline(never)]
+    pub fn serve(self, router: Router, stop: CancellationToken) -> BoxFuture<'static, Drained> {
+        // Boxed, so that the code of connections is compiled once, with the optimisation level of this crate.
+        Box::pin(self.run(router, stop))
+    }
+
+    async fn run(self, router: Router, stop: CancellationToken) -> Drained {
         let tasks = TaskTracker::new();
         let cut = CancellationToken::new();
         let ending = Ending {
