@@ -17,6 +17,8 @@ use crate::{CacheConfig, Cached, Codec, FeedAge, FeedState, Need, Redis, Source}
 const MAX_HEAD_START: u32 = 23;
 /// A value stays in Redis for this part (1/n) of its time to live, and then in the memory of a server for the same time.
 const SHARED_PART: u32 = 2;
+/// Distance from a deadline at which the precise clock is used. It is ten times the error of [`Clock::coarse_us`].
+const MARGIN_US: u64 = 100_000;
 
 /// Values by key, with one load for each key at a time. Cheap to clone.
 ///
@@ -101,9 +103,33 @@ where
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
-        let cached = self.find(key, need, &load).await?;
+        if let Some(cached) = self.try_get(key, need, &load) {
+            return Ok(cached);
+        }
+        let cached = self.load(key, &load).await?;
         self.0.observed.read(cached.source);
         Ok(cached)
+    }
+
+    /// Like [`Cache::get`], but returns `None` instead of waiting for a load. `load` is only used for a refresh in the background.
+    #[inline]
+    pub fn try_get<F>(&self, key: &K, need: Need, load: impl Fn() -> F) -> Option<Cached<V>>
+    where
+        F: Future<Output = Result<V, E>> + Send + 'static,
+    {
+        let inner = &*self.0;
+        // The feed is checked first, because it is confirmed after its changes have removed their entries.
+        let soon_us = inner.clock.coarse_us() + MARGIN_US;
+        let is_hit = |entry: &Entry<V>| {
+            soon_us < entry.refresh_from_us && entry.epoch == inner.table.epoch()
+        };
+        if inner.feed.is_current(soon_us)
+            && let Some(entry) = inner.table.get(key).filter(is_hit)
+        {
+            inner.observed.read(Source::Hit);
+            return Some(cached(entry, Source::Hit));
+        }
+        self.find(key, need, &load)
     }
 
     /// Loads the value of a key if there is no usable entry. Unlike [`Cache::get`], this does not count as a read.
@@ -114,7 +140,7 @@ where
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
-        self.find(key, Need::Current, &load).await.map(drop)
+        self.load(key, &load).await.map(drop)
     }
 
     /// Loads a value in the background, unless the key is being loaded or too many loads are in progress. Does nothing before the first
@@ -175,7 +201,26 @@ where
             && self.0.table.size().0 > 0
     }
 
-    async fn find<F>(&self, key: &K, need: Need, load: &impl Fn() -> F) -> Result<Cached<V>, Arc<E>>
+    /// Decides about an entry by the precise clock, and refreshes it if necessary.
+    #[cold]
+    fn find<F>(&self, key: &K, need: Need, load: &impl Fn() -> F) -> Option<Cached<V>>
+    where
+        F: Future<Output = Result<V, E>> + Send + 'static,
+    {
+        let inner = &*self.0;
+        let now = inner.clock.monotonic();
+        let state = inner.feed.state(now);
+        let entry = inner.table.get(key)?;
+        let source = inner.source(&entry, now, state, need)?;
+        if source == Source::Outdated || inner.is_due(&entry, now, state) {
+            self.refresh(key, load);
+        }
+        inner.observed.read(source);
+        Some(cached(entry, source))
+    }
+
+    /// Waits for the load of a key, unless it has a current entry.
+    async fn load<F>(&self, key: &K, load: &impl Fn() -> F) -> Result<Cached<V>, Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
@@ -184,14 +229,6 @@ where
         let state = inner.feed.state(now);
         if state == FeedState::Unknown {
             return bypass(load()).await;
-        }
-        if let Some(entry) = inner.table.get(key)
-            && let Some(source) = inner.source(&entry, now, state, need)
-        {
-            if source == Source::Outdated || inner.is_due(&entry, now, state) {
-                self.refresh(key, load);
-            }
-            return Ok(cached(entry, source));
         }
         let source = |entry: &Entry<V>| inner.source(entry, now, state, Need::Current);
         let outcome = match inner.table.begin(key, source) {
@@ -260,7 +297,7 @@ where
     /// the load (XFetch), so that a few callers load popular entries early and none has to wait.
     fn is_due(&self, entry: &Entry<V>, now: Duration, state: FeedState) -> bool {
         let left = entry.expires_at.saturating_sub(now);
-        if state != FeedState::Current || left > entry.took.saturating_mul(MAX_HEAD_START) {
+        if state != FeedState::Current || now.as_micros() < entry.refresh_from_us.into() {
             return false;
         }
         // A number in (0, 1].
@@ -284,12 +321,16 @@ where
     fn entry(&self, value: V, epoch: u64, loaded_at: Duration, ttl: Duration) -> Entry<V> {
         let tenth = u64::try_from(ttl.as_micros() / 10).unwrap_or(u64::MAX);
         let jitter = Duration::from_micros(self.entropy.below(tenth));
+        let expires_at = loaded_at + ttl.saturating_sub(jitter);
+        let took = self.clock.monotonic().saturating_sub(loaded_at);
+        let refresh_from = expires_at.saturating_sub(took.saturating_mul(MAX_HEAD_START));
         Entry {
             value,
             epoch,
             loaded_at,
-            expires_at: loaded_at + ttl.saturating_sub(jitter),
-            took: self.clock.monotonic().saturating_sub(loaded_at),
+            expires_at,
+            took,
+            refresh_from_us: u64::try_from(refresh_from.as_micros()).unwrap_or(u64::MAX),
         }
     }
 }

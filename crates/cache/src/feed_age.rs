@@ -71,6 +71,13 @@ impl FeedAge {
         }
     }
 
+    /// Whether [`FeedAge::state`] is [`FeedState::Current`] at this monotonic time in microseconds.
+    #[inline]
+    pub(crate) fn is_current(&self, now_us: u64) -> bool {
+        let read_at = self.read_at.load(Ordering::Acquire);
+        read_at != 0 && u128::from(now_us.saturating_sub(read_at)) < self.current_for.as_micros()
+    }
+
     /// Start of the last complete read; `None` if the feed is not followed.
     pub(crate) fn read_at(&self) -> Option<Duration> {
         let read_at = self.read_at.load(Ordering::Acquire);

@@ -41,6 +41,7 @@ impl Observed {
         }
     }
 
+    #[inline]
     pub(crate) fn read(&self, source: Source) {
         let reads = match source {
             Source::Hit => &self.hits,

@@ -37,6 +37,8 @@ pub(crate) struct Entry<V> {
     pub(crate) expires_at: Duration,
     /// Duration of the load.
     pub(crate) took: Duration,
+    /// Earliest time of an early refresh, in microseconds.
+    pub(crate) refresh_from_us: u64,
 }
 
 /// A load in progress. Only the load that is registered under its key can store an entry.

@@ -12,7 +12,11 @@ pub struct Clock(Source);
 
 #[derive(Clone, Debug)]
 enum Source {
-    System { origin: Instant },
+    System {
+        origin: Instant,
+        /// The same moment by the clock of [`last_tick_us`].
+        origin_us: u64,
+    },
     Manual(Arc<Times>),
 }
 
@@ -32,9 +36,9 @@ impl Clock {
     #[must_use]
     #[expect(clippy::disallowed_methods, reason = "this type replaces them")]
     pub fn system() -> Self {
-        Self(Source::System {
-            origin: Instant::now(),
-        })
+        let origin = Instant::now();
+        let origin_us = last_tick_us(origin);
+        Self(Source::System { origin, origin_us })
     }
 
     /// Creates a clock that starts at `start` and changes only through its [`ManualClock`].
@@ -67,10 +71,20 @@ impl Clock {
     #[must_use]
     pub fn monotonic(&self) -> Duration {
         match &self.0 {
-            Source::System { origin } => origin.elapsed(),
+            Source::System { origin, .. } => origin.elapsed(),
             Source::Manual(times) => {
                 Duration::from_micros(times.monotonic_us.load(Ordering::SeqCst))
             }
+        }
+    }
+
+    /// Returns [`Clock::monotonic`] in microseconds, with an error of one timer interrupt: 10 ms at most. It is several times faster.
+    #[must_use]
+    #[inline]
+    pub fn coarse_us(&self) -> u64 {
+        match &self.0 {
+            Source::System { origin, origin_us } => last_tick_us(*origin) - origin_us,
+            Source::Manual(times) => times.monotonic_us.load(Ordering::SeqCst),
         }
     }
 
@@ -79,13 +93,25 @@ impl Clock {
     #[must_use]
     pub fn boot(&self) -> Duration {
         match &self.0 {
-            Source::System { origin } => since_boot(*origin),
+            Source::System { origin, .. } => since_boot(*origin),
             Source::Manual(times) => {
                 let awake = Duration::from_micros(times.monotonic_us.load(Ordering::SeqCst));
                 awake + Duration::from_micros(times.suspended_us.load(Ordering::SeqCst))
             }
         }
     }
+}
+
+#[cfg(target_os = "linux")]
+#[inline]
+fn last_tick_us(_origin: Instant) -> u64 {
+    let at = rustix::time::clock_gettime(rustix::time::ClockId::MonotonicCoarse);
+    at.tv_sec as u64 * 1_000_000 + at.tv_nsec as u64 / 1_000
+}
+
+#[cfg(not(target_os = "linux"))]
+fn last_tick_us(origin: Instant) -> u64 {
+    u64::try_from(origin.elapsed().as_micros()).unwrap_or(u64::MAX)
 }
 
 #[cfg(target_os = "linux")]

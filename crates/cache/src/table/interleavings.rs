@@ -180,6 +180,7 @@ fn entry(load: &Load<u64, ()>, value: u64) -> Entry<u64> {
         loaded_at: Duration::ZERO,
         expires_at: Duration::MAX,
         took: Duration::ZERO,
+        refresh_from_us: 0,
     }
 }
 

@@ -267,3 +267,14 @@ async fn the_size_is_bounded() {
     }
     assert!(hits < 100, "{hits} entries of more than 100 bytes");
 }
+
+#[tokio::test]
+async fn a_hit_allocates_no_memory() {
+    let subject = Subject::new(|_| {});
+    subject.read(Need::Current).await;
+    let allocations = allocation_counter::measure(|| {
+        let hit = futures_util::FutureExt::now_or_never(subject.read(Need::Current));
+        assert_eq!(hit, Some(cached(1, Source::Hit)));
+    });
+    assert_eq!(allocations.count_total, 0);
+}

@@ -24,3 +24,12 @@ fn boot_time_of_the_machine_never_goes_back() {
     }
     assert!(before > Duration::ZERO);
 }
+
+#[test]
+fn coarse_time_follows_monotonic_time() {
+    let clock = Clock::system();
+    while clock.coarse_us() < 50_000 {
+        assert!(clock.monotonic() < Duration::from_secs(10));
+    }
+    assert!(clock.monotonic() >= Duration::from_millis(20));
+}
