@@ -13,6 +13,8 @@ use stanchion_app::{Cached, Source};
 
 /// Name of the header.
 pub(crate) const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
+/// Number of headers of a response with rate limits.
+const USUAL_HEADERS: usize = 12;
 
 /// Whether the request has `Cache-Control: no-cache`.
 pub(crate) struct NoCache(pub(crate) bool);
@@ -32,7 +34,7 @@ impl<S: Sync> FromRequestParts<S> for NoCache {
 }
 
 /// Value of the header for a response.
-pub(crate) fn cache_status(source: Source) -> HeaderValue {
+fn cache_status(source: Source) -> HeaderValue {
     match source {
         Source::Hit => HeaderValue::from_static("stanchion; hit"),
         Source::Shared => HeaderValue::from_static("stanchion; hit; detail=redis"),
@@ -47,12 +49,20 @@ pub(crate) fn cache_status(source: Source) -> HeaderValue {
     }
 }
 
+/// Creates a response with `Cache-Status`, and with room for the headers that are added later.
+pub(crate) fn response(body: Body, source: Source) -> Response {
+    let mut response = Response::new(body);
+    let headers = response.headers_mut();
+    headers.reserve(USUAL_HEADERS);
+    headers.insert(CACHE_STATUS, cache_status(source));
+    response
+}
+
 /// Response with a cached JSON document.
 pub(crate) fn list(list: Cached<Bytes>) -> Response {
-    let mut response = Response::new(Body::from(list.value));
+    let mut response = response(Body::from(list.value), list.source);
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    headers.insert(CACHE_STATUS, cache_status(list.source));
     response
 }
 

@@ -1,6 +1,6 @@
 //! Conditional requests: entity tags, `If-Match` and `If-None-Match` (RFC 9110 §8.8.3 and §13).
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use axum::extract::FromRequestParts;
 use axum::http::header::IF_NONE_MATCH;
@@ -11,6 +11,8 @@ use crate::problem::{Problem, ProblemKind};
 
 /// Maximum number of tags in a header.
 const MAX_TAGS: usize = 64;
+/// Memory that is enough for the tag of a product.
+const USUAL_BYTES: usize = 48;
 
 /// Strong entity tag, including the quotes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +40,8 @@ impl ETag {
     /// Creates a tag. The text must only contain letters, digits, `-`, `_` and `.`.
     #[must_use]
     pub fn new(opaque: fmt::Arguments<'_>) -> Self {
-        let tag = Self(format!("\"{opaque}\""));
+        let mut tag = Self(String::with_capacity(USUAL_BYTES));
+        let _cannot_fail = write!(tag.0, "\"{opaque}\"");
         debug_assert!(
             tag.opaque()
                 .bytes()

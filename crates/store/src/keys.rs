@@ -4,6 +4,7 @@ mod cache;
 mod rows;
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Ids, Timestamp, Uuid};
@@ -136,10 +137,11 @@ impl Keys {
         &self,
         id: Uuid,
         secret: &[u8; 32],
-    ) -> Result<Option<KeyRecord>, StoreError> {
+    ) -> Result<Option<Arc<KeyRecord>>, StoreError> {
         let hash = self.hash(secret);
-        let with_secret =
-            |key: Option<&KeyRecord>| key.filter(|key| bool::from(key.hash.ct_eq(&hash))).cloned();
+        let with_secret = |key: Option<&Arc<KeyRecord>>| {
+            key.filter(|key| bool::from(key.hash.ct_eq(&hash))).cloned()
+        };
         if let Some(known) = self.cache.get(id, with_secret) {
             return Ok(known);
         }
@@ -148,6 +150,7 @@ impl Keys {
             self.cache.put_invalid(generation, id);
             return Ok(None);
         };
+        let record = Arc::new(record);
         let verified = with_secret(Some(&record));
         self.cache.put(generation, record, remaining);
         Ok(verified)
@@ -162,7 +165,7 @@ impl Keys {
         &self,
         id: Uuid,
         secret: &[u8; 32],
-    ) -> Result<Option<KeyRecord>, StoreError> {
+    ) -> Result<Option<Arc<KeyRecord>>, StoreError> {
         let verified = self.verify(id, secret).await;
         if verified.is_ok() {
             return verified;
@@ -178,7 +181,7 @@ impl Keys {
     /// Whether [`Keys::verify`] needs a query for a secret that this server has not verified before.
     #[must_use]
     pub fn may_be_guess(&self, id: Uuid, secret: &[u8; 32]) -> bool {
-        !self.cache.is_known(id, &self.hash(secret))
+        !self.cache.is_known(id, || self.hash(secret))
     }
 
     /// Creates a key.

@@ -66,11 +66,12 @@ impl FromStr for ApiKey {
         }
         let mut value: u128 = 0;
         for byte in id.bytes() {
-            let digit = DIGITS
-                .iter()
-                .position(|known| *known == byte)
-                .ok_or(NotAKey)?;
-            let digit = u128::try_from(digit).map_err(|_| NotAKey)?;
+            let digit = u128::from(match byte {
+                b'0'..=b'9' => byte - b'0',
+                b'A'..=b'Z' => byte - b'A' + 10,
+                b'a'..=b'z' => byte - b'a' + 36,
+                _ => return Err(NotAKey),
+            });
             value = value
                 .checked_mul(62)
                 .and_then(|v| v.checked_add(digit))

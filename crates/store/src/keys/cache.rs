@@ -38,7 +38,7 @@ struct State {
 /// A valid key.
 #[derive(Debug)]
 struct Valid {
-    record: KeyRecord,
+    record: Arc<KeyRecord>,
     /// Time at which the key is read again.
     until: Duration,
     expires_at: Option<Duration>,
@@ -62,7 +62,11 @@ impl Cache {
     }
 
     /// Calls `read` with the valid key of this id, or with `None` if there is no such key. Returns `None` if the id is not cached.
-    pub(super) fn get<T>(&self, id: Uuid, read: impl FnOnce(Option<&KeyRecord>) -> T) -> Option<T> {
+    pub(super) fn get<T>(
+        &self,
+        id: Uuid,
+        read: impl FnOnce(Option<&Arc<KeyRecord>>) -> T,
+    ) -> Option<T> {
         let now = self.clock.monotonic();
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
         if !state.is_valid(now, VALIDITY) {
@@ -77,7 +81,7 @@ impl Cache {
 
     /// Returns a key that was valid at the last successful poll of the feed and has not expired since, for reads while the database
     /// is unavailable.
-    pub(super) fn get_in_outage(&self, id: Uuid) -> Option<KeyRecord> {
+    pub(super) fn get_in_outage(&self, id: Uuid) -> Option<Arc<KeyRecord>> {
         let now = self.clock.monotonic();
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
         let key = state.valid.get(&id)?;
@@ -87,8 +91,8 @@ impl Cache {
     }
 
     /// Whether the id is cached, or an outdated entry has this hash.
-    pub(super) fn is_known(&self, id: Uuid, hash: &[u8; 32]) -> bool {
-        let has_hash = |record: &KeyRecord| bool::from(record.hash.ct_eq(hash));
+    pub(super) fn is_known(&self, id: Uuid, hash: impl Fn() -> [u8; 32]) -> bool {
+        let has_hash = |record: &KeyRecord| bool::from(record.hash.ct_eq(&hash()));
         self.get(id, |_| ()).is_some() || {
             let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
             let outdated = state.valid.get(&id);
@@ -105,7 +109,7 @@ impl Cache {
     }
 
     /// Stores a valid key with its remaining lifetime.
-    pub(super) fn put(&self, generation: u64, record: KeyRecord, remaining: Option<Duration>) {
+    pub(super) fn put(&self, generation: u64, record: Arc<KeyRecord>, remaining: Option<Duration>) {
         let now = self.clock.monotonic();
         let key = Valid {
             until: now + remaining.unwrap_or(MAX_AGE).min(MAX_AGE),
@@ -170,8 +174,8 @@ mod tests {
     use super::*;
     use stanchion_kernel::Timestamp;
 
-    fn record(id: Uuid) -> KeyRecord {
-        KeyRecord {
+    fn record(id: Uuid) -> Arc<KeyRecord> {
+        Arc::new(KeyRecord {
             id,
             name: "till".to_owned(),
             hash: [0; 32],
@@ -180,7 +184,7 @@ mod tests {
             expires_at: None,
             revoked_at: None,
             created_by: None,
-        }
+        })
     }
 
     fn is_valid(cache: &Cache, id: Uuid) -> bool {

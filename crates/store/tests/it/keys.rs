@@ -53,7 +53,7 @@ async fn a_key_is_verified_by_its_secret(store: Store, guard: Guard) {
     let here = keys(&store);
     let key = create(&here, "till", None).await;
     let found = here.verify(key.record.id, &key.secret).await.unwrap();
-    assert_eq!(found.as_ref(), Some(&key.record));
+    assert_eq!(found.as_deref(), Some(&key.record));
     assert_eq!(key.record.scopes, ["catalog:read", "ops"]);
     assert!(
         here.verify(key.record.id, &[0; 32])

@@ -9,7 +9,7 @@ use stanchion_catalog::Product;
 use super::representation::{JSON, describe, etag, may_be_newer};
 use crate::app::App;
 use crate::auth::Caller;
-use crate::cache_status::{CACHE_STATUS, NoCache, cache_status};
+use crate::cache_status::{self, NoCache};
 use crate::conditional::IfNoneMatch;
 use crate::extract::Id;
 use crate::problem::{Problem, ProblemKind};
@@ -54,9 +54,8 @@ pub(crate) async fn get_product(
     }
     let product = found.value.filter(|product| caller.sees(product.status));
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NotFound))?;
-    let mut response = Response::new(Body::empty());
+    let mut response = cache_status::response(Body::empty(), found.source);
     let headers = response.headers_mut();
-    headers.insert(CACHE_STATUS, cache_status(found.source));
     describe(&app, product.revision, product.status, headers);
     if known.is_some_and(|known| known.has(&etag(&app, product.revision))) {
         *response.status_mut() = StatusCode::NOT_MODIFIED;

@@ -1,6 +1,13 @@
 local ids = { IDS }
+local requests = {}
 local at = 0
+-- The requests are written once, because the client shares the processors with the server.
+init = function()
+   for n, id in ipairs(ids) do
+      requests[n] = wrk.format("GET", wrk.path .. id)
+   end
+end
 request = function()
    at = at % #ids + 1
-   return wrk.format("GET", wrk.path .. ids[at])
+   return requests[at]
 end
