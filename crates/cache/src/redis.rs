@@ -10,12 +10,16 @@ use redis::aio::MultiplexedConnection;
 use redis::cluster::ClusterClient;
 use redis::cluster_async::ClusterConnection;
 use redis::{Cmd, ErrorKind, FromRedisValue, RedisError, RedisResult, ServerErrorKind};
-use stanchion_store::observe::Dependency;
+use stanchion_kernel::Clock;
+use stanchion_kernel::breaker::{Breaker, BreakerConfig};
+use stanchion_store::observe::{Dependency, breaker};
 use stanchion_store::redis::{Connector, InvalidAddress, Place, Timeouts, cluster_client};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 
+/// Label in metrics.
+const DEPENDENCY: &str = "redis-cache";
 /// Timeout for a new connection.
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 /// Time without Redis after a failure.
@@ -49,6 +53,7 @@ struct Inner {
     /// `None` while there is no connection.
     connection: watch::Sender<Option<Connection>>,
     connecting: AbortHandle,
+    breaker: Breaker,
 }
 
 impl Drop for Inner {
@@ -72,7 +77,11 @@ impl Redis {
         let route = Route::new(&config)?;
         let connection = watch::Sender::new(None);
         let connecting = tokio::spawn(stay_connected(route, connection.clone()));
+        let mut settings = BreakerConfig::for_timeout(config.reply_within);
+        // The database replaces Redis, so that a long pause costs little.
+        settings.open_time.cap = PAUSE;
         Ok(Self(Arc::new(Inner {
+            breaker: breaker(DEPENDENCY, settings, &Clock::system()),
             config,
             connection,
             connecting: connecting.abort_handle(),
@@ -119,6 +128,13 @@ impl Redis {
     }
 
     async fn run<T: FromRedisValue>(&self, command: &Cmd) -> Option<T> {
+        let permit = self.0.breaker.acquire().ok()?;
+        let answer = self.send(command).await;
+        permit.finish(self.0.connection.borrow().is_some());
+        answer
+    }
+
+    async fn send<T: FromRedisValue>(&self, command: &Cmd) -> Option<T> {
         let mut connection = self.0.connection.borrow().clone()?;
         let answer = connection.run(command);
         match timeout(self.0.config.reply_within, answer).await {
@@ -153,7 +169,7 @@ fn is_of_command(error: &RedisError) -> bool {
 
 /// Replaces a failed connection. Each change of the state is logged once.
 async fn stay_connected(mut route: Route, connection: watch::Sender<Option<Connection>>) {
-    let redis = Dependency::new("redis-cache");
+    let redis = Dependency::new(DEPENDENCY);
     let mut failed = connection.subscribe();
     loop {
         match route.connect().await {

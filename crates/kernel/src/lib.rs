@@ -2,6 +2,7 @@
 
 mod atomic_file;
 mod backoff;
+pub mod breaker;
 mod clock;
 mod entropy;
 mod ids;

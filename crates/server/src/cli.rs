@@ -173,7 +173,11 @@ fn load(path: Option<&std::path::Path>, command: &Command) -> anyhow::Result<Con
     {
         draft = draft.flag("--listen", "server.listen", address);
     }
-    Ok(draft.finish()?)
+    let mut config = draft.finish()?;
+    if let Command::Serve(_) = command {
+        config.fit_timeouts();
+    }
+    Ok(config)
 }
 
 /// Whether the reader of the output has closed it, as `head` does. This is not a failure.

@@ -19,6 +19,7 @@ pub mod reference;
 mod removed;
 mod stock;
 mod telemetry;
+mod timeouts;
 mod value;
 
 use serde::{Deserialize, Serialize};

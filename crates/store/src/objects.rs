@@ -37,9 +37,10 @@ use object_store::{
     GetOptions, GetRange, ObjectStore, ObjectStoreExt as _, PutMode, PutOptions, PutPayload,
 };
 use stanchion_kernel::Uuid;
+use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use tokio::io::AsyncReadExt as _;
 
-use crate::{Store, StoreError, Tx};
+use crate::{Store, StoreError, Tx, observe};
 
 pub use error::ObjectsError;
 pub(crate) use error::is_full_disk;
@@ -47,6 +48,8 @@ pub use key::{NotAKey, ObjectKey};
 
 /// Size of the parts of an upload. S3 does not accept smaller ones.
 const PART_BYTES: usize = 5 << 20;
+/// Default timeout for a request.
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for the deletion of an object.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time after which a deletion with unknown result is retried.
@@ -59,6 +62,8 @@ pub struct Objects {
     objects: Arc<dyn ObjectStore>,
     prefix: Path,
     folder: Option<PathBuf>,
+    timeout: Duration,
+    breaker: Arc<Breaker>,
 }
 
 impl fmt::Debug for Objects {
@@ -150,7 +155,17 @@ impl Objects {
             objects,
             prefix,
             folder: place::folder(url).map(PathBuf::from),
+            timeout: TIMEOUT,
+            breaker: breaker(store, TIMEOUT),
         })
+    }
+
+    /// Sets the timeout for the start of a read, and for a write of up to 5 MiB, with all retries. The default is 10 seconds.
+    #[must_use]
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self.breaker = breaker(&self.store, timeout);
+        self
     }
 
     /// Adds references from `owner` to objects. Missing objects must be written after the commit, not before.
@@ -211,7 +226,7 @@ impl Objects {
         let options = PutOptions::from(PutMode::Create);
         let at = self.at(key.as_str());
         let put = self.objects.put_opts(&at, PutPayload::from(bytes), options);
-        match put.await {
+        match self.call(put).await? {
             Ok(_) => Ok(true),
             Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
             Err(error) => Err(error.into()),
@@ -229,27 +244,31 @@ impl Objects {
             return self.put(key, first).await;
         }
         let at = self.at(key.as_str());
-        match self.objects.head(&at).await {
+        match self.call(self.objects.head(&at)).await? {
             Ok(_) => return Ok(false),
             Err(object_store::Error::NotFound { .. }) => {}
             Err(error) => return Err(error.into()),
         }
         // A concurrent upload of the same key writes the same bytes.
-        let mut upload = self.objects.put_multipart(&at).await?;
+        let mut upload = self.call(self.objects.put_multipart(&at)).await??;
         let sent = async {
             let mut next = first;
             while !next.is_empty() {
-                upload.put_part(PutPayload::from(next)).await?;
+                self.call(upload.put_part(PutPayload::from(next))).await??;
                 next = part(&mut file).await?;
             }
-            upload.complete().await?;
+            self.call(upload.complete()).await??;
             Ok(true)
         };
         let sent = sent.await;
-        if sent.is_err()
-            && let Err(error) = upload.abort().await
-        {
-            tracing::warn!(%key, %error, "cannot remove the parts of a failed upload");
+        if sent.is_err() {
+            // The caller does not wait for a second timeout.
+            let key = key.clone();
+            tokio::spawn(async move {
+                if let Err(error) = upload.abort().await {
+                    tracing::warn!(%key, %error, "cannot remove the parts of a failed upload");
+                }
+            });
         }
         sent
     }
@@ -264,7 +283,7 @@ impl Objects {
             Wanted::All => None,
             // Some stores do not support ranges from the end.
             part => {
-                let bytes = self.objects.head(&at).await?.size;
+                let bytes = self.call(self.objects.head(&at)).await??.size;
                 Some(part.of(bytes).ok_or(ObjectsError::Range { bytes })?)
             }
         };
@@ -272,7 +291,7 @@ impl Objects {
             range: range.map(GetRange::Bounded),
             ..GetOptions::default()
         };
-        let found = self.objects.get_opts(&at, options).await?;
+        let found = self.call(self.objects.get_opts(&at, options)).await??;
         Ok(Found {
             bytes: found.meta.size,
             range: found.range.clone(),
@@ -355,10 +374,26 @@ impl Objects {
             tokio::fs::metadata(folder).await?;
             return Ok(());
         }
-        match self.objects.head(&self.at("ping")).await {
+        match self.call(self.objects.head(&self.at("ping"))).await? {
             Ok(_) | Err(NotFound { .. } | PermissionDenied { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Sends a request through the circuit breaker. The outer error means that there is no response.
+    async fn call<T>(
+        &self,
+        request: impl Future<Output = object_store::Result<T>>,
+    ) -> Result<object_store::Result<T>, ObjectsError> {
+        let permit = self.breaker.acquire();
+        let permit = permit.map_err(|open| ObjectsError::Unavailable(open.to_string()))?;
+        let response = tokio::time::timeout(self.timeout, request).await;
+        permit.finish(match &response {
+            // Errors of a folder concern one file, or only writes.
+            Ok(Err(object_store::Error::Generic { .. })) => self.folder.is_some(),
+            response => response.is_ok(),
+        });
+        response.map_err(|_elapsed| ObjectsError::Unavailable("timeout".to_owned()))
     }
 
     /// Deletes an object. Returns `false` if the store rejected it. After an error the result is unknown.
@@ -387,6 +422,11 @@ impl Objects {
     fn at(&self, key: &str) -> Path {
         place::join(&self.prefix, key)
     }
+}
+
+fn breaker(store: &Store, timeout: Duration) -> Arc<Breaker> {
+    let config = BreakerConfig::for_timeout(timeout);
+    Arc::new(observe::breaker("picture_store", config, store.clock()))
 }
 
 /// Reads the next part of a file. The last one is shorter.

@@ -6,7 +6,8 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use metrics::{counter, gauge, histogram};
-use stanchion_kernel::Clock;
+use stanchion_kernel::breaker::{Breaker, BreakerConfig, Event, Reason, State};
+use stanchion_kernel::{Clock, Entropy};
 
 /// Records the duration of a statement or a group of statements, as `stanchion_db_statement_seconds`.
 pub fn statement(name: &'static str, took: Duration, ok: bool) {
@@ -58,6 +59,37 @@ impl Dependency {
             Ok(()) => {}
         }
     }
+}
+
+/// Creates a circuit breaker with metrics. Several breakers can have the same `dependency`, for example in a Redis Cluster.
+///
+/// * `stanchion_breakers`: number of breakers by state.
+/// * `stanchion_breaker_opened_total`: transitions to the open state by reason.
+/// * `stanchion_breaker_rejected_total`: calls that were not made.
+#[must_use]
+pub fn breaker(dependency: &'static str, config: BreakerConfig, clock: &Clock) -> Breaker {
+    let states = State::ALL.map(|state| {
+        let labels = [("dependency", dependency), ("state", state.as_str())];
+        gauge!("stanchion_breakers", &labels)
+    });
+    let opened = Reason::ALL.map(|reason| {
+        let labels = [("dependency", dependency), ("reason", reason.as_str())];
+        counter!("stanchion_breaker_opened_total", &labels)
+    });
+    let rejected = counter!("stanchion_breaker_rejected_total", "dependency" => dependency);
+    let observe = move |event| match event {
+        Event::Entered(state) => states[state as usize].increment(1),
+        Event::Left(state) => states[state as usize].decrement(1),
+        Event::Rejected => rejected.increment(1),
+        Event::Opened { from, reason } => {
+            opened[reason as usize].increment(1);
+            if from == State::Closed {
+                let reason = reason.as_str();
+                tracing::warn!(dependency, reason, "a circuit breaker has opened");
+            }
+        }
+    };
+    Breaker::new(config, clock.clone(), Entropy::system(), observe)
 }
 
 /// Set by the first error that reports damage, also of a background task.

@@ -12,6 +12,7 @@ use std::time::Duration;
 use sqlx::Postgres as Pg;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use stanchion_kernel::Clock;
+use stanchion_kernel::breaker::BreakerConfig;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use reachability::Reachability;
@@ -45,7 +46,9 @@ impl Postgres {
     pub async fn open(config: &StoreConfig, clock: &Clock) -> Result<Self, StoreError> {
         let options = connect_options(config)?;
         reachability::connect(&options).await?;
-        let reachability = Reachability::watch(options.clone());
+        let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
+        let breaker = observe::breaker("database", breaker, clock);
+        let reachability = Reachability::watch(options.clone(), breaker);
         let timeouts = Timeouts::new(config, clock);
         let returned = timeouts.clone();
         let connections = PgPoolOptions::new()

@@ -3,9 +3,10 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use metrics::counter;
+use stanchion_kernel::breaker::{Breaker, BreakerConfig, State};
 use stanchion_kernel::settings::redact;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_store::observe::Dependency;
+use stanchion_store::observe::{Dependency, breaker};
 use tokio::sync::{Semaphore, watch};
 
 use super::jwk_set::{Algorithm, KeySet, VerifyingKey};
@@ -29,6 +30,7 @@ pub(crate) struct Jwks(Arc<Inner>);
 struct Inner {
     source: Source,
     issuer: Dependency,
+    breaker: Breaker,
     clock: Clock,
     refresh_every: Duration,
     unknown_every: Duration,
@@ -94,9 +96,16 @@ impl Jwks {
         };
         let must_work = matches!(source, Source::File(_));
         let began = clock.monotonic();
+        // Reloads are rare, so that three failures in a row open the breaker.
+        let settings = BreakerConfig {
+            window: 3,
+            error_percent: 100,
+            ..BreakerConfig::for_timeout(FETCH_TIMEOUT)
+        };
         let jwks = Self(Arc::new(Inner {
             source,
             issuer: Dependency::new("issuer"),
+            breaker: breaker("issuer", settings, &clock),
             clock,
             refresh_every: Duration::from_secs(config.jwks_refresh_seconds.max(1)),
             unknown_every: Duration::from_secs(config.jwks_unknown_kid_seconds.max(1)),
@@ -124,7 +133,9 @@ impl Jwks {
             return Ok(Some(key.clone()));
         }
         self.start_reload(self.0.unknown_every);
-        self.wait_for_reload().await;
+        if self.0.breaker.state() == State::Closed {
+            self.wait_for_reload().await;
+        }
         // The state is read before the keys, because they are replaced before a reload ends.
         let reload = *self.0.reload.borrow();
         if let Some(key) = self.current().find(kid, algorithm) {
@@ -213,11 +224,18 @@ impl Jwks {
         let _ = tokio::time::timeout(MAX_WAIT.saturating_sub(elapsed), ended).await;
     }
 
+    async fn read(&self) -> Result<KeySet, JwksError> {
+        let permit = self.0.breaker.acquire();
+        let permit = permit.map_err(|open| JwksError::Read(open.to_string()))?;
+        let document = self.0.source.read().await;
+        permit.finish(document.is_ok());
+        Ok(KeySet::parse(&document?)?)
+    }
+
     /// Loads the keys, and marks the reload as ended. Returns the number of keys.
     async fn load(&self) -> Result<usize, JwksError> {
         let began = self.0.clock.now();
-        let read = self.0.source.read().await;
-        let read = read.and_then(|document| Ok(KeySet::parse(&document)?));
+        let read = self.read().await;
         let outcome = if read.is_ok() { "ok" } else { "failed" };
         counter!("stanchion_auth_jwks_refreshes_total", "outcome" => outcome).increment(1);
         // After an error, the previous keys stay valid.
@@ -362,6 +380,22 @@ mod tests {
             matches!(find(jwks, issued).await, Ok(Some(_))),
             "the first reload continued"
         );
+    }
+
+    #[tokio::test]
+    async fn no_request_waits_for_an_issuer_that_has_failed_three_times() {
+        let (jwks, time, issuer) = unavailable().await;
+        for _ in 0..2 {
+            let started = tokio::spawn(find(jwks.clone(), Timestamp::default()));
+            drop(issuer.accept().await.unwrap());
+            assert!(started.await.unwrap().is_err());
+            time.advance(Duration::from_secs(10));
+        }
+        let found = futures_util::FutureExt::now_or_never(find(jwks.clone(), Timestamp::default()));
+        assert!(matches!(found, Some(Err(_))));
+        respond(issuer.accept().await.unwrap().0, DOCUMENT).await;
+        let is_closed = || async { jwks.0.breaker.state() == State::Closed };
+        eventually("the trial closes the breaker", FETCH_TIMEOUT, is_closed).await;
     }
 
     #[tokio::test]

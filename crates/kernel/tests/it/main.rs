@@ -1,5 +1,6 @@
 //! Tests of clock, randomness, ids and backoff.
 mod backoff;
+mod breaker;
 mod clock;
 mod ids;
 mod timestamp;

@@ -12,7 +12,9 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_store::observe::breaker;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
 
@@ -36,8 +38,8 @@ pub use stanchion_store::redis::Place;
 #[derive(Debug)]
 pub struct Redis {
     config: RedisConfig,
-    /// One queue for each hash tag, so that an unavailable node does not block the others.
-    queues: Vec<CallQueue>,
+    /// One queue and circuit breaker for each hash tag, so that an unavailable node does not block the others.
+    queues: Vec<(CallQueue, Breaker)>,
     seen: Seen,
     tasks: Vec<AbortHandle>,
     turn: AtomicU16,
@@ -83,7 +85,8 @@ impl Redis {
                 let sender = BatchSender::new(Arc::clone(&calls), another);
                 tasks.push(tokio::spawn(sender.run()).abort_handle());
             }
-            queues.push(queue);
+            let settings = BreakerConfig::for_timeout(config.reply_within);
+            queues.push((queue, breaker("redis", settings, &clock)));
         }
         Ok(Self {
             config,
@@ -217,8 +220,12 @@ impl Redis {
     /// Sends an operation on buckets with the same hash tag, and waits for the answer.
     async fn call(&self, tag: u16, operation: Operation) -> Result<Answer, LimiterError> {
         let queue = self.queues.get(usize::from(tag));
-        let queue = queue.ok_or_else(|| unavailable("there is no such hash tag"))?;
-        queue.call(operation).await
+        let (queue, breaker) = queue.ok_or_else(|| unavailable("there is no such hash tag"))?;
+        let permit = breaker.acquire();
+        let permit = permit.map_err(|open| unavailable(&open.to_string()))?;
+        let answer = queue.call(operation).await;
+        permit.finish(!matches!(answer, Err(LimiterError::Unavailable(_))));
+        answer
     }
 }
 

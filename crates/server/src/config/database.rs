@@ -21,7 +21,7 @@ section! {
         /// most `stock.deadline_ms`.
         acquire_timeout_ms: u64 = 5_000, Integer(10..=3_600_000);
         /// Timeout for a statement, which the database then cancels.
-        statement_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
+        statement_timeout_ms: u64 = 8_000, Integer(10..=3_600_000);
         /// Timeout for an idle transaction, which is then rolled back.
         idle_transaction_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
         /// SQLite: maximum number of waiting writes. Further writes get 503 with `Retry-After`.

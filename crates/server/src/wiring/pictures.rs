@@ -30,7 +30,9 @@ pub(crate) fn check(session: &Session) -> anyhow::Result<()> {
 pub(crate) fn objects(session: &Session, store: &Store) -> anyhow::Result<Objects> {
     let url = &session.config.media.store;
     let objects = Objects::open(store, url.reveal(), &variables());
-    objects.with_context(|| format!("cannot open {url}"))
+    let objects = objects.with_context(|| format!("cannot open {url}"))?;
+    let timeout = Duration::from_millis(session.config.media.store_timeout_ms);
+    Ok(objects.with_timeout(timeout))
 }
 
 /// Opens and checks the object store, and creates the working folder.

@@ -22,6 +22,7 @@ async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
         .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
     let server = Server::start_demo(program).await;
     let skus: Vec<_> = (0..200).map(|n| format!("BUSY-{n}")).collect();

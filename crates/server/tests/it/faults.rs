@@ -216,6 +216,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
         // A server with cached products stays ready.
         .env("STANCHION_CACHE__WARM_PRODUCTS", "0");

@@ -62,6 +62,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
         program
             .env("STANCHION_DATABASE__URL", &pooled)
             .env("STANCHION_DATABASE__POOLER", "transaction")
+            .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "30000")
     };
     let migrate =

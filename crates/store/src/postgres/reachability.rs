@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use sqlx::postgres::{PgConnectOptions, PgConnection};
 use sqlx::{Connection as _, Executor as _};
+use stanchion_kernel::breaker::Breaker;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
@@ -33,13 +34,14 @@ type Reason = Option<Arc<str>>;
 pub(super) struct Reachability {
     reason: watch::Receiver<Reason>,
     wanted: Arc<Notify>,
+    breaker: Arc<Breaker>,
     /// Ends with the last clone.
     _task: Arc<JoinSet<()>>,
 }
 
 impl Reachability {
     /// Starts regular checks of a reachable server. Each check makes a new connection.
-    pub(super) fn watch(options: PgConnectOptions) -> Self {
+    pub(super) fn watch(options: PgConnectOptions, breaker: Breaker) -> Self {
         let (sender, reason) = watch::channel(None);
         let wanted = Arc::new(Notify::new());
         let mut task = JoinSet::new();
@@ -47,11 +49,15 @@ impl Reachability {
         Self {
             reason,
             wanted,
+            breaker: Arc::new(breaker),
             _task: Arc::new(task),
         }
     }
 
-    /// Waits for a connection, but only while the server is reachable.
+    /// Waits for a connection, but only while the server is reachable and the circuit breaker permits it.
+    ///
+    /// The breaker judges this wait and not the statements, so that it never interrupts a transaction. Statements that hang keep their
+    /// connections, and the waits of later callers then open the breaker.
     pub(super) fn or_unreachable<T>(
         &self,
         connect: impl Future<Output = Result<T, sqlx::Error>>,
@@ -59,13 +65,24 @@ impl Reachability {
         // Boxed, because it has 20 kB of state, and each caller would contain a copy.
         let connect = Box::pin(connect);
         async move {
-            tokio::select! {
+            let permit = self.breaker.acquire().map_err(|_| self.rejection())?;
+            let connected = tokio::select! {
                 // A free connection is used even if new connections fail.
                 biased;
                 connected = connect => connected,
                 unreachable = self.unreachable() => Err(unreachable.into()),
-            }
+            };
+            permit.finish(connected.is_ok());
+            connected
         }
+    }
+
+    /// Returns the error that a caller would get after its wait.
+    fn rejection(&self) -> sqlx::Error {
+        let reason = self.reason.borrow().clone();
+        reason.map_or(sqlx::Error::PoolTimedOut, |reason| {
+            Unreachable(reason).into()
+        })
     }
 
     async fn unreachable(&self) -> Unreachable {
