@@ -3,6 +3,7 @@
 pub mod autoscale;
 mod breach;
 mod dice;
+pub mod guard;
 pub mod limiter;
 mod recorder;
 pub mod stock;

@@ -80,6 +80,7 @@ const TABLE: &[(&str, &[Need])] = &[
     ("stanchion-kernel", &[]),
     ("stanchion-store", POSTGRES_AND_CLOUDS),
     ("stanchion-catalog", POSTGRES),
+    ("stanchion-guard", POSTGRES),
     ("stanchion-jobs", POSTGRES),
     ("stanchion-stock", POSTGRES),
     ("stanchion-limiter", BOTH),

@@ -1,6 +1,7 @@
 //! Simulations with many seeds, and faulty programs that the oracles must detect.
 
 mod autoscale;
+mod guard;
 mod limiter;
 mod seeds;
 mod stock;

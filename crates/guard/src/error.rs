@@ -1,0 +1,34 @@
+use crate::Name;
+
+/// Reason why a mitigation or a switch was not changed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum GuardError {
+    /// A member of the change is invalid.
+    #[error("`{member}` {why}")]
+    Invalid {
+        /// Name of the member.
+        member: &'static str,
+        /// Rule that the member breaks.
+        why: String,
+    },
+    /// Another mitigation sets the same switch or scope to another value.
+    #[error("the mitigation `{0}` sets another value: end or replace it first")]
+    Contradiction(Name),
+    /// No active mitigation has this name.
+    #[error("no active mitigation has this name")]
+    NotFound,
+    /// A bound is reached.
+    #[error("the server has the maximum number of {0}")]
+    Full(&'static str),
+}
+
+/// Error for a text that is not a valid name, switch or scope. The message lists the valid ones.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("must be {0}")]
+pub struct UnknownName(pub(crate) String);
+
+/// Error for a request that was rejected before it began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the server is overloaded")]
+pub struct Overloaded;

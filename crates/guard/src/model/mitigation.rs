@@ -1,0 +1,125 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::{Timestamp, Uuid};
+
+use crate::{GuardError, Name, Scope, Switch};
+
+/// Lifetime of a permanent setting: 1,000 years.
+const PERMANENT: Duration = Duration::from_hours(1_000 * 365 * 24);
+/// Maximum length of an author or a reason, in characters.
+const MAX_TEXT: usize = 500;
+
+/// A change of behaviour for a limited time.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Mitigation {
+    /// Name. A mitigation replaces an earlier one with the same name.
+    pub name: Name,
+    /// Change of behaviour.
+    pub effect: Effect,
+    /// Time to live, at least 1.
+    pub ttl_seconds: u32,
+}
+
+/// Change of behaviour.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Effect {
+    /// Enables or disables a switch.
+    Switch(Switch, bool),
+    /// Each server admits this number of requests of a scope in each second.
+    Limit(Scope, u32),
+}
+
+/// Request of an operator.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    /// Starts or replaces a mitigation.
+    Start(Mitigation),
+    /// Ends a mitigation early.
+    End(Name),
+    /// Enables or disables a switch permanently.
+    Set(Switch, bool),
+}
+
+/// Author and reason of an action.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Origin {
+    /// Verified identity of the caller.
+    pub credential: String,
+    /// Name that the caller has stated: one line of 1 to 500 characters.
+    pub author: Option<String>,
+    /// One line of 1 to 500 characters. It is required for the start of a mitigation.
+    pub reason: Option<String>,
+}
+
+/// Entry of the audit trail. The newest entry for a mitigation or a switch is its present state.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct Entry {
+    /// Id. Newer entries have greater ids.
+    pub id: Uuid,
+    /// Time by the clock of `server`.
+    pub at: Timestamp,
+    /// Server that received the action.
+    pub server: String,
+    /// The action.
+    pub action: Action,
+    /// Author and reason.
+    pub origin: Origin,
+}
+
+impl Effect {
+    /// Whether both effects set the same switch or scope to different values.
+    pub(crate) fn contradicts(&self, other: &Self) -> bool {
+        self != other
+            && match (self, other) {
+                (Self::Switch(one, _), Self::Switch(other, _)) => one == other,
+                (Self::Limit(one, _), Self::Limit(other, _)) => one == other,
+                _ => false,
+            }
+    }
+}
+
+impl Action {
+    /// Key of the mitigation or the switch.
+    pub(crate) fn subject(&self) -> String {
+        match self {
+            Self::Start(Mitigation { name, .. }) | Self::End(name) => format!("mitigation:{name}"),
+            Self::Set(switch, _) => format!("switch:{switch}"),
+        }
+    }
+
+    /// Time for which the action has an effect.
+    pub(crate) fn lifetime(&self) -> Duration {
+        match self {
+            Self::Start(mitigation) => Duration::from_secs(mitigation.ttl_seconds.into()),
+            Self::End(_) => Duration::ZERO,
+            Self::Set(..) => PERMANENT,
+        }
+    }
+}
+
+impl Origin {
+    /// Checks the author and the reason.
+    ///
+    /// # Errors
+    /// [`GuardError::Invalid`].
+    pub fn check(&self, needs_reason: bool) -> Result<(), GuardError> {
+        let is_invalid = |text: &String| {
+            text.trim().is_empty()
+                || text.chars().count() > MAX_TEXT
+                || text.contains(char::is_control)
+        };
+        for (member, text, is_required) in [
+            ("author", &self.author, false),
+            ("reason", &self.reason, needs_reason),
+        ] {
+            if text.as_ref().map_or(is_required, is_invalid) {
+                let why = format!("must be one line of 1 to {MAX_TEXT} characters");
+                return Err(GuardError::Invalid { member, why });
+            }
+        }
+        Ok(())
+    }
+}

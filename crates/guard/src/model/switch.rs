@@ -1,0 +1,77 @@
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Name, UnknownName};
+
+/// A feature or a mode that an operator can enable and disable.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Switch {
+    /// `search`: lists with search words.
+    Search,
+    /// `renditions`: downloads of pictures.
+    Renditions,
+    /// `imports`: imports over HTTP.
+    Imports,
+    /// `sort-popular`: lists by popularity.
+    SortPopular,
+    /// `stale-reads`: the mode with older cached lists.
+    StaleReads,
+    /// `read-only`: the mode without changes of the catalogue and the stock.
+    ReadOnly,
+    /// `queue.NAME`: claims from a job queue.
+    Queue(Name),
+}
+
+as_text!(Switch);
+
+impl Switch {
+    /// All switches except those of queues.
+    pub const FIXED: [Self; 6] = [
+        Self::Search,
+        Self::Renditions,
+        Self::Imports,
+        Self::SortPopular,
+        Self::StaleReads,
+        Self::ReadOnly,
+    ];
+
+    /// Whether the switch is enabled in normal operation.
+    #[must_use]
+    pub fn is_enabled_by_default(&self) -> bool {
+        !matches!(self, Self::StaleReads | Self::ReadOnly)
+    }
+}
+
+impl FromStr for Switch {
+    type Err = UnknownName;
+
+    fn from_str(text: &str) -> Result<Self, UnknownName> {
+        if let Some(queue) = text.strip_prefix("queue.") {
+            return queue.parse().map(Self::Queue);
+        }
+        let known = Self::FIXED
+            .into_iter()
+            .find(|switch| switch.to_string() == text);
+        known.ok_or_else(|| {
+            let names = Self::FIXED.map(String::from).join(", ");
+            UnknownName(format!("one of the switches {names}, queue.NAME"))
+        })
+    }
+}
+
+impl fmt::Display for Switch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Search => "search",
+            Self::Renditions => "renditions",
+            Self::Imports => "imports",
+            Self::SortPopular => "sort-popular",
+            Self::StaleReads => "stale-reads",
+            Self::ReadOnly => "read-only",
+            Self::Queue(name) => return write!(f, "queue.{name}"),
+        })
+    }
+}

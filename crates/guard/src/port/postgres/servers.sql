@@ -1,0 +1,1 @@
+SELECT name, applied FROM stanchion_guard.servers WHERE expires_at > now() ORDER BY name LIMIT 1000

@@ -1,0 +1,1 @@
+DELETE FROM stanchion_guard_servers WHERE expires_at_us <= ?1

@@ -1,0 +1,1 @@
+SELECT entry FROM stanchion_guard_entries WHERE id < ?1 ORDER BY id DESC LIMIT ?2

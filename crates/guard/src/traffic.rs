@@ -1,0 +1,140 @@
+//! Requests of the last minute, for dry runs and rate limits.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use stanchion_kernel::Uuid;
+
+use crate::{Class, ClientId, Scope, Switch};
+
+const SECONDS: usize = 60;
+/// Number of counters that all addresses, keys and queues share.
+const SHARED_COUNTERS: u64 = 1_024;
+
+/// Counts for each of the last 60 seconds. Each value has the second in its upper half and the count in its lower half.
+#[derive(Debug)]
+pub(crate) struct LastMinute([AtomicU64; SECONDS]);
+
+impl Default for LastMinute {
+    fn default() -> Self {
+        Self([const { AtomicU64::new(0) }; SECONDS])
+    }
+}
+
+impl LastMinute {
+    /// Counts an event. Returns the number of earlier events in the same second.
+    pub(crate) fn add(&self, now_us: u64) -> u32 {
+        let second = now_us / 1_000_000;
+        let value = &self.0[second as usize % SECONDS];
+        if value.load(Ordering::Relaxed) >> 32 < second {
+            value.fetch_max(second << 32, Ordering::Relaxed);
+        }
+        value.fetch_add(1, Ordering::Relaxed) as u32
+    }
+
+    /// Returns the number of events that exceeded `per_second`.
+    pub(crate) fn above(&self, per_second: u32, now_us: u64) -> u64 {
+        let values = self.0.iter().map(|value| value.load(Ordering::Relaxed));
+        let recent = values.filter(|value| (value >> 32) + SECONDS as u64 > now_us / 1_000_000);
+        recent
+            .map(|value| u64::from((value as u32).saturating_sub(per_second)))
+            .sum()
+    }
+}
+
+/// A route that mitigations can limit. [`Mitigations::route`](crate::Mitigations::route) creates it.
+#[derive(Debug)]
+pub struct Route {
+    name: String,
+    class: Class,
+    requests: LastMinute,
+}
+
+/// Properties by which a request belongs to scopes.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    /// Route.
+    pub route: &'a Route,
+    /// Address of the client.
+    pub client: IpAddr,
+    /// Id of the verified API key.
+    pub key: Option<Uuid>,
+}
+
+impl Request<'_> {
+    pub(crate) fn is_in(&self, scope: &Scope) -> bool {
+        match scope {
+            Scope::Class(class) => self.route.class == *class,
+            Scope::Route(name) => self.route.name == *name,
+            Scope::Client(_) => Scope::client(self.client) == *scope,
+            Scope::Key(id) => self.key == Some(*id),
+        }
+    }
+}
+
+/// Counters of one server. Addresses, keys and queues share counters by their hash, so that their counts can be too high.
+#[derive(Debug)]
+pub(crate) struct Traffic {
+    switches: [LastMinute; Switch::FIXED.len()],
+    classes: [LastMinute; Class::ALL.len()],
+    routes: Mutex<HashMap<String, Arc<Route>>>,
+    shared: Box<[LastMinute]>,
+}
+
+impl Traffic {
+    pub(crate) fn new() -> Self {
+        Self {
+            switches: Default::default(),
+            classes: Default::default(),
+            routes: Mutex::default(),
+            shared: (0..SHARED_COUNTERS)
+                .map(|_| LastMinute::default())
+                .collect(),
+        }
+    }
+
+    pub(crate) fn route(&self, name: String, class: Class) -> Arc<Route> {
+        let mut routes = self.routes.lock().unwrap_or_else(PoisonError::into_inner);
+        let route = routes.entry(name.clone());
+        let requests = LastMinute::default();
+        Arc::clone(route.or_insert_with(|| {
+            Arc::new(Route {
+                name,
+                class,
+                requests,
+            })
+        }))
+    }
+
+    pub(crate) fn add(&self, request: &Request<'_>, now_us: u64) {
+        request.route.requests.add(now_us);
+        self.classes[request.route.class as usize].add(now_us);
+        self.shared(&Scope::client(request.client)).add(now_us);
+        if let Some(id) = request.key {
+            self.shared(&Scope::Key(id)).add(now_us);
+        }
+    }
+
+    pub(crate) fn of_switch(&self, switch: &Switch) -> &LastMinute {
+        let fixed = Switch::FIXED.iter().position(|fixed| fixed == switch);
+        fixed.map_or_else(|| self.shared(switch), |place| &self.switches[place])
+    }
+
+    /// Returns the number of requests of a scope that exceeded `per_second`; `None` for an unknown route.
+    pub(crate) fn above(&self, scope: &Scope, per_second: u32, now_us: u64) -> Option<u64> {
+        let routes = self.routes.lock().unwrap_or_else(PoisonError::into_inner);
+        let requests = match scope {
+            Scope::Class(class) => &self.classes[*class as usize],
+            Scope::Route(name) => &routes.get(name)?.requests,
+            Scope::Client(_) | Scope::Key(_) => self.shared(scope),
+        };
+        Some(requests.above(per_second, now_us))
+    }
+
+    fn shared(&self, key: &impl Hash) -> &LastMinute {
+        &self.shared[(ClientId::of(key).0 % SHARED_COUNTERS) as usize]
+    }
+}

@@ -1,0 +1,231 @@
+use std::time::Duration;
+
+use stanchion_guard::{
+    Action, Class, Effect, GuardError, MIGRATIONS, Mitigation, Mitigations, MitigationsConfig,
+    Origin, Request, Switch,
+};
+use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp, Uuid};
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::{Plan, Postgres, TempDir, eventually};
+
+const SOON: Duration = Duration::from_secs(30);
+const SECOND: Duration = Duration::from_secs(1);
+const NO_SEARCH: Effect = Effect::Switch(Switch::Search, false);
+
+fn sqlite() -> (String, TempDir) {
+    let folder = TempDir::new().unwrap();
+    (
+        format!("sqlite:{}/test.db", folder.path().display()),
+        folder,
+    )
+}
+
+async fn server(url: &str, name: &str) -> (Mitigations, ManualClock) {
+    let (clock, time) = Clock::manual(Timestamp::from_micros(1 << 50));
+    let store = Store::open(StoreConfig::new(url), clock.clone(), Entropy::system());
+    let store = store.await.unwrap();
+    store
+        .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
+        .await
+        .unwrap();
+    let ids = Ids::new(clock, Entropy::system());
+    (
+        Mitigations::open(&store, ids, MitigationsConfig::new(name))
+            .await
+            .unwrap(),
+        time,
+    )
+}
+
+fn follow(server: &Mitigations) -> tokio::task::JoinHandle<()> {
+    let server = server.clone();
+    tokio::spawn(async move { server.follow().await })
+}
+
+fn origin() -> Origin {
+    Origin {
+        credential: "key".to_owned(),
+        author: None,
+        reason: Some("test".to_owned()),
+    }
+}
+
+fn mitigation(name: &str, effect: Effect) -> Mitigation {
+    Mitigation {
+        name: name.parse().unwrap(),
+        effect,
+        ttl_seconds: 600,
+    }
+}
+
+fn start(
+    server: &Mitigations,
+    name: &str,
+    effect: Effect,
+) -> Result<stanchion_guard::Entry, GuardError> {
+    server.apply(Action::Start(mitigation(name, effect)), origin())
+}
+
+fn searches(server: &Mitigations) -> bool {
+    server.check_switch(&Switch::Search).is_enabled
+}
+
+#[tokio::test]
+async fn a_mitigation_ends_by_the_monotonic_clock_alone() {
+    let (url, _folder) = sqlite();
+    let (server, time) = server(&url, "a").await;
+    start(&server, "quiet", NO_SEARCH).unwrap();
+    time.step_wall(Timestamp::from_micros(1 << 51));
+    time.advance(SECOND * 599);
+    assert!(!searches(&server));
+    time.step_wall(Timestamp::default());
+    time.advance(SECOND);
+    assert!(searches(&server) && server.active().is_empty());
+}
+
+#[tokio::test]
+async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
+    let key = format!("key:{}", Uuid::max());
+    for scope in ["class:lists", "route:GET /a", "client:2001:db8::9", &key] {
+        let (url, _folder) = sqlite();
+        let (server, time) = server(&url, "a").await;
+        let route = &*server.route("GET /a".to_owned(), Class::Lists).unwrap();
+        let key = scope.starts_with("key").then(Uuid::max);
+        let request = Request {
+            route,
+            client: "2001:db8::1".parse().unwrap(),
+            key,
+        };
+        let rejected = || {
+            [2, 10, 4].map(|requests| {
+                time.advance(SECOND);
+                (0..requests)
+                    .filter(|_| server.check_limits(&request).is_err())
+                    .count()
+            })
+        };
+        rejected();
+        time.advance(SECOND * 58);
+        assert_eq!(rejected(), [0; 3]);
+        let limit = Effect::Limit(scope.parse().unwrap(), 3);
+        let expected = server
+            .dry_run(&mitigation("few", limit.clone()), &origin())
+            .unwrap();
+        // A key can share its counter with the address.
+        assert!(
+            expected == 8 || (key.is_some() && expected == 23),
+            "{scope}: {expected}"
+        );
+        start(&server, "few", limit).unwrap();
+        assert_eq!(rejected(), [0, 7, 1], "{scope}");
+        let route = &*server.route("GET /b".to_owned(), Class::Reads).unwrap();
+        let other = Request {
+            route,
+            client: "2001:db9::1".parse().unwrap(),
+            key: None,
+        };
+        assert_eq!(server.check_limits(&other), Ok(()), "{scope}");
+    }
+}
+
+#[tokio::test]
+async fn the_number_of_mitigations_is_bounded() {
+    let (url, _folder) = sqlite();
+    let (server, _) = server(&url, "a").await;
+    let started = (0..200).filter(|n| start(&server, &format!("m{n}"), NO_SEARCH).is_ok());
+    assert_eq!(started.count(), 100);
+    let replaced = (0..1_000).filter(|_| start(&server, "m0", NO_SEARCH).is_ok());
+    assert_eq!(replaced.count(), 900);
+    assert!(
+        server
+            .apply(Action::End("m0".parse().unwrap()), origin())
+            .is_ok()
+    );
+}
+
+async fn servers_agree(url: &str) {
+    let ((a, ahead), (b, _)) = (server(url, "a").await, server(url, "b").await);
+    ahead.advance(SECOND * 5);
+    // Both servers accept a mitigation before they can exchange them.
+    start(&b, "older", Effect::Switch(Switch::Search, true)).unwrap();
+    let entry = start(&a, "newer", NO_SEARCH).unwrap();
+    assert!(!a.confirm(&entry, Duration::ZERO).await.is_stored);
+    let (_, following) = (follow(&a), follow(&b));
+    let is_confirmed = || async { a.confirm(&entry, SOON).await.confirmed == ["a", "b"] };
+    eventually("both servers confirm", SOON, is_confirmed).await;
+    assert!(!searches(&a) && !searches(&b));
+
+    b.apply(Action::Set(Switch::Imports, false), origin())
+        .unwrap();
+    b.apply(Action::End("newer".parse().unwrap()), origin())
+        .unwrap();
+    eventually("a server with a late clock ends it", SOON, || async {
+        searches(&a)
+    })
+    .await;
+    let (restarted, _) = server(url, "c").await;
+    assert!(!restarted.switch(&Switch::Imports).is_enabled);
+    assert_eq!(restarted.active().len(), 1);
+    assert_eq!(a.history(None, 10).await.unwrap().len(), 4);
+    assert_eq!(a.history(Some(entry.id), 10).await.unwrap().len(), 2);
+
+    following.abort();
+    let entry = a
+        .apply(Action::Set(Switch::Imports, true), origin())
+        .unwrap();
+    let is_missed = || async { a.confirm(&entry, SECOND / 4).await.unconfirmed == ["b"] };
+    eventually("a hanging server is reported", SOON, is_missed).await;
+    b.leave().await;
+    assert!(a.confirm(&entry, SOON).await.unconfirmed.is_empty());
+}
+
+#[tokio::test]
+async fn servers_agree_on_sqlite() {
+    let (url, _folder) = sqlite();
+    servers_agree(&url).await;
+}
+
+#[tokio::test]
+async fn servers_agree_on_postgres() {
+    let database = Postgres::shared().await.empty_database().await;
+    servers_agree(database.url()).await;
+}
+
+#[tokio::test]
+async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
+    let database = Postgres::shared().await.empty_database().await;
+    server(database.url(), "a").await;
+    let fill = "INSERT INTO stanchion_guard.entries \
+        SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
+    database.psql(fill).await;
+    for sql in [
+        include_str!("../../src/port/postgres/current.sql"),
+        include_str!("../../src/port/postgres/history.sql"),
+    ] {
+        let plan = database.plan(sql, Plan::Generic).await;
+        assert!(
+            plan.contains("Index") && !plan.contains("Seq Scan"),
+            "{plan}"
+        );
+    }
+}
+
+#[test]
+fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
+    let connection = rusqlite::Connection::open_in_memory().unwrap();
+    connection.execute_batch(MIGRATIONS.sqlite[0].sql).unwrap();
+    for sql in [
+        include_str!("../../src/port/sqlite/current.sql"),
+        include_str!("../../src/port/sqlite/history.sql"),
+    ] {
+        let mut plan = connection
+            .prepare(&format!("EXPLAIN QUERY PLAN {sql}"))
+            .unwrap();
+        let plan: String = plan
+            .raw_query()
+            .mapped(|step| step.get::<_, String>(3))
+            .flatten()
+            .collect();
+        assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");
+    }
+}
