@@ -60,12 +60,26 @@ impl Default for CatalogCacheConfig {
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
+    /// A list can be up to one minute old.
+    Stale,
     /// A list can be up to [`CatalogCacheConfig::max_list_age`] old.
     Recent,
     /// The result contains all changes that this server knows.
     Known,
     /// The result contains all changes that are committed before the call.
     Latest,
+}
+
+impl Freshness {
+    /// Requirement for an entry; `None` if the feed must be read first.
+    fn need(self) -> Option<Need> {
+        match self {
+            Self::Stale => Some(Need::Within(Duration::from_mins(1))),
+            Self::Recent => Some(Need::Recent),
+            Self::Known => Some(Need::Current),
+            Self::Latest => None,
+        }
+    }
 }
 
 /// A product as its JSON document.
@@ -272,6 +286,35 @@ impl CatalogCache {
         Ok(found)
     }
 
+    /// Like [`CatalogCache::product`], but returns `None` if the result needs the database.
+    #[must_use]
+    pub fn try_product(
+        &self,
+        id: Uuid,
+        freshness: Freshness,
+    ) -> Option<Cached<Option<Arc<CachedProduct>>>> {
+        let found = self
+            .products
+            .try_get(&id, freshness.need()?, || self.load(id))?;
+        if found.source == Source::Hit {
+            self.sample(id);
+        }
+        Some(found)
+    }
+
+    /// Like [`CatalogCache::list`], but returns `None` if the result needs the database.
+    pub fn try_list<F>(
+        &self,
+        key: &ListKey,
+        freshness: Freshness,
+        load: impl Fn() -> F,
+    ) -> Option<Cached<Bytes>>
+    where
+        F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+    {
+        self.lists.try_get(key, freshness.need()?, load)
+    }
+
     /// Reads a list as JSON. `load` reads it from the database.
     ///
     /// # Errors
@@ -319,11 +362,10 @@ impl CatalogCache {
         V: Clone + Send + Sync + 'static,
         F: Future<Output = Result<V, CatalogError>> + Send + 'static,
     {
-        let need = match freshness {
-            Freshness::Recent => Need::Recent,
-            Freshness::Known => Need::Current,
-            Freshness::Latest if self.follower.catch_up().await.is_ok() => Need::Current,
-            Freshness::Latest => {
+        let need = match freshness.need() {
+            Some(need) => need,
+            None if self.follower.catch_up().await.is_ok() => Need::Current,
+            None => {
                 return Ok(Cached {
                     value: load().await?,
                     source: Source::Bypassed,

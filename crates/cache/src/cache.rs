@@ -212,7 +212,8 @@ where
         let state = inner.feed.state(now);
         let entry = inner.table.get(key)?;
         let source = inner.source(&entry, now, state, need)?;
-        if source == Source::Outdated || inner.is_due(&entry, now, state) {
+        if (source == Source::Outdated && need == Need::Recent) || inner.is_due(&entry, now, state)
+        {
             self.refresh(key, load);
         }
         inner.observed.read(source);
@@ -285,8 +286,12 @@ where
             FeedState::Unknown => None,
             _ if !is_current => {
                 let age = now.saturating_sub(entry.loaded_at);
-                let is_recent = age < self.config.max_outdated;
-                (need == Need::Recent && is_recent).then_some(Source::Outdated)
+                let max_age = match need {
+                    Need::Current => Duration::ZERO,
+                    Need::Recent => self.config.max_outdated,
+                    Need::Within(max_age) => max_age,
+                };
+                (age < max_age).then_some(Source::Outdated)
             }
             FeedState::Stale(age) => Some(Source::Stale(age)),
             FeedState::Current => (now < entry.expires_at).then_some(Source::Hit),

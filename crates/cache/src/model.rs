@@ -23,6 +23,8 @@ pub enum Need {
     Current,
     /// Like `Current`, or younger than [`CacheConfig::max_outdated`].
     Recent,
+    /// Like `Current`, or younger than this age. An outdated entry causes no load before it reaches the age.
+    Within(Duration),
 }
 
 /// A value with its source.
@@ -39,7 +41,7 @@ pub struct Cached<V> {
 pub enum Source {
     /// An entry without a known change.
     Hit,
-    /// An entry that a change may have outdated less than [`CacheConfig::max_outdated`] ago.
+    /// An entry that a change may have outdated, and that is young enough for the [`Need`] of the caller.
     Outdated,
     /// An entry that may be outdated, because the change feed or the database cannot be read. Contains the time since the last
     /// successful read of the feed.

@@ -6,6 +6,7 @@ use axum::Router;
 use axum::handler::Handler as _;
 use axum::middleware::from_fn_with_state;
 use axum::routing::MethodRouter;
+use stanchion_guard::Class;
 use utoipa::openapi::OpenApi;
 use utoipa::openapi::path::{Operation, PathItem};
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter, UtoipaMethodRouterExt as _};
@@ -35,6 +36,8 @@ pub(crate) struct Api {
     shared: Option<Arc<Shared>>,
     router: OpenApiRouter<App>,
     routes: Vec<RouteInfo>,
+    /// Class of the next routes.
+    class: Class,
 }
 
 impl Api {
@@ -44,7 +47,24 @@ impl Api {
             shared,
             router,
             routes: Vec::new(),
+            class: Class::Control,
         }
+    }
+
+    /// Adds the routes of a class.
+    pub(crate) fn class(self, class: Class, add: impl FnOnce(Self) -> Self) -> Self {
+        add(Self { class, ..self })
+    }
+
+    /// Adds a route whose requests rarely need a statement of their own.
+    pub(crate) fn light(self, access: Access, routes: UtoipaMethodRouter<App>) -> Self {
+        self.add(access, RouteKind::Light, routes)
+    }
+
+    /// Like [`Api::light`], with a compressed response.
+    pub(crate) fn large_light(self, access: Access, routes: UtoipaMethodRouter<App>) -> Self {
+        let routes = routes.map(|handler| self.compressed(handler));
+        self.light(access, routes)
     }
 
     /// Adds a route with a small response.
@@ -97,7 +117,7 @@ impl Api {
     /// Adds a page for browsers, which needs no credentials and is not part of the OpenAPI document.
     pub(crate) fn page(mut self, path: &str, handler: MethodRouter<App>) -> Self {
         let handler = self.compressed(handler);
-        let handler = self.wrap("GET", path, Access::Open, RouteKind::Ordinary, handler);
+        let handler = self.wrap("GET", path, Access::Open, RouteKind::Light, handler);
         self.router = self.router.route(path, handler);
         self
     }
@@ -155,14 +175,20 @@ impl Api {
         kind: RouteKind,
     ) -> Option<Envelope> {
         let shared = Arc::clone(self.shared.as_ref()?);
-        let limits = shared.route_limits_for(method, path, kind, access);
-        let route = Arc::new(Route::new(method, path, access, kind, limits));
+        let route = Arc::new(Route::new(
+            &shared,
+            (method, path),
+            access,
+            kind,
+            self.class,
+        ));
         Some(Envelope { shared, route })
     }
 
     /// Returns the router, the OpenAPI document and the list of routes. Unknown paths and methods return a problem.
-    pub(crate) fn finish(self) -> (Router<App>, OpenApi, Vec<RouteInfo>) {
-        let unmatched = self.envelope("other", "unmatched", Access::Open, RouteKind::Ordinary);
+    pub(crate) fn finish(mut self) -> (Router<App>, OpenApi, Vec<RouteInfo>) {
+        self.class = Class::Lists;
+        let unmatched = self.envelope("other", "unmatched", Access::Open, RouteKind::Light);
         let not_found = async || Problem::new(ProblemKind::NotFound);
         let wrong_method = async || Problem::new(ProblemKind::MethodNotAllowed);
         let (router, document) = self.router.split_for_parts();

@@ -14,6 +14,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue};
+use stanchion_guard::ClientId;
 use stanchion_kernel::Clock;
 use stanchion_store::keys::Keys;
 
@@ -95,8 +96,7 @@ impl Authenticator {
             return (Caller::anonymous(client), None);
         };
         let anonymous_allowed = self.anonymous_read && matches!(access, Access::AnonymousRead(_));
-        let only_reads = matches!(access, Access::AnonymousRead(_));
-        match self.identify(headers, client, limits, only_reads).await {
+        match self.identify(headers, client, limits, access).await {
             Ok(Some(caller)) if anonymous_allowed || caller.scopes.allows(scope) => (caller, None),
             Ok(Some(caller)) => (caller, Some(forbidden(scope))),
             Ok(None) if anonymous_allowed => (Caller::anonymous(client), None),
@@ -114,13 +114,13 @@ impl Authenticator {
         headers: &HeaderMap,
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
-        only_reads: bool,
+        access: Access,
     ) -> Result<Option<Caller>, Problem> {
         let caller = match bearer::read(headers) {
             Bearer::Absent => return Ok(None),
             Bearer::Malformed => None,
             Bearer::Token(text) if ApiKey::looks_like_one(text) => {
-                self.by_key(text, client, limits, only_reads).await?
+                self.by_key(text, client, limits, access).await?
             }
             Bearer::Token(text) => self.by_token(text, client).await?,
         };
@@ -132,7 +132,7 @@ impl Authenticator {
         text: &str,
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
-        only_reads: bool,
+        access: Access,
     ) -> Result<Option<Caller>, Problem> {
         let Ok(key) = text.parse::<ApiKey>() else {
             return Ok(None);
@@ -145,9 +145,10 @@ impl Authenticator {
             // The limits of the route are checked next, and their response replaces this one.
             return Err(Problem::new(ProblemKind::QuotaExceeded).retry_after(1));
         }
-        let record = match only_reads {
-            true => self.keys.verify_read(key.id, &key.secret).await?,
-            false => self.keys.verify(key.id, &key.secret).await?,
+        let record = match access {
+            Access::Operator => self.keys.verify_operator(key.id, &key.secret).await?,
+            Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,
+            Access::Open | Access::Key(_) => self.keys.verify(key.id, &key.secret).await?,
         };
         if limits.is_some() && record.is_none() {
             self.guesses.add(client);
@@ -155,7 +156,7 @@ impl Authenticator {
         Ok(record.map(|record| Caller {
             identity: Identity::Key(record.id),
             scopes: ScopeSet::known(record.scopes.iter().map(String::as_str)),
-            client,
+            ..Caller::anonymous(client)
         }))
     }
 
@@ -171,9 +172,18 @@ impl Authenticator {
         Ok(subject.map(|subject| Caller {
             identity: Identity::Token(subject.name),
             scopes: subject.scopes,
-            client,
+            ..Caller::anonymous(client)
         }))
     }
+}
+
+/// Identifies a client by its network and its credentials, which are not verified yet.
+pub(crate) fn client_id(client: IpAddr, headers: &HeaderMap) -> ClientId {
+    let token = match bearer::read(headers) {
+        Bearer::Token(text) => text,
+        Bearer::Absent | Bearer::Malformed => "",
+    };
+    ClientId::of((stanchion_guard::Scope::client(client), token))
 }
 
 /// Problem for invalid credentials.

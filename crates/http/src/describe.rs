@@ -17,8 +17,9 @@ pub(crate) use headers::{IdempotencyKey, IfMatch};
 pub(crate) use problems::{
     CancelProblems, ChangeFeedProblems, ChangeProblems, CheckProblems, ClaimProblems,
     ContentProblems, CreateProblems, DeleteProblems, EnqueueProblems, HeldProblems, ImportProblems,
-    JobProblems, LimitProblems, MediaProblems, PageProblems, PictureNameProblems, PictureProblems,
-    ReserveProblems, RetryProblems, SettleProblems, StockProblems, ViewProblems,
+    JobProblems, LimitProblems, MediaProblems, MitigationProblems, PageProblems,
+    PictureNameProblems, PictureProblems, ReserveProblems, RetryProblems, SettleProblems,
+    StockProblems, ViewProblems,
 };
 
 const SCHEME: &str = "bearer";
@@ -64,6 +65,7 @@ pub(crate) fn operation(operation: &mut Operation, access: Access, route_kind: R
         problems.extend([
             ProblemKind::QuotaExceeded,
             ProblemKind::Overloaded,
+            ProblemKind::SwitchedOff,
             ProblemKind::DeadlineExceeded,
             ProblemKind::Unavailable,
             ProblemKind::RequestTimeout,
@@ -87,5 +89,6 @@ fn security(access: Access) -> Vec<SecurityRequirement> {
         Access::Open => Vec::new(),
         Access::AnonymousRead(scope) => vec![SecurityRequirement::default(), needed(scope)],
         Access::Key(scope) => vec![needed(scope)],
+        Access::Operator => vec![needed(crate::auth::Scope::Ops)],
     }
 }

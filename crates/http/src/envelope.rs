@@ -8,36 +8,43 @@ mod request_scope;
 mod security_headers;
 
 use std::any::Any;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
-use axum::http::header::ACCEPT_ENCODING;
-use axum::http::{Method, StatusCode};
+use axum::body::Body;
+use axum::extract::{ConnectInfo, Request, State};
+use axum::http::header::{ACCEPT_ENCODING, CONTENT_TYPE, RETRY_AFTER};
+use axum::http::{HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
 use stanchion_app::CatalogCache;
+use stanchion_guard::{Class, ClientId, Slot, Switch};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
 use tracing::{Instrument as _, Span};
 
-use crate::auth::{Access, Authenticator, Caller, Identity, Scope};
+use crate::auth::{self, Access, Authenticator, Caller, Identity, Scope};
 use crate::authority::Authority;
 use crate::body;
 use crate::client_addr::TrustedProxies;
 use crate::config::HttpConfig;
+use crate::guard::{self, Guard};
 use crate::gzip::Threads;
-use crate::limits::{self, ClientLimits, LimitResult, RouteLimit, RouteLimits};
+use crate::limits::{self, ClientLimits, LimitHeaders, LimitResult, RouteLimit, RouteLimits};
 use crate::listener::OnlyProbes;
-use crate::problem::{Problem, ProblemKind};
+use crate::problem::{MEDIA_TYPE, Problem, ProblemKind};
 use crate::response_body::{GuardedBody, StallTimeout};
 use crate::trace_context::TraceContext;
 use admission::{Admission, CallerStreams, Permit};
 use metrics::{RouteMetrics, SharedMetrics};
+use request_id::RequestId;
 use request_scope::RequestScope;
 use security_headers::SecurityHeaders;
+
+/// Number of headers of a rejection.
+const REJECTION_HEADERS: usize = 9;
 
 /// Function that is called with the span and the trace context of every request. Exporters use it to set the parent span.
 pub type AdoptContext = fn(&Span, &TraceContext);
@@ -49,6 +56,7 @@ pub(crate) struct Shared {
     trace_ids: Entropy,
     auth: Authenticator,
     cache: CatalogCache,
+    guard: Guard,
     limiter: Limiter,
     route_limits: Vec<RouteLimit>,
     proxies: TrustedProxies,
@@ -67,7 +75,7 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn new(
         config: HttpConfig,
-        (auth, cache): (Authenticator, CatalogCache),
+        (auth, cache, guard): (Authenticator, CatalogCache, Guard),
         (limiter, route_limits): (Limiter, Vec<RouteLimit>),
         clock: Clock,
         entropy: &Entropy,
@@ -82,6 +90,7 @@ impl Shared {
             trace_ids,
             auth,
             cache,
+            guard,
             limiter,
             route_limits,
             proxies: TrustedProxies::new(config.trusted_proxies.clone(), config.forwarded_header),
@@ -109,7 +118,7 @@ impl Shared {
 
     /// Returns the rate limits of a route. Probes are not limited, because an orchestrator restarts a server whose probes fail.
     /// A probe with credentials is limited, because a client could guess them.
-    pub(crate) fn route_limits_for(
+    fn route_limits_for(
         &self,
         method: &str,
         path: &str,
@@ -129,6 +138,8 @@ impl Shared {
 pub(crate) enum RouteKind {
     /// Limited in concurrency and time.
     Ordinary,
+    /// Like `Ordinary`, but most requests need no statement of their own. The handler takes a slot of the adaptive limit if necessary.
+    Light,
     /// Like `Ordinary`, but waiting is expected, so that slow requests are not logged.
     LongPoll,
     /// Limited in concurrency until the end of the response body. It has a stall timeout for the client instead of a timeout.
@@ -146,7 +157,7 @@ impl RouteKind {
     fn is_long(self) -> bool {
         match self {
             Self::LongPoll | Self::Stream | Self::Upload | Self::Download => true,
-            Self::Ordinary | Self::Probe => false,
+            Self::Ordinary | Self::Light | Self::Probe => false,
         }
     }
 }
@@ -160,25 +171,38 @@ pub(crate) struct Route {
     span_name: String,
     access: Access,
     kind: RouteKind,
+    class: Class,
+    /// Whether the route changes the catalogue or the stock.
+    changes_shop: bool,
+    /// `None` if mitigations cannot limit the route.
+    traffic: Option<Arc<stanchion_guard::Route>>,
     metrics: RouteMetrics,
     limits: RouteLimits,
 }
 
 impl Route {
     pub(crate) fn new(
-        method: &'static str,
-        path: &str,
+        shared: &Shared,
+        (method, path): (&'static str, &str),
         access: Access,
         kind: RouteKind,
-        limits: RouteLimits,
+        class: Class,
     ) -> Self {
+        let name = format!("{method} {path}");
+        let is_of_shop = matches!(
+            access.scope(),
+            Some(Scope::CatalogRead | Scope::CatalogWrite | Scope::StockWrite)
+        );
         Self {
             path: path.to_owned(),
-            span_name: format!("{method} {path}"),
+            traffic: shared.guard.mitigations.route(name.clone(), class),
+            span_name: name,
             access,
             kind,
+            class,
+            changes_shop: is_of_shop && method != "GET",
             metrics: RouteMetrics::new(method, path),
-            limits,
+            limits: shared.route_limits_for(method, path, kind, access),
         }
     }
 }
@@ -195,9 +219,19 @@ pub(crate) async fn handle(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let scope = RequestScope::begin(&envelope.shared, &envelope.route, &request);
+    let Envelope { shared, route } = &envelope;
+    let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
+    let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
+    let address = shared.proxies.client(peer, request.headers());
+    let id = auth::client_id(address, request.headers());
+    let permits = match envelope.admit(&request, id) {
+        Ok(permits) => permits,
+        Err(overloaded) => return envelope.reject(&request, &overloaded),
+    };
+    let scope = RequestScope::begin(shared, route, &request, address);
     request.extensions_mut().insert(scope.trace);
-    let response = envelope.answer(next, request, scope.client);
+    // Boxed, because the large state of this future would otherwise be copied for rejected requests, too.
+    let response = Box::pin(envelope.answer(next, request, (address, id), permits));
     let response = response.instrument(scope.span.clone()).await;
     scope.finish(response)
 }
@@ -219,22 +253,47 @@ impl Envelope {
     /// Middleware for [`handle_preflight`]. Preflights have no rate limits, because browsers add them to other requests.
     pub(crate) fn for_preflights(shared: Arc<Shared>) -> Self {
         let (method, path) = ("OPTIONS", "preflight");
-        let limits = RouteLimits::new(&[], method, path);
-        let route = Route::new(method, path, Access::Open, RouteKind::Ordinary, limits);
+        let route = Route {
+            limits: RouteLimits::new(&[], method, path),
+            traffic: None,
+            ..Route::new(
+                &shared,
+                (method, path),
+                Access::Open,
+                RouteKind::Light,
+                Class::Sales,
+            )
+        };
         Self {
             shared,
             route: Arc::new(route),
         }
     }
 
-    async fn answer(&self, next: Next, request: Request, client: IpAddr) -> Response {
-        let permits = match self.admit(&request) {
-            Ok(permits) => permits,
-            Err(overloaded) => {
-                self.shared.metrics.refused.increment(1);
-                return overloaded.into_response();
-            }
-        };
+    /// Rejects a request at the lowest possible cost: without authentication, a trace and a log line.
+    fn reject(&self, request: &Request, problem: &Problem) -> Response {
+        let status = problem.kind().status();
+        self.shared.metrics.refused.increment(1);
+        self.route.metrics.count(status);
+        let id = RequestId::of(request.headers(), &self.shared.ids);
+        let mut response = Response::new(Body::from(problem.to_json(id.as_str())));
+        *response.status_mut() = status;
+        let headers = response.headers_mut();
+        headers.reserve(REJECTION_HEADERS);
+        headers.insert(CONTENT_TYPE, const { HeaderValue::from_static(MEDIA_TYPE) });
+        headers.insert(RETRY_AFTER, const { HeaderValue::from_static("1") });
+        headers.insert(request_id::FIELD, id.header());
+        self.shared.security.add(headers);
+        response
+    }
+
+    async fn answer(
+        &self,
+        next: Next,
+        request: Request,
+        client: (IpAddr, ClientId),
+        permits: Permits,
+    ) -> Response {
         let work = self.work(next, request, client);
         let work = AssertUnwindSafe(work).catch_unwind();
         let finished = match self.route.kind {
@@ -250,16 +309,27 @@ impl Envelope {
 
     /// Authenticates the caller, checks the rate limits and calls the handler. Rate limits are checked before a request with
     /// invalid credentials is rejected, so that guessing credentials is limited too.
-    async fn work(&self, next: Next, request: Request, client: IpAddr) -> Response {
+    async fn work(
+        &self,
+        next: Next,
+        request: Request,
+        (client, id): (IpAddr, ClientId),
+    ) -> Response {
         let (auth, limiter) = (&self.shared.auth, &self.shared.limiter);
         let limits = ClientLimits {
             limits: &self.route.limits,
             limiter,
         };
         let admitted = auth.admit(self.route.access, request.headers(), client, Some(limits));
-        let (caller, refusal) = admitted.await;
+        let (mut caller, refusal) = admitted.await;
+        caller.id = id;
+        let is_operator = self.route.access == Access::Operator && refusal.is_none();
         let cost = limits::cost(request.uri());
-        let headers = match self.route.limits.check(limiter, &caller, cost).await {
+        let limited = match is_operator {
+            true => LimitResult::Allowed(LimitHeaders::default()),
+            false => self.route.limits.check(limiter, &caller, cost).await,
+        };
+        let headers = match limited {
             LimitResult::Allowed(headers) => headers,
             LimitResult::Denied(problem, headers) => {
                 let mut refused = problem.into_response();
@@ -279,11 +349,14 @@ impl Envelope {
         if let Err(problem) = body::check_encoding(&request) {
             return ([(ACCEPT_ENCODING, "identity")], problem).into_response();
         }
+        let slot = match self.guard(&caller).await {
+            Ok(slot) => slot,
+            Err(problem) => return problem.into_response(),
+        };
         let kind = self.route.kind;
         let permit = match kind {
             RouteKind::Stream | RouteKind::Upload => {
                 let Some(permit) = self.shared.caller_streams.try_acquire(caller.key()) else {
-                    self.shared.metrics.refused.increment(1);
                     let why = "these credentials have the maximum number of open streams";
                     let problem = Problem::new(ProblemKind::Overloaded).detail(why);
                     return problem.into_response();
@@ -301,6 +374,9 @@ impl Envelope {
             Some(authority) => authority.run(next, request).await,
             None => next.run(request).await,
         };
+        if let Some(slot) = slot {
+            guard::finish(slot, response.status());
+        }
         if self.route.access == Access::Key(Scope::CatalogWrite) {
             self.update_cache(response.status()).await;
         }
@@ -308,6 +384,22 @@ impl Envelope {
             Some(permit) => GuardedBody::attach(response, permit),
             None => response,
         }
+    }
+
+    /// Applies mitigations, and waits for a slot of the adaptive limit. This follows authentication and rate limits, so that a request
+    /// holds no slot while it waits for the issuer or for Redis.
+    async fn guard(&self, caller: &Caller) -> Result<Option<Slot<'_>>, Problem> {
+        let (guard, route) = (&self.shared.guard, &self.route);
+        if let Some(traffic) = &route.traffic {
+            guard.check_limits(traffic, caller)?;
+        }
+        if route.changes_shop {
+            guard.require_default(&Switch::ReadOnly)?;
+        }
+        Ok(match route.kind {
+            RouteKind::Ordinary => Some(guard.shedder.admit(route.class, caller.id).await?),
+            _ => None,
+        })
     }
 
     /// Applies a write to the cache before the client learns of it, so that its next read contains the write. This is also needed
@@ -327,7 +419,9 @@ impl Envelope {
     fn keep(&self, response: Response, permits: Permits) -> Response {
         let within = self.shared.config.request_timeout();
         match self.route.kind {
-            RouteKind::Probe | RouteKind::Ordinary | RouteKind::LongPoll => response,
+            RouteKind::Probe | RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => {
+                response
+            }
             RouteKind::Stream | RouteKind::Upload => {
                 StallTimeout::apply(GuardedBody::attach(response, permits), within, false)
             }
@@ -343,11 +437,11 @@ impl Envelope {
     ///
     /// # Errors
     /// `overloaded`.
-    fn admit(&self, request: &Request) -> Result<Permits, Problem> {
+    fn admit(&self, request: &Request, client: ClientId) -> Result<Permits, Problem> {
         let shared = &self.shared;
         let special = match self.route.kind {
             RouteKind::Probe => return Ok([None, None]),
-            RouteKind::Ordinary | RouteKind::LongPoll => None,
+            RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => None,
             RouteKind::Stream => Some(&shared.streams),
             RouteKind::Upload => Some(&shared.uploads),
             RouteKind::Download => Some(&shared.downloads),
@@ -356,8 +450,17 @@ impl Envelope {
             let why = "the server has the maximum number of connections";
             return Err(Problem::new(ProblemKind::Overloaded).detail(why));
         }
+        let (shedder, class) = (&shared.guard.shedder, self.route.class);
+        // Cached products and pictures stay available while the reads of the database are overloaded.
+        if class > Class::Reads {
+            shedder.check(class, client)?;
+        }
         let special = special.map(Admission::try_acquire).transpose()?;
-        Ok([Some(shared.requests.try_acquire()?), special])
+        let permit = shared.requests.try_acquire_for(class);
+        Ok([
+            Some(permit.inspect_err(|_| shedder.count_rejection(class))?),
+            special,
+        ])
     }
 
     fn panicked(&self, panic: &(dyn Any + Send)) -> Response {
@@ -377,11 +480,11 @@ mod tests {
     use super::*;
     use crate::config::AuthConfig;
     use axum::Router;
-    use axum::body::Body;
     use axum::handler::Handler;
     use axum::middleware::from_fn_with_state;
     use stanchion_app::CatalogCacheConfig;
     use stanchion_catalog::Catalog;
+    use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
     use stanchion_limiter::port::{Memory, MemoryConfig};
     use stanchion_store::keys::Keys;
     use stanchion_store::{MIGRATIONS, Store, StoreConfig};
@@ -394,7 +497,10 @@ mod tests {
         let url = format!("sqlite:{}", folder.path().join("test.db").display());
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
-        store.migrate(&[MIGRATIONS]).await.unwrap();
+        store
+            .migrate(&[MIGRATIONS, stanchion_guard::MIGRATIONS])
+            .await
+            .unwrap();
         store.ready().await.unwrap();
         let keys = Keys::new(&store, Ids::new(clock.clone(), entropy.clone()));
         let catalog = Catalog::new(&store, Ids::new(clock.clone(), entropy.clone()));
@@ -403,16 +509,27 @@ mod tests {
         let auth = Authenticator::open(&config, keys, clock.clone()).await;
         let buckets = Memory::new(MemoryConfig::default(), clock.clone());
         let limits = (Limiter::new(Arc::new(buckets)), Vec::new());
+        let ids = Ids::new(clock.clone(), entropy.clone());
+        let mitigations = Mitigations::open(&store, ids, MitigationsConfig::new("test")).await;
+        let guard = Guard {
+            shedder: Arc::new(Shedder::new(&ShedderConfig::default(), clock.clone())),
+            mitigations: mitigations.unwrap(),
+        };
         let shared = Shared::new(
             HttpConfig::default(),
-            (auth.unwrap(), cache),
+            (auth.unwrap(), cache, guard),
             limits,
             clock,
             &entropy,
             None,
         );
-        let limits = RouteLimits::new(&[], "GET", "/test");
-        let route = Route::new("GET", "/test", Access::Open, RouteKind::Ordinary, limits);
+        let route = Route::new(
+            &shared,
+            ("GET", "/test"),
+            Access::Open,
+            RouteKind::Ordinary,
+            Class::Reads,
+        );
         let envelope = Envelope {
             shared: Arc::new(shared),
             route: Arc::new(route),

@@ -2,6 +2,7 @@
 
 mod app;
 mod catalog;
+mod guard;
 mod jobs;
 mod kind;
 mod limiter;

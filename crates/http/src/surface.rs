@@ -27,6 +27,7 @@ use crate::auth::{Access, Authenticator, Scope};
 use crate::cache_status::CACHE_STATUS;
 use crate::config::HttpConfig;
 use crate::envelope::{AdoptContext, Envelope, Shared, handle_preflight};
+use crate::guard::Guard;
 use crate::limits::RouteLimit;
 use crate::router;
 
@@ -54,6 +55,8 @@ pub struct Services {
     pub limits: Registry,
     /// Rate limits of routes, checked with the limiter of `limits`.
     pub route_limits: Vec<RouteLimit>,
+    /// Load shedding, switches and mitigations.
+    pub guard: Guard,
     /// Source of `/metrics`.
     pub prometheus: PrometheusHandle,
     /// Flag for a server that is stopping.
@@ -102,7 +105,11 @@ impl Surface {
         let app = App::new(Arc::clone(&services), &config);
         let shared = Arc::new(Shared::new(
             config,
-            (services.auth.clone(), services.cache.clone()),
+            (
+                services.auth.clone(),
+                services.cache.clone(),
+                services.guard.clone(),
+            ),
             (
                 services.limits.limiter().clone(),
                 services.route_limits.clone(),

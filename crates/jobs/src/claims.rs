@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 
-use crate::model::Claimed;
+use crate::model::{Claimed, QueueName};
 use crate::observe;
 use crate::port::{Claim, Holder, Ledger};
 use crate::share::Shares;
@@ -18,6 +18,8 @@ pub(crate) struct Claims<'a> {
     pub(crate) ledger: &'a dyn Ledger,
     pub(crate) clock: &'a Clock,
     pub(crate) shares: &'a Mutex<Shares>,
+    /// Queues of `shares` that are not paused.
+    pub(crate) queues: &'a [QueueName],
 }
 
 impl Claims<'_> {
@@ -29,14 +31,19 @@ impl Claims<'_> {
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Vec<Claimed>),
     ) -> Result<bool, StoreError> {
+        if self.queues.is_empty() {
+            return Ok(false);
+        }
         let shares = || self.shares.lock().unwrap_or_else(PoisonError::into_inner);
         let mut left = most;
         for _ in 0..MAX_CALLS {
             let began = self.clock.monotonic();
             let request = shares().request(left, began);
+            let mut quotas = request.quotas.clone();
+            quotas.retain(|quota| self.queues.contains(&quota.queue));
             let claim = Claim {
                 holder: holder(),
-                quotas: request.quotas.clone(),
+                quotas,
                 most: left,
                 starts,
             };

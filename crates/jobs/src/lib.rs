@@ -16,6 +16,7 @@ mod leases;
 pub mod load;
 mod model;
 mod observe;
+mod paused;
 pub mod port;
 pub mod queue_stats;
 pub mod remote;
@@ -37,6 +38,7 @@ pub use model::{
     Outcome, Policy, Priority, Progress, QueueName, Reason, RunAt, Settlement, Traceparent, Unique,
     UniqueScope, Worker,
 };
+pub use paused::PausedQueues;
 pub use port::{Ledger, MIGRATIONS, TOPIC, open};
 pub use schedule::Schedule;
 pub use states::{Event, State};

@@ -12,6 +12,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
+use crate::PausedQueues;
 use crate::claims::Claims;
 pub use crate::ending::AttemptEnd;
 use crate::ending::Decision;
@@ -53,6 +54,8 @@ pub struct RemoteConfig {
     pub ageing: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
+    /// Queues that appear empty at present.
+    pub paused: PausedQueues,
 }
 
 impl Default for RemoteConfig {
@@ -64,6 +67,7 @@ impl Default for RemoteConfig {
             max_waiting: 256,
             ageing: Duration::from_mins(1),
             rules: RescueRules::default(),
+            paused: PausedQueues::default(),
         }
     }
 }
@@ -246,7 +250,13 @@ impl RemoteWorkers {
 
     /// Claims a suspected job for a worker that runs nothing else, or otherwise jobs by their shares.
     async fn claim_now(&self, request: &ClaimRequest) -> Result<Vec<Claimed>, JobsError> {
+        let queues = self
+            .0
+            .config
+            .paused
+            .others(std::slice::from_ref(&request.queue));
         if request.alone
+            && !queues.is_empty()
             && let Some(suspected) = self.claim_suspected(request).await?
         {
             return Ok(vec![suspected]);
@@ -256,6 +266,7 @@ impl RemoteWorkers {
             ledger: &*self.0.ledger,
             clock: &self.0.clock,
             shares: &shares,
+            queues: &queues,
         };
         let (most, mut claimed) = (request.most.min(MAX_CLAIM), Vec::new());
         let take = |jobs| claimed.extend(jobs);

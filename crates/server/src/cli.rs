@@ -46,6 +46,7 @@ enum Command {
     Key(commands::key::Arguments),
     Media(commands::media::Arguments),
     Migrate(commands::migrate::Arguments),
+    Mitigate(commands::mitigate::Arguments),
     /// Render a picture for a worker process, which sends the request on standard input
     #[command(hide = true)]
     Render,
@@ -143,6 +144,7 @@ async fn dispatch(
         Command::Key(arguments) => commands::key::run(arguments, session).await,
         Command::Media(arguments) => commands::media::run(arguments, session).await,
         Command::Migrate(arguments) => commands::migrate::run(arguments, session).await,
+        Command::Mitigate(arguments) => commands::mitigate::run(arguments, session).await,
         Command::Render => render(),
         Command::Restore(arguments) => commands::restore::run(arguments, session).await,
         Command::Serve(arguments) => commands::serve::run(arguments, session, telemetry).await,

@@ -11,6 +11,7 @@ pub(crate) mod jobs;
 pub(crate) mod key;
 pub(crate) mod media;
 pub(crate) mod migrate;
+pub(crate) mod mitigate;
 mod open_files;
 mod progress;
 pub(crate) mod restore;

@@ -12,6 +12,7 @@ mod environment;
 mod error;
 mod feed;
 mod file;
+mod guard;
 mod jobs;
 mod limiter;
 mod media;
@@ -31,6 +32,7 @@ pub use database::{DatabaseSection, PoolerWord};
 pub use draft::Draft;
 pub use error::{ConfigError, Finding};
 pub use feed::FeedSection;
+pub use guard::GuardSection;
 pub use jobs::JobsSection;
 pub use limiter::{BackendWord, Callers, FallbackWord, LimitEntry, LimiterSection, Per, RateText};
 pub use media::MediaSection;
@@ -51,6 +53,8 @@ pub struct Config {
     pub auth: AuthConfig,
     /// Rate limits.
     pub limiter: LimiterSection,
+    /// Load shedding and mitigations.
+    pub guard: GuardSection,
     /// The change feed.
     pub feed: FeedSection,
     /// The cache of products and lists.
@@ -85,6 +89,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         DatabaseSection::KEYS,
         AuthConfig::KEYS,
         LimiterSection::KEYS,
+        GuardSection::KEYS,
         FeedSection::KEYS,
         CacheSection::KEYS,
         StockSection::KEYS,

@@ -8,6 +8,7 @@ pub(crate) mod demo_data;
 pub(crate) mod demo_pictures;
 mod disks;
 pub(crate) mod fleet;
+pub(crate) mod guard;
 pub(crate) mod jobs;
 pub(crate) mod limits;
 pub(crate) mod peers;

@@ -23,6 +23,13 @@ const HASH_CONTEXT: &str = "stanchion 2026-11 api key hash";
 const RETRY: Duration = Duration::from_millis(50);
 /// Largest number of keys that one statement lists or revokes.
 const MAX_DESCENDANTS: u32 = 1_000;
+/// Scope of the keys that each server loads before their first use.
+pub const OPERATOR_SCOPE: &str = "ops";
+/// Largest number of these keys.
+const MAX_OPERATORS: u32 = 100;
+/// Longest wait of an operator for the database, and validity of the key during an outage.
+const OPERATOR_TIMEOUT: Duration = Duration::from_millis(500);
+const OPERATOR_VALIDITY: Duration = Duration::from_hours(24);
 
 /// A stored API key, without its secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,6 +114,7 @@ pub struct Keys {
     ids: Ids,
     cache: Cache,
     hash_key: [u8; 32],
+    read_validity: Duration,
 }
 
 impl Keys {
@@ -119,13 +127,14 @@ impl Keys {
             ids,
             cache: Cache::new(store.clock().clone()),
             hash_key,
+            read_validity: Duration::ZERO,
         }
     }
 
     /// Sets the time for which [`Keys::verify_read`] accepts known keys while the database is unavailable. The default is zero.
     #[must_use]
     pub fn valid_in_outage(mut self, validity: Duration) -> Self {
-        self.cache.outage_validity = validity;
+        self.read_validity = validity;
         self
     }
 
@@ -145,15 +154,19 @@ impl Keys {
         if let Some(known) = self.cache.get(id, with_secret) {
             return Ok(known);
         }
+        Ok(with_secret(self.load(id).await?.as_ref()))
+    }
+
+    /// Reads a valid key from the database into the cache.
+    async fn load(&self, id: Uuid) -> Result<Option<Arc<KeyRecord>>, StoreError> {
         let generation = self.cache.generation();
         let Some((record, remaining)) = rows::find_live(&self.store, id).await? else {
             self.cache.put_invalid(generation, id);
             return Ok(None);
         };
         let record = Arc::new(record);
-        let verified = with_secret(Some(&record));
-        self.cache.put(generation, record, remaining);
-        Ok(verified)
+        self.cache.put(generation, Arc::clone(&record), remaining);
+        Ok(Some(record))
     }
 
     /// Like [`Keys::verify`], for requests that only read. While the database is unavailable, it accepts keys that this server has
@@ -167,14 +180,31 @@ impl Keys {
         secret: &[u8; 32],
     ) -> Result<Option<Arc<KeyRecord>>, StoreError> {
         let verified = self.verify(id, secret).await;
-        if verified.is_ok() {
-            return verified;
+        verified.or_else(|error| {
+            self.verify_in_outage(id, secret, self.read_validity)
+                .map(Some)
+                .ok_or(error)
+        })
+    }
+
+    /// Like [`Keys::verify_read`], for an operator during an outage of up to 24 hours. The newest 100 keys with [`OPERATOR_SCOPE`] are
+    /// known before their first use. A known key waits for the database for 500 ms at most.
+    ///
+    /// # Errors
+    /// Errors of the database for all other keys.
+    pub async fn verify_operator(
+        &self,
+        id: Uuid,
+        secret: &[u8; 32],
+    ) -> Result<Option<Arc<KeyRecord>>, StoreError> {
+        let known = || self.verify_in_outage(id, secret, OPERATOR_VALIDITY);
+        let verify = self.verify(id, secret);
+        if known().is_none() {
+            return verify.await;
         }
-        let hash = self.hash(secret);
-        let known = self.cache.get_in_outage(id);
-        match known.filter(|key| bool::from(key.hash.ct_eq(&hash))) {
-            Some(key) => Ok(Some(key)),
-            None => verified,
+        match tokio::time::timeout(OPERATOR_TIMEOUT, verify).await {
+            Ok(Ok(verified)) => Ok(verified),
+            Ok(Err(_)) | Err(_) => Ok(known()),
         }
     }
 
@@ -266,6 +296,7 @@ impl Keys {
     /// Errors of the database at the start.
     pub async fn follow(&self) -> Result<std::convert::Infallible, StoreError> {
         let mut tail = self.store.tail("keys", Start::Now).await?;
+        let mut has_operators = false;
         loop {
             let polled_at = self.store.clock().monotonic();
             match tail.poll().await {
@@ -278,12 +309,35 @@ impl Keys {
                     let changed: Vec<Uuid> = changes.filter_map(|c| c.key.parse().ok()).collect();
                     self.cache.remove(&changed);
                     self.cache.confirm(polled_at);
+                    if !has_operators || polled.lagged || !changed.is_empty() {
+                        has_operators = self.load_operators().await.is_ok();
+                    }
                     tail.wait().await;
                 }
                 // The tail has logged the error.
                 Err(_) => tokio::time::sleep(RETRY).await,
             }
         }
+    }
+
+    async fn load_operators(&self) -> Result<(), StoreError> {
+        for id in rows::with_scope(&self.store, OPERATOR_SCOPE, MAX_OPERATORS).await? {
+            if self.cache.get_in_outage(id, OPERATOR_VALIDITY).is_none() {
+                self.load(id).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Verifies a key by the cache alone.
+    fn verify_in_outage(
+        &self,
+        id: Uuid,
+        secret: &[u8; 32],
+        validity: Duration,
+    ) -> Option<Arc<KeyRecord>> {
+        let known = self.cache.get_in_outage(id, validity);
+        known.filter(|key| bool::from(key.hash.ct_eq(&self.hash(secret))))
     }
 
     fn hash(&self, secret: &[u8; 32]) -> [u8; 32] {

@@ -12,6 +12,8 @@ pub enum Access {
     AnonymousRead(Scope),
     /// Credentials with the scope.
     Key(Scope),
+    /// Credentials with the scope `ops`. They are accepted without the database, and have no rate limits.
+    Operator,
 }
 
 impl Access {
@@ -21,6 +23,7 @@ impl Access {
         match self {
             Self::Open => None,
             Self::AnonymousRead(scope) | Self::Key(scope) => Some(scope),
+            Self::Operator => Some(Scope::Ops),
         }
     }
 }
@@ -31,6 +34,7 @@ impl fmt::Display for Access {
             Self::Open => f.write_str("open"),
             Self::AnonymousRead(scope) => write!(f, "anonymous or {scope}"),
             Self::Key(scope) => write!(f, "{scope}"),
+            Self::Operator => Scope::Ops.fmt(f),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use stanchion_catalog::{Product, Status};
+use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
 use stanchion_store::keys::KeyCreator;
 
@@ -20,6 +21,8 @@ pub struct Caller {
     pub scopes: ScopeSet,
     /// Client address, as reported by trusted proxies.
     pub client: IpAddr,
+    /// Identity for load shedding. The middleware sets it.
+    pub(crate) id: ClientId,
 }
 
 /// Identity of a caller.
@@ -39,6 +42,7 @@ impl Caller {
             identity: Identity::Anonymous,
             scopes: ScopeSet::default(),
             client,
+            id: ClientId::default(),
         }
     }
 

@@ -31,7 +31,7 @@ pub enum Scope {
     ChangesRead,
     /// Read `/metrics`.
     MetricsRead,
-    /// Operate the service, for example manage API keys.
+    /// Operate the service, for example manage API keys and mitigations.
     Ops,
 }
 
@@ -72,7 +72,7 @@ impl Scope {
             Self::LimitsAdmin => "limits:admin",
             Self::ChangesRead => "changes:read",
             Self::MetricsRead => "metrics:read",
-            Self::Ops => "ops",
+            Self::Ops => stanchion_store::keys::OPERATOR_SCOPE,
         }
     }
 }

@@ -51,6 +51,8 @@ sets! {
     StockProblems = [InvalidJson, StockOutOfBounds, StockContended, PreconditionFailed, PayloadTooLarge, UnsupportedMediaType, Validation, IdempotencyKeyReused];
     /// Problems of creating or updating a rate limit.
     LimitProblems = [InvalidJson, NotFound, LimitIsFixed, TooManyLimits, PreconditionFailed, PayloadTooLarge, UnsupportedMediaType, Validation];
+    /// Problems of starting a mitigation or setting a switch.
+    MitigationProblems = [InvalidJson, NotFound, MitigationConflict, PayloadTooLarge, UnsupportedMediaType, Validation];
     /// Problems of checking rate limits.
     CheckProblems = [InvalidJson, NotFound, PayloadTooLarge, UnsupportedMediaType, Validation, CostAboveBurst];
     /// Problems of enqueuing a job.

@@ -5,10 +5,10 @@ use stanchion_app::{ListKey, json};
 use stanchion_catalog::Category;
 use utoipa::ToSchema;
 
-use super::products::list::freshness;
+use super::products::list::cached_list;
 use crate::app::App;
 use crate::auth::Caller;
-use crate::cache_status::{self, NoCache};
+use crate::cache_status::NoCache;
 use crate::problem::Problem;
 
 /// List of categories.
@@ -36,7 +36,5 @@ pub(crate) async fn list_categories(
             json(&CategoryList { items })
         }
     };
-    let freshness = freshness(&caller, &no_cache);
-    let found = app.cache.list(&ListKey::Categories, freshness, load);
-    Ok(cache_status::list(found.await?))
+    cached_list(&app, &caller, &no_cache, &ListKey::Categories, load).await
 }

@@ -6,6 +6,7 @@ use axum::http::header::{
 };
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use stanchion_guard::Switch;
 use stanchion_store::objects::{Found, Wanted};
 
 use crate::app::App;
@@ -61,6 +62,7 @@ pub(crate) async fn get_rendition(
     headers: HeaderMap,
     IfNoneMatch(known): IfNoneMatch,
 ) -> Result<Response, Problem> {
+    app.guard.require_default(&Switch::Renditions)?;
     let tag = ETag::new(format_args!("{name}"));
     let is_known = known.is_some_and(|known| known.has(&tag));
     // `If-None-Match` takes precedence over `Range` (RFC 9110 §13.2.2), and HEAD ignores `Range` (§14.2).

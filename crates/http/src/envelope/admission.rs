@@ -3,6 +3,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use metrics::Gauge;
+use stanchion_guard::Class;
 
 use crate::problem::{Problem, ProblemKind};
 
@@ -36,8 +37,20 @@ impl Admission {
     /// # Errors
     /// `overloaded`.
     pub(crate) fn try_acquire(&self) -> Result<Permit, Problem> {
+        self.try_acquire_below(self.0.max)
+    }
+
+    /// Acquires a permit from the share of a class.
+    ///
+    /// # Errors
+    /// `overloaded`.
+    pub(crate) fn try_acquire_for(&self, class: Class) -> Result<Permit, Problem> {
+        self.try_acquire_below(class.share_of(self.0.max))
+    }
+
+    fn try_acquire_below(&self, max: usize) -> Result<Permit, Problem> {
         let before = self.0.active.fetch_add(1, Ordering::AcqRel);
-        if before >= self.0.max {
+        if before >= max {
             self.0.active.fetch_sub(1, Ordering::AcqRel);
             let why = format!(
                 "the server has the maximum number of concurrent {}",
@@ -120,6 +133,16 @@ mod tests {
         assert!(first.is_ok() && second.is_ok() && admission.try_acquire().is_err());
         drop(first);
         assert!(admission.try_acquire().is_ok());
+    }
+
+    #[test]
+    fn each_class_has_permits_after_the_lower_ones_have_used_theirs() {
+        let admission = Admission::new("requests", 100, Gauge::noop());
+        let mut permits = Vec::new();
+        for (class, open) in Class::ALL.into_iter().rev().zip([70, 75, 85, 90, 100, 116]) {
+            permits.extend(std::iter::from_fn(|| admission.try_acquire_for(class).ok()));
+            assert_eq!(permits.len(), open, "{class:?}");
+        }
     }
 
     #[test]

@@ -33,6 +33,11 @@ impl RouteMetrics {
 
     pub(crate) fn record(&self, status: StatusCode, took: Duration) {
         self.duration.record(took.as_secs_f64());
+        self.count(status);
+    }
+
+    /// Counts a request without its duration. Fast rejections would hide the latency of the other requests.
+    pub(crate) fn count(&self, status: StatusCode) {
         let place = usize::from(status.as_u16().saturating_sub(100)).min(STATUSES - 1);
         self.by_status[place]
             .get_or_init(|| self.counter(status))

@@ -1,9 +1,8 @@
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::Arc;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{ConnectInfo, Request};
+use axum::extract::Request;
 use axum::http::header::{CONTENT_TYPE, USER_AGENT};
 use axum::http::{HeaderName, HeaderValue, Version};
 use axum::response::Response;
@@ -12,7 +11,7 @@ use tracing::field::Empty;
 
 use super::request_id::{self, RequestId};
 use super::{Route, RouteKind, Shared};
-use crate::problem::{self, Problem};
+use crate::problem::{self, Problem, ProblemKind};
 use crate::trace_context::{TraceContext, TraceText};
 
 const TRACE_RESPONSE: HeaderName = HeaderName::from_static("traceresponse");
@@ -20,26 +19,27 @@ const TRACE_RESPONSE: HeaderName = HeaderName::from_static("traceresponse");
 /// Id, trace and timing of one request.
 ///
 /// If it is dropped before `finish`, the client has disconnected. This is counted.
-pub(super) struct RequestScope {
-    shared: Arc<Shared>,
-    route: Arc<Route>,
+pub(super) struct RequestScope<'a> {
+    shared: &'a Shared,
+    route: &'a Route,
     started: Duration,
     id: RequestId,
     pub(super) trace: TraceText,
     finished: bool,
     pub(super) span: Span,
-    pub(super) client: IpAddr,
 }
 
-impl RequestScope {
-    pub(super) fn begin(shared: &Arc<Shared>, route: &Arc<Route>, request: &Request) -> Self {
+impl<'a> RequestScope<'a> {
+    pub(super) fn begin(
+        shared: &'a Shared,
+        route: &'a Route,
+        request: &Request,
+        client: IpAddr,
+    ) -> Self {
         let headers = request.headers();
         let id = RequestId::of(headers, &shared.ids);
         let context = TraceContext::of(headers, &shared.trace_ids);
         let trace = context.text();
-        let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
-        let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
-        let client = shared.proxies.client(peer, headers);
         let span = tracing::info_span!(
             "http.request",
             otel.name = route.span_name,
@@ -60,13 +60,12 @@ impl RequestScope {
         }
         Self {
             started: shared.clock.monotonic(),
-            shared: Arc::clone(shared),
-            route: Arc::clone(route),
+            shared,
+            route,
             id,
             trace,
             finished: false,
             span,
-            client,
         }
     }
 
@@ -75,7 +74,14 @@ impl RequestScope {
         self.finished = true;
         let problem = take_problem(&mut response);
         let took = self.shared.clock.monotonic().saturating_sub(self.started);
-        self.route.metrics.record(response.status(), took);
+        let kind = problem.as_ref().map(Problem::kind);
+        if kind == Some(ProblemKind::Overloaded) {
+            self.shared.metrics.refused.increment(1);
+        }
+        match is_rejection(problem.as_ref()) {
+            true => self.route.metrics.count(response.status()),
+            false => self.route.metrics.record(response.status(), took),
+        }
         self.span
             .record("http.response.status_code", response.status().as_u16());
         if let Some(problem) = &problem {
@@ -97,7 +103,9 @@ impl RequestScope {
         let status = response.status().as_u16();
         let duration_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         let detail = problem.and_then(Problem::detail_text);
-        if response.status().is_server_error() {
+        if is_rejection(problem) {
+            tracing::debug!(status, detail, "request");
+        } else if response.status().is_server_error() {
             tracing::warn!(status, duration_ms, detail, "request failed");
         } else if took > self.shared.config.slow_request() && self.route.kind != RouteKind::LongPoll
         {
@@ -108,12 +116,20 @@ impl RequestScope {
     }
 }
 
-impl Drop for RequestScope {
+impl Drop for RequestScope<'_> {
     fn drop(&mut self) {
         if !self.finished {
             self.shared.metrics.abandoned.increment(1);
         }
     }
+}
+
+/// Whether the server has rejected a request to reduce its load. A log line for each of them would add load.
+fn is_rejection(problem: Option<&Problem>) -> bool {
+    matches!(
+        problem.map(Problem::kind),
+        Some(ProblemKind::Overloaded | ProblemKind::SwitchedOff)
+    )
 }
 
 /// Removes the problem from an error response. Errors of the web framework are converted to a problem with the same status.

@@ -69,6 +69,8 @@ kinds! {
     LimitIsFixed = "limit-is-fixed", CONFLICT, "Limit set by the configuration file";
     /// The maximum number of stored limits is reached.
     TooManyLimits = "too-many-limits", CONFLICT, "Too many limits";
+    /// The mitigation contradicts another one, or there are too many.
+    MitigationConflict = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
     /// The product has the maximum number of pictures.
     TooManyPictures = "too-many-pictures", CONFLICT, "Too many pictures";
     /// The lease has expired, or the job has ended.
@@ -109,12 +111,14 @@ kinds! {
     QuotaExceeded = "quota-exceeded", TOO_MANY_REQUESTS, "Rate limit exceeded";
     /// An unexpected error occurred.
     Internal = "internal", INTERNAL_SERVER_ERROR, "Internal server error";
-    /// The server has reached its maximum number of concurrent requests.
+    /// The server has rejected the request in favour of others.
     Overloaded = "overloaded", SERVICE_UNAVAILABLE, "Server overloaded";
     /// The request exceeded its time limit.
     DeadlineExceeded = "deadline-exceeded", SERVICE_UNAVAILABLE, "Request took too long";
     /// The database or another service is unavailable or busy.
     Unavailable = "unavailable", SERVICE_UNAVAILABLE, "Service unavailable";
+    /// An operator has disabled the feature; `switch` is its name.
+    SwitchedOff = "switched-off", SERVICE_UNAVAILABLE, "Feature switched off";
     /// The disk of the database is full.
     StorageFull = "storage-full", INSUFFICIENT_STORAGE, "Storage full";
 }
@@ -133,6 +137,7 @@ impl ProblemKind {
             Self::Overloaded => Some("the server is handling too many requests"),
             Self::DeadlineExceeded => Some("the request exceeded its time limit"),
             Self::Unavailable => Some("a service that this server needs is unavailable or busy"),
+            Self::SwitchedOff => Some("an operator has disabled this kind of request"),
             Self::StorageFull => Some("the disk is full"),
             _ => None,
         }

@@ -30,6 +30,7 @@ mod conditional;
 mod cors;
 mod documents;
 mod grpc;
+mod guard;
 mod http2;
 mod jobs;
 mod keys;

@@ -9,9 +9,11 @@ use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion_app::{CatalogCache, CatalogCacheConfig, PictureSettings, Pictures, Sales};
 use stanchion_catalog::Catalog;
+use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
 use stanchion_http::auth::{ApiKey, Authenticator, Scope};
 use stanchion_http::{
-    AuthConfig, Drained, Draining, HttpConfig, Listener, RouteInfo, RouteLimit, Services, Surface,
+    AuthConfig, Drained, Draining, Guard, HttpConfig, Listener, RouteInfo, RouteLimit, Services,
+    Surface,
 };
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
 use stanchion_jobs::{Jobs, Ledger};
@@ -69,6 +71,7 @@ pub(crate) struct World {
     pub(crate) stock: Stock,
     pub(crate) ledger: Arc<dyn Ledger>,
     pub(crate) limits: Registry,
+    pub(crate) guard: Guard,
     pub(crate) routes: Vec<RouteInfo>,
     pub(crate) draining: Draining,
     pub(crate) stop: CancellationToken,
@@ -109,7 +112,9 @@ impl World {
         let (ledger, media) = (stanchion_jobs::open(&store), TempDir::new().unwrap());
         let jobs = Jobs::new(Arc::clone(&ledger), ids);
         let pictures = pictures(&store, &catalog, &jobs, &media, options.rendition_bytes);
+        let guard = guard(&store, &options.http, &stop).await;
         let services = Services {
+            guard: guard.clone(),
             cache: cache(&store, &catalog, &options.cache, &stop),
             sales: Sales::new(store.clone(), catalog.clone(), stock.clone(), clock.clone()),
             store: store.clone(),
@@ -129,10 +134,7 @@ impl World {
             adopt_context: None,
         };
         let scheme = if options.http.tls() { "https" } else { "http" };
-        let loopback = "127.0.0.1:0".parse().unwrap();
-        let listener = Listener::bind(loopback, &options.http).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let listener = listener.announce(draining.clone());
+        let (listener, address) = listen(&options.http, &draining).await;
         let surface = Surface::new(options.http, services, options.metrics_apart).unwrap();
         let served = tokio::spawn(listener.serve(surface.router, stop.clone()));
         Self {
@@ -144,6 +146,7 @@ impl World {
             stock,
             ledger,
             limits,
+            guard,
             routes: surface.routes,
             draining,
             stop,
@@ -280,6 +283,13 @@ pub(crate) async fn problem(response: Response, name: &str) -> Value {
     problem
 }
 
+async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr) {
+    let loopback = "127.0.0.1:0".parse().unwrap();
+    let listener = Listener::bind(loopback, http).await.unwrap();
+    let address = listener.local_addr().unwrap();
+    (listener.announce(draining.clone()), address)
+}
+
 fn remote_workers(
     ledger: &Arc<dyn Ledger>,
     clock: &Clock,
@@ -292,6 +302,25 @@ fn remote_workers(
     };
     let (ledger, stop) = (Arc::clone(ledger), stop.clone());
     RemoteWorkers::new(ledger, config, clock.clone(), entropy.clone(), stop)
+}
+
+/// Guard that follows the mitigations until `stop`.
+async fn guard(store: &Store, http: &HttpConfig, stop: &CancellationToken) -> Guard {
+    let ids = Ids::new(Clock::system(), Entropy::system());
+    let config = MitigationsConfig::new(ids.next().to_string());
+    let mitigations = Mitigations::open(store, ids, config).await.unwrap();
+    let follow = mitigations.clone();
+    let follow = async move { follow.follow().await };
+    tokio::spawn(stop.clone().run_until_cancelled_owned(follow));
+    let config = ShedderConfig {
+        max_in_flight: http.max_in_flight,
+        ..ShedderConfig::default()
+    };
+    let shedder = Arc::new(Shedder::new(&config, Clock::system()));
+    Guard {
+        shedder,
+        mitigations,
+    }
 }
 
 /// Cache that follows the change feed until `stop`.
@@ -370,6 +399,7 @@ pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -
             stanchion_stock::MIGRATIONS,
             stanchion_jobs::MIGRATIONS,
             registry::MIGRATIONS,
+            stanchion_guard::MIGRATIONS,
         ])
         .await
         .unwrap();

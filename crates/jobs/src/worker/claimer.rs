@@ -130,6 +130,7 @@ impl Claimer {
             ledger: &**shared.ledger(),
             clock: &shared.runner.clock,
             shares: &self.shares,
+            queues: &shared.config().open_queues(),
         };
         // If all of them fit, they start at once, and the database stores that with the claim.
         let starts = free.fits_all;
@@ -229,7 +230,7 @@ impl Claimer {
 
     /// Whether a suspected job waits; `false` if the database fails.
     async fn has_suspected(&self) -> bool {
-        let queues = self.shared.config().queues.clone();
+        let queues = self.shared.config().open_queues();
         let found = self.shared.ledger().has_suspected(queues).await;
         found.unwrap_or_else(|error| {
             observe::failed("has_suspected");
@@ -252,7 +253,7 @@ impl Claimer {
 
     /// Claims a suspected job and runs it alone. Returns whether there was one.
     async fn run_one_suspected(&mut self) -> bool {
-        let (shared, queues) = (&self.shared, self.shared.config().queues.clone());
+        let (shared, queues) = (&self.shared, self.shared.config().open_queues());
         let claimed = match shared
             .ledger()
             .claim_suspected(queues, holder(shared))

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use crate::PausedQueues;
 use crate::model::{QueueName, Traceparent, Worker as Name};
 use crate::port::{RescueRules, Retention};
 use crate::work::Weight;
@@ -14,6 +15,8 @@ pub struct WorkerConfig {
     pub name: Name,
     /// Queues to claim from, in even turns.
     pub queues: Vec<QueueName>,
+    /// Queues that are skipped at present.
+    pub paused: PausedQueues,
     /// Maximum number of running jobs, at least 1.
     pub concurrency: usize,
     /// Resources for running jobs. A job that needs more than all of them runs alone.
@@ -76,6 +79,7 @@ impl WorkerConfig {
         Self {
             name,
             queues,
+            paused: PausedQueues::default(),
             concurrency: 100,
             capacity: Weight {
                 cpu_millis: 1000,
@@ -94,6 +98,11 @@ impl WorkerConfig {
             maintenance: Maintenance::default(),
             link_trace: None,
         }
+    }
+
+    /// Returns the queues that are not paused.
+    pub(crate) fn open_queues(&self) -> Vec<QueueName> {
+        self.paused.others(&self.queues)
     }
 
     /// Returns the interval at which leases are renewed.

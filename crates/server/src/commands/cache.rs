@@ -7,7 +7,7 @@ use stanchion_app::CatalogCache;
 use stanchion_http::HttpConfig;
 use stanchion_kernel::Uuid;
 
-use super::serve::reachable;
+use super::serve::{own_url, reachable};
 use super::{Session, print, print_json};
 use crate::wiring::database;
 
@@ -95,10 +95,7 @@ async fn exposition(url: &str, is_own: bool, key: Option<String>) -> anyhow::Res
 fn metrics_url(server: &HttpConfig) -> String {
     match server.metrics_listen {
         Some(address) => format!("http://{}/metrics", reachable(address)),
-        None => {
-            let scheme = if server.tls() { "https" } else { "http" };
-            format!("{scheme}://{}/metrics", reachable(server.listen))
-        }
+        None => own_url(server) + "/metrics",
     }
 }
 

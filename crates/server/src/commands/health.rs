@@ -3,10 +3,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use stanchion_http::HttpConfig;
 
 use super::print;
-use super::serve::reachable;
+use super::serve::own_url;
 use crate::config::Config;
 
 /// Check the health of a running server, for container health checks
@@ -28,7 +27,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<ExitCode> {
     let (url, is_own) = match &arguments.url {
         Some(url) => (url.clone(), false),
-        None => (url(&load()?.server), true),
+        None => (own_url(&load()?.server) + "/readyz", true),
     };
     let client = reqwest::Client::builder()
         .timeout(Duration::from_millis(arguments.timeout_ms))
@@ -44,9 +43,4 @@ pub(crate) async fn run(
     }
     print("ok")?;
     Ok(ExitCode::SUCCESS)
-}
-
-fn url(server: &HttpConfig) -> String {
-    let scheme = if server.tls() { "https" } else { "http" };
-    format!("{scheme}://{}/readyz", reachable(server.listen))
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use stanchion_app::Pictures;
 use stanchion_catalog::Catalog;
 use stanchion_http::auth::ApiKey;
-use stanchion_http::{Drained, Draining};
+use stanchion_http::{Drained, Draining, HttpConfig};
 use stanchion_stock::Stock;
 use stanchion_store::keys::Keys;
 use tokio_util::sync::CancellationToken;
@@ -18,7 +18,7 @@ use crate::config::Config;
 use crate::telemetry::Telemetry;
 use crate::wiring::surface::{Listening, authenticator, surface};
 use crate::wiring::{
-    buckets, cache, database, demo_data, demo_pictures, jobs, limits, stock, upkeep,
+    buckets, cache, database, demo_data, demo_pictures, guard, jobs, limits, stock, upkeep,
 };
 
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM
@@ -60,7 +60,10 @@ pub(crate) async fn run(
     database::check_access(&store).await?;
     let (buckets, shared_buckets) = buckets::open(session, &store, local_buckets).await?;
     let stock = stock::stock(session, &store);
-    let queues = jobs::open(session, &store, &stop).await?;
+    let background = Background::new(session.clock.clone(), stop.child_token());
+    let role = listening.address.to_string();
+    let mitigations = guard::mitigations(&background, session, &store, &role).await?;
+    let queues = jobs::open(session, &store, &mitigations, &stop).await?;
     let catalog = Catalog::new(&store, session.ids.clone());
     let pictures = queues.pictures.clone();
     let auth = authenticator(session, &store).await?;
@@ -71,7 +74,6 @@ pub(crate) async fn run(
     } else {
         None
     };
-    let background = Background::new(session.clock.clone(), stop.child_token());
     let cache = cache::start(&background, session, &store, &catalog).await?;
     upkeep::start(
         &background,
@@ -85,22 +87,19 @@ pub(crate) async fn run(
         session,
         telemetry,
         (&store, stock, &queues, cache),
-        (auth, limits),
+        (auth, limits, guard::guard(session, &mitigations)),
         (&draining, &stop),
     )?;
     let worker = queues.start_inside(session, telemetry, stop.child_token())?;
     print(greeting(&listening, session, key))?;
     log_start(&listening, &session.config);
-    let announce = announce_stop(&stop, &draining);
-    let (drained, ()) = tokio::join!(
-        listening.serve(surface, limiter, &draining, stop.clone()),
-        announce
-    );
+    let serving = listening.serve(surface, limiter, &draining, stop.clone());
+    let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
     background.ended().await;
     if worker.await.is_err() {
         tracing::error!("the worker panicked; its jobs are retried when their leases expire");
     }
-    shared_buckets.end().await;
+    tokio::join!(shared_buckets.end(), mitigations.leave());
     report(drained);
     Ok(ExitCode::SUCCESS)
 }
@@ -167,6 +166,12 @@ fn greeting(listening: &Listening, session: &Session, key: Option<ApiKey>) -> St
         ));
     }
     text
+}
+
+/// URL of the API for clients on this machine.
+pub(super) fn own_url(server: &HttpConfig) -> String {
+    let scheme = if server.tls() { "https" } else { "http" };
+    format!("{scheme}://{}", reachable(server.listen))
 }
 
 /// Address of a listener for clients on this machine: loopback if the listener has an unspecified address.

@@ -15,7 +15,7 @@ use crate::background::Background;
 use crate::telemetry::Telemetry;
 use crate::wiring::fleet::{Size, fleet};
 use crate::wiring::jobs::{Duty, Queues};
-use crate::wiring::{database, jobs, upkeep};
+use crate::wiring::{database, guard, jobs, upkeep};
 
 /// Maximum number of worker processes of a supervisor.
 const MAX_WORKERS: i64 = 256;
@@ -72,8 +72,10 @@ pub(crate) async fn run(
     };
     let store = database::open(session).await?;
     database::check_access(&store).await?;
-    let queues = jobs::open(session, &store, &stop).await?;
     let background = Background::new(session.clock.clone(), stop.child_token());
+    let role = format!("work-{}", std::process::id());
+    let mitigations = guard::mitigations(&background, session, &store, &role).await?;
+    let queues = jobs::open(session, &store, &mitigations, &stop).await?;
     let parts = (&store, &queues.pictures);
     upkeep::start_common(&background, session, parts, telemetry.metrics());
     print(greeting(&arguments, listener.as_ref())?)?;
@@ -93,6 +95,7 @@ pub(crate) async fn run(
     // Background tasks must also end if the worker failed before a signal.
     stop.cancel();
     background.ended().await;
+    mitigations.leave().await;
     worked?;
     tracing::info!("stopped: all jobs finished or were released");
     Ok(ExitCode::SUCCESS)

@@ -13,6 +13,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_store_feed",
         "stanchion_store_feed_pruned",
         // State of running processes.
+        "stanchion_guard_servers",
         "stanchion_limiter_buckets",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",

@@ -10,12 +10,13 @@ use crate::config::{Config, PoolerWord};
 use crate::permissions;
 
 /// Migrations of all crates. Later ones depend on earlier ones.
-pub(crate) const MIGRATIONS: [Migrations; 5] = [
+pub(crate) const MIGRATIONS: [Migrations; 6] = [
     stanchion_store::MIGRATIONS,
     stanchion_catalog::MIGRATIONS,
     stanchion_stock::MIGRATIONS,
     stanchion_jobs::MIGRATIONS,
     stanchion_limiter::registry::MIGRATIONS,
+    stanchion_guard::MIGRATIONS,
 ];
 
 /// Effect of a missing SQLite database.

@@ -4,14 +4,17 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use stanchion_app::{Pictures, pictures::QUEUE};
+use stanchion_guard::Mitigations;
 use stanchion_jobs::port::{RescueRules, Retention};
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Handlers, Jobs, QueueName, Runner, Weight, Worker, WorkerConfig};
+use stanchion_jobs::{
+    Handlers, Jobs, PausedQueues, QueueName, Runner, Weight, Worker, WorkerConfig,
+};
 use stanchion_store::Store;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::pictures;
+use super::{guard, pictures};
 use crate::commands::Session;
 use crate::config::JobsSection;
 use crate::telemetry::Telemetry;
@@ -27,6 +30,7 @@ pub(crate) struct Queues {
     pub(crate) remote_workers: RemoteWorkers,
     /// Pictures, which are rendered by jobs.
     pub(crate) pictures: Pictures,
+    paused: PausedQueues,
 }
 
 /// Tasks of a worker.
@@ -58,10 +62,13 @@ pub(super) fn own_queues() -> anyhow::Result<Vec<QueueName>> {
 pub(crate) async fn open(
     session: &Session,
     store: &Store,
+    mitigations: &Mitigations,
     stop: &CancellationToken,
 ) -> anyhow::Result<Queues> {
     let section = &session.config.jobs;
+    let paused = guard::paused_queues(mitigations.clone());
     let config = RemoteConfig {
+        paused: paused.clone(),
         lease: Duration::from_millis(section.lease_ms),
         longest_wait: Duration::from_millis(section.claim_wait_ms),
         max_waiting: section.max_waiting,
@@ -81,6 +88,7 @@ pub(crate) async fn open(
             stop.clone(),
         ),
         jobs,
+        paused,
     })
 }
 
@@ -121,6 +129,7 @@ impl Queues {
         };
         let name = Worker::new(name).context("the name of the worker is invalid")?;
         let config = WorkerConfig {
+            paused: self.paused.clone(),
             link_trace: telemetry.adopt_job(),
             ..worker_config(&session.config.jobs, name, queues)
         };

@@ -8,7 +8,9 @@ use stanchion_app::{CatalogCache, Sales};
 use stanchion_catalog::Catalog;
 use stanchion_http::auth::Authenticator;
 use stanchion_http::grpc::{RateLimit, RateLimitConfig, Rules};
-use stanchion_http::{Certificate, Drained, Draining, HttpConfig, Listener, Services, Surface};
+use stanchion_http::{
+    Certificate, Drained, Draining, Guard, HttpConfig, Listener, Services, Surface,
+};
 use stanchion_limiter::Limiter;
 use stanchion_stock::Stock;
 use stanchion_store::Store;
@@ -144,7 +146,7 @@ pub(crate) fn surface(
     session: &Session,
     telemetry: &Telemetry,
     (store, stock, jobs, cache): (&Store, Stock, &Queues, CatalogCache),
-    (auth, limits): (Authenticator, Limits),
+    (auth, limits, guard): (Authenticator, Limits, Guard),
     (draining, stop): (&Draining, &CancellationToken),
 ) -> anyhow::Result<Surface> {
     let catalog = Catalog::new(store, session.ids.clone());
@@ -166,6 +168,7 @@ pub(crate) fn surface(
         auth,
         limits: limits.registry,
         route_limits: limits.in_front,
+        guard,
         prometheus: telemetry.metrics().clone(),
         draining: draining.clone(),
         stop: stop.clone(),

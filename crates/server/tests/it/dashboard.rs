@@ -91,7 +91,8 @@ fn dashboard_rows_follow_the_steps_of_an_investigation() {
             "Limits",
             "Stock",
             "Queues",
-            "Dependencies"
+            "Dependencies",
+            "Overload"
         ]
     );
 }

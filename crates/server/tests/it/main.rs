@@ -15,6 +15,7 @@ mod demo;
 mod demo_start;
 mod faults;
 mod files;
+mod guard;
 mod import_export;
 mod jobs;
 mod limits;

@@ -110,6 +110,7 @@ async fn sqlite_prepares_no_statement_again_for_other_values() {
         stanchion_stock::MIGRATIONS,
         stanchion_jobs::MIGRATIONS,
         stanchion_limiter::registry::MIGRATIONS,
+        stanchion_guard::MIGRATIONS,
     ];
     store.migrate(&migrations).await.expect("tables");
     let Backend::Sqlite(sqlite) = store.backend() else {

@@ -21,8 +21,6 @@ const VALIDITY: Duration = Duration::from_millis(900);
 pub(super) struct Cache {
     clock: Clock,
     state: Arc<RwLock<State>>,
-    /// Validity after the last successful poll of the feed, for reads while the database is unavailable.
-    pub(super) outage_validity: Duration,
 }
 
 #[derive(Debug, Default)]
@@ -57,7 +55,6 @@ impl Cache {
         Self {
             clock,
             state: Arc::default(),
-            outage_validity: Duration::ZERO,
         }
     }
 
@@ -79,14 +76,14 @@ impl Cache {
         (now < *until).then(|| read(None))
     }
 
-    /// Returns a key that was valid at the last successful poll of the feed and has not expired since, for reads while the database
-    /// is unavailable.
-    pub(super) fn get_in_outage(&self, id: Uuid) -> Option<Arc<KeyRecord>> {
+    /// Returns a key that was valid at the last successful poll of the feed and has not expired since. The poll must be younger than
+    /// `validity`.
+    pub(super) fn get_in_outage(&self, id: Uuid, validity: Duration) -> Option<Arc<KeyRecord>> {
         let now = self.clock.monotonic();
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
         let key = state.valid.get(&id)?;
         let is_expired = key.expires_at.is_some_and(|expires_at| now >= expires_at);
-        let is_valid = state.is_valid(now, self.outage_validity) && !is_expired;
+        let is_valid = state.is_valid(now, validity) && !is_expired;
         is_valid.then(|| key.record.clone())
     }
 
@@ -124,7 +121,10 @@ impl Cache {
     /// Stores that no valid key has this id.
     pub(super) fn put_invalid(&self, generation: u64, id: Uuid) {
         let until = self.clock.monotonic() + MAX_AGE;
-        self.change(generation, |state| insert(&mut state.invalid, id, until));
+        self.change(generation, |state| {
+            state.valid.remove(&id);
+            insert(&mut state.invalid, id, until);
+        });
     }
 
     fn change(&self, generation: u64, change: impl FnOnce(&mut State)) {
@@ -207,8 +207,7 @@ mod tests {
     #[test]
     fn a_key_is_valid_for_some_minutes_of_an_outage_until_it_expires() {
         let (clock, hand) = Clock::manual(Timestamp::default());
-        let mut cache = Cache::new(clock.clone());
-        cache.outage_validity = Duration::from_mins(5);
+        let cache = Cache::new(clock.clone());
         let [long, short, revoked] = [1, 2, 3].map(Uuid::from_u128);
         cache.put(cache.generation(), record(long), None);
         let two_minutes = Duration::from_mins(2);
@@ -216,7 +215,7 @@ mod tests {
         cache.put(cache.generation(), record(revoked), None);
         cache.remove(&[revoked]);
         cache.confirm(clock.monotonic());
-        let is_valid = |id| cache.get_in_outage(id).is_some();
+        let is_valid = |id| cache.get_in_outage(id, Duration::from_mins(5)).is_some();
         assert_eq!([long, short, revoked].map(is_valid), [true, true, false]);
         hand.advance(two_minutes);
         assert_eq!([long, short].map(is_valid), [true, false]);

@@ -17,6 +17,8 @@ const LIST_SQLITE: &str = include_str!("list_sqlite.sql");
 const LIST_POSTGRES: &str = include_str!("list_postgres.sql");
 const DESCENDANTS_SQLITE: &str = include_str!("descendants_sqlite.sql");
 const DESCENDANTS_POSTGRES: &str = include_str!("descendants_postgres.sql");
+const WITH_SCOPE_SQLITE: &str = include_str!("with_scope_sqlite.sql");
+const WITH_SCOPE_POSTGRES: &str = include_str!("with_scope_postgres.sql");
 const LOCK_POSTGRES: &str = include_str!("lock_postgres.sql");
 const REVOKE_SQLITE: &str = include_str!("revoke_sqlite.sql");
 const REVOKE_POSTGRES: &str = include_str!("revoke_postgres.sql");
@@ -133,6 +135,34 @@ pub(super) async fn list(
                 .timed("key_list", list.fetch_all(postgres.pool()))
                 .await?;
             rows.iter().map(from_postgres).collect()
+        }
+    }
+}
+
+/// Lists the ids of the newest valid keys with a scope.
+pub(super) async fn with_scope(
+    store: &Store,
+    scope: &'static str,
+    limit: u32,
+) -> Result<Vec<Uuid>, StoreError> {
+    match store.backend() {
+        Backend::Sqlite(sqlite) => {
+            let now = store.clock().now().as_micros();
+            let read = move |connection: &Connection| -> Result<Vec<Uuid>, StoreError> {
+                let mut statement = connection.prepare_cached(WITH_SCOPE_SQLITE)?;
+                let ids = statement
+                    .query_map((scope, limit, now), |row| row.get(0).map(Uuid::from_bytes))?;
+                Ok(ids.collect::<Result<_, _>>()?)
+            };
+            sqlite.read("key_with_scope", read).await
+        }
+        Backend::Postgres(postgres) => {
+            let list = sqlx::query_scalar(WITH_SCOPE_POSTGRES)
+                .bind(scope)
+                .bind(i64::from(limit));
+            Ok(postgres
+                .timed("key_with_scope", list.fetch_all(postgres.pool()))
+                .await?)
         }
     }
 }

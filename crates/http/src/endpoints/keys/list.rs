@@ -34,7 +34,7 @@ pub(crate) async fn list_keys(
     State(app): State<App>,
     parameters: Parameters,
 ) -> Result<Json<KeyPage>, Problem> {
-    let (limit, before) = read(parameters)?;
+    let (limit, before) = read_page(parameters)?;
     let mut records = app.auth.keys().list(before, limit + 1).await?;
     let more = records.len() > limit as usize;
     records.truncate(limit as usize);
@@ -45,7 +45,8 @@ pub(crate) async fn list_keys(
     }))
 }
 
-fn read(parameters: Parameters) -> Result<(u32, Option<Uuid>), Problem> {
+/// Reads `limit` and `cursor` of a list that is sorted by id.
+pub(crate) fn read_page(parameters: Parameters) -> Result<(u32, Option<Uuid>), Problem> {
     let (mut limit, mut cursor) = (None, None);
     for (name, value) in parameters {
         match name.as_str() {

@@ -5,6 +5,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use stanchion_app::Freshness;
 use stanchion_catalog::Product;
+use stanchion_guard::Class;
 
 use super::representation::{JSON, describe, etag, may_be_newer};
 use crate::app::App;
@@ -45,11 +46,21 @@ pub(crate) async fn get_product(
         true => Freshness::Latest,
         false => Freshness::Known,
     };
-    let mut found = app.cache.product(id, freshness).await?;
+    // Boxed, so that a hit does not copy the state of a load.
+    let load = |freshness| {
+        Box::pin(
+            app.guard
+                .load(Class::Reads, &caller, app.cache.product(id, freshness)),
+        )
+    };
+    let mut found = match app.cache.try_product(id, freshness) {
+        Some(found) => found,
+        None => load(freshness).await?,
+    };
     if !no_cache && let Some(known) = &known {
         let revision = found.value.as_ref().map(|product| product.revision);
         if may_be_newer(&app, known, revision) {
-            found = app.cache.product(id, Freshness::Latest).await?;
+            found = load(Freshness::Latest).await?;
         }
     }
     let product = found.value.filter(|product| caller.sees(product.status));

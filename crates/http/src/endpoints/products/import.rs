@@ -10,6 +10,7 @@ use serde::Serialize;
 use stanchion_catalog::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportSummary,
 };
+use stanchion_guard::Switch;
 use tokio::sync::mpsc;
 use tokio_util::io::StreamReader;
 use tokio_util::task::AbortOnDropHandle;
@@ -74,6 +75,7 @@ pub(crate) async fn import_products(
     parameters: Parameters,
     request: Request,
 ) -> Result<Response, Problem> {
+    app.guard.require_default(&Switch::Imports)?;
     let options = read(parameters)?;
     require_media_type(
         request.headers(),

@@ -1,8 +1,10 @@
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
 use serde::Serialize;
 use stanchion_app::{Freshness, ListKey, json};
-use stanchion_catalog::{ListQuery, Product, Sort, Status};
+use stanchion_catalog::{CatalogError, ListQuery, Product, Sort, Status};
+use stanchion_guard::{Class, Switch};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
@@ -67,6 +69,12 @@ pub(crate) async fn list_products(
     parameters: Parameters,
 ) -> Result<Response, Problem> {
     let mut query = read(parameters)?;
+    if query.search.is_some() {
+        app.guard.require_default(&Switch::Search)?;
+    }
+    if query.sort == Some(Sort::Popular) {
+        app.guard.require_default(&Switch::SortPopular)?;
+    }
     if !caller.sees_everything() {
         let requested = std::mem::replace(&mut query.statuses, vec![Status::Active]);
         if !requested.is_empty() && !requested.contains(&Status::Active) {
@@ -88,15 +96,41 @@ pub(crate) async fn list_products(
         }
     };
     let key = ListKey::Products(query.clone());
-    let found = app.cache.list(&key, freshness(&caller, &no_cache), load);
-    Ok(cache_status::list(found.await?))
+    cached_list(&app, &caller, &no_cache, &key, load).await
+}
+
+/// Responds with a cached list, or loads it within the concurrency limit of lists.
+pub(crate) async fn cached_list<F>(
+    app: &App,
+    caller: &Caller,
+    no_cache: &NoCache,
+    key: &ListKey,
+    load: impl Fn() -> F,
+) -> Result<Response, Problem>
+where
+    F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+{
+    let freshness = freshness(app, caller, no_cache);
+    let found = match app.cache.try_list(key, freshness, &load) {
+        Some(found) => found,
+        None => {
+            Box::pin(
+                app.guard
+                    .load(Class::Lists, caller, app.cache.list(key, freshness, load)),
+            )
+            .await?
+        }
+    };
+    Ok(cache_status::list(found))
 }
 
 /// Callers that write get lists with all changes that this server knows.
-pub(crate) fn freshness(caller: &Caller, NoCache(no_cache): &NoCache) -> Freshness {
+fn freshness(app: &App, caller: &Caller, NoCache(no_cache): &NoCache) -> Freshness {
+    let stale_reads = || app.guard.mitigations.check_switch(&Switch::StaleReads);
     match no_cache {
         true => Freshness::Latest,
         false if caller.sees_everything() => Freshness::Known,
+        false if stale_reads().is_enabled => Freshness::Stale,
         false => Freshness::Recent,
     }
 }

@@ -1,5 +1,6 @@
 //! Requests generated from the OpenAPI document.
 
+use std::path::Path;
 use std::process::Command;
 
 use stanchion_testkit::TempDir;
@@ -18,6 +19,22 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
     let program = serve(folder.path()).arg("--demo");
     let program = program.env("STANCHION_JOBS__CLAIM_WAIT_MS", "50");
     let server = Server::start_demo(program).await;
+    // The routes of single keys could revoke the key of this test. Switches come last, because they cause 503 on other routes.
+    generate(
+        &server,
+        folder.path(),
+        ["--exclude-path-regex", "^/v1/(keys|mitigations|switches)/"],
+    )
+    .await;
+    generate(
+        &server,
+        folder.path(),
+        ["--include-path-regex", "^/v1/(mitigations|switches)/"],
+    )
+    .await;
+}
+
+async fn generate(server: &Server, folder: &Path, paths: [&str; 2]) {
     let mut command = Command::new("schemathesis");
     command
         .arg("run")
@@ -34,9 +51,8 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
             EXAMPLES,
         ])
         .args(["--seed", SEED, "--no-color"])
-        // These routes could revoke the key of this test.
-        .args(["--exclude-path-regex", "^/v1/keys/"])
-        .current_dir(folder.path());
+        .args(paths)
+        .current_dir(folder);
     let run = tokio::task::spawn_blocking(move || command.output())
         .await
         .expect("no panic");

@@ -1,0 +1,144 @@
+//! Responses of the servers as lines of text.
+
+use std::process::ExitCode;
+
+use serde_json::Value;
+
+use super::servers::Answer;
+use crate::commands::{print, print_json, printable};
+
+/// Prints all answers with `lines`, or as JSON without it. The exit code is 1 if any server has failed.
+pub(super) fn print_all(
+    answers: &[Answer],
+    lines: Option<fn(&Value) -> Vec<String>>,
+) -> anyhow::Result<ExitCode> {
+    for answer in answers {
+        match lines {
+            None => {
+                let mut body = answer.body.clone();
+                body["url"] = answer.url.as_str().into();
+                print_json(&body)?;
+            }
+            Some(lines) if answer.is_success() => {
+                print(format_args!(
+                    "{}\n  {}",
+                    answer.url,
+                    lines(&answer.body).join("\n  ")
+                ))?;
+            }
+            Some(_) => eprintln!("stanchion: {}: {}", answer.url, problem(&answer.body)),
+        }
+    }
+    Ok(match answers.iter().all(Answer::is_success) {
+        true => ExitCode::SUCCESS,
+        false => ExitCode::FAILURE,
+    })
+}
+
+pub(super) fn result(body: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(count) = body["affected_requests"].as_u64() {
+        lines.push(format!("matching requests in the last minute: {count}"));
+    }
+    let names = |member| each(body, member, text).join(", ");
+    let (confirmed, unconfirmed) = (names("confirmed_by"), names("unconfirmed"));
+    if confirmed.is_empty() {
+        lines.push("dry run: nothing was changed".to_owned());
+        return lines;
+    }
+    lines.push(format!("confirmed by {confirmed}"));
+    if !unconfirmed.is_empty() {
+        lines.push(format!("not confirmed by {unconfirmed}"));
+    }
+    if body["stored"] == false {
+        lines.push("not stored yet: until the database is available, only servers named with --server have the change".to_owned());
+    }
+    lines
+}
+
+pub(super) fn mitigations(body: &Value) -> Vec<String> {
+    let mut lines = each(body, "items", |item| {
+        let (left, affected) = (&item["remaining_seconds"], &item["affected_requests"]);
+        format!(
+            "{}; {left} s left, {affected} requests in the last minute",
+            change(item)
+        )
+    });
+    if lines.is_empty() {
+        lines.push("no mitigations".to_owned());
+    }
+    let rejected = each(body, "load_shedding", |load| {
+        format!("{} {}", text(&load["class"]), load["rejected"])
+    });
+    lines.push(format!(
+        "rejected by load shedding in the last minute: {}",
+        rejected.join(", ")
+    ));
+    lines
+}
+
+pub(super) fn switches(body: &Value) -> Vec<String> {
+    each(body, "items", |item| {
+        let line = format!("{:<16} {}", text(&item["name"]), value(item));
+        match &item["mitigation"] {
+            Value::Null => line,
+            name => format!("{line} by the mitigation {}", text(name)),
+        }
+    })
+}
+
+pub(super) fn history(body: &Value) -> Vec<String> {
+    each(body, "items", |item| {
+        format!("{}  {}", text(&item["at"]), change(item))
+    })
+}
+
+fn change(item: &Value) -> String {
+    let [name, switch, scope, author, reason] =
+        ["name", "switch", "scope", "author", "reason"].map(|member| text(&item[member]));
+    let (ttl, rate) = (&item["ttl_seconds"], &item["requests_per_second"]);
+    let action = match item["action"].as_str() {
+        Some("end_mitigation") => format!("{name}: ended"),
+        Some("set_switch") => format!("{switch} {} permanently", value(item)),
+        _ if switch.is_empty() => format!("{name}: {scope} limited to {rate}/s for {ttl} s"),
+        _ => format!("{name}: {switch} {} for {ttl} s", value(item)),
+    };
+    match reason.is_empty() {
+        true => format!("{action} by {author}"),
+        false => format!("{action} by {author} ({reason})"),
+    }
+}
+
+fn problem(body: &Value) -> String {
+    let mut parts = vec![text(&body["title"]), text(&body["detail"])];
+    parts.extend(each(body, "errors", |error| {
+        format!(
+            "{} {}",
+            text(&error["pointer"]).trim_start_matches('/'),
+            text(&error["message"])
+        )
+    }));
+    parts.retain(|part| !part.is_empty());
+    parts.join(": ")
+}
+
+fn value(item: &Value) -> &'static str {
+    if item["enabled"] == true {
+        "enabled"
+    } else {
+        "disabled"
+    }
+}
+
+fn each(body: &Value, member: &str, line: impl Fn(&Value) -> String) -> Vec<String> {
+    body[member]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(line)
+        .collect()
+}
+
+fn text(value: &Value) -> String {
+    printable(value.as_str().unwrap_or_default())
+}

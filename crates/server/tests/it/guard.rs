@@ -1,0 +1,220 @@
+//! Mitigations and circuit breakers of the whole program.
+
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{
+    Postgres, PostgresOptions, Program, Redis, RedisOptions, TempDir, eventually, hold,
+};
+
+use crate::program::{DEADLINE, fail, folder_with_database, new_key, stanchion, succeed};
+use crate::server::{Server, serve, status};
+
+const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
+
+fn mitigate(folder: &Path, key: &str, servers: &[Server], line: &str) -> Program {
+    let servers = servers.iter().flat_map(|server| ["--server", &server.base]);
+    let program = stanchion(folder).env("STANCHION_KEY", key).arg("mitigate");
+    program.args(servers).args(line.split(' '))
+}
+
+async fn is_search_off(server: &Server) -> bool {
+    let response = server
+        .anonymous(Method::GET, "/v1/products?q=a")
+        .send()
+        .await;
+    let body = response.expect("an answer").text().await;
+    body.expect("a body").contains("switched-off")
+}
+
+async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value {
+    let response = server
+        .with(&server.key, method, path)
+        .json(&body)
+        .send()
+        .await;
+    let response = response.expect("an answer").error_for_status();
+    response.expect("success").json().await.expect("JSON")
+}
+
+/// Sends requests until the breaker of a dependency rejects calls.
+async fn open_breaker(server: &Server, dependency: &str, path: &str) {
+    let metric = format!("stanchion_breaker_rejected_total{{dependency=\"{dependency}\"}} ");
+    eventually("the breaker rejects calls", DEADLINE, || async {
+        join_all(
+            (0..20)
+                .map(|n| server.anonymous(Method::GET, &path.replace('N', &n.to_string())))
+                .map(status),
+        )
+        .await;
+        let metrics = server.text("/metrics").await;
+        metrics
+            .lines()
+            .filter_map(|line| line.strip_prefix(&metric))
+            .any(|count| count != "0")
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
+    let home = TempDir::new().expect("a folder");
+    let folder = home.path();
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let database = postgres.empty_database().await;
+    let on_postgres = |program: Program| program.env("STANCHION_DATABASE__URL", database.url());
+    succeed(on_postgres(stanchion(folder)).arg("migrate")).await;
+    // No server gets a request with this key before the outage.
+    let key = new_key(on_postgres(stanchion(folder)), "ops").await;
+    let servers = [
+        Server::start(on_postgres(serve(folder))).await,
+        Server::start(on_postgres(serve(folder))).await,
+    ];
+    for server in &servers {
+        let has_key = || async { server.text("/metrics").await.contains("key_find") };
+        eventually("the key is loaded", DEADLINE, has_key).await;
+    }
+    let on_both = |line: &str| mitigate(folder, &key, &servers, line);
+
+    postgres.stop().await;
+    open_breaker(&servers[0], "database", "/v1/products?q=N").await;
+    hold("the cache of keys expires", Duration::from_secs(1)).await;
+    let said = succeed(on_both(NO_SEARCH).arg("10m")).await;
+    assert_eq!(said.matches("not stored yet").count(), 2, "{said}");
+    assert!(is_search_off(&servers[0]).await && is_search_off(&servers[1]).await);
+    succeed(on_both(
+        "start short --disable imports --reason test --ttl 1s",
+    ))
+    .await;
+    let is_over = || async { !succeed(on_both("list")).await.contains("short") };
+    eventually("the timers end the mitigation", DEADLINE, is_over).await;
+    let wrong = format!("{}{}", &key[..27], "A".repeat(43));
+    fail(mitigate(folder, &wrong, &servers, "end quiet")).await;
+
+    postgres.start_again().await;
+    let is_stored = || async {
+        database
+            .psql("SELECT count(*) FROM stanchion_guard.entries")
+            .await
+            .trim()
+            == "4"
+    };
+    eventually("the audit trail is complete", DEADLINE, is_stored).await;
+    let history = succeed(on_both("history")).await;
+    assert!(
+        history.contains("quiet: search disabled for 600 s by Ann (outage)"),
+        "{history}"
+    );
+    let third = Server::start(on_postgres(serve(folder))).await;
+    assert!(is_search_off(&third).await);
+    succeed(mitigate(folder, &key, &servers[..1], "end quiet")).await;
+    for server in servers.iter().chain([&third]) {
+        let searches = || async { server.status("/v1/products?q=a").await == 200 };
+        eventually("the search is back", DEADLINE, searches).await;
+    }
+
+    postgres.pause().await;
+    hold("the cache of keys expires", Duration::from_secs(1)).await;
+    servers[0].running.kill9();
+    let complaint = fail(on_both(NO_SEARCH).arg("1h")).await;
+    assert!(complaint.contains(&servers[0].base), "{complaint}");
+    assert!(is_search_off(&servers[1]).await);
+    postgres.resume().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
+    let folder = folder_with_database().await;
+    let mut first = Server::start(serve(folder.path())).await;
+    first.key = new_key(stanchion(folder.path()), "ops").await;
+    let set = async |server: &Server, enabled: bool| {
+        for path in ["/v1/switches/queue.mail", "/v1/switches/queue.pictures"] {
+            send(server, Method::PUT, path, json!({"enabled": enabled})).await;
+        }
+    };
+    set(&first, false).await;
+    first.stop().await;
+
+    let server = Server::demo(folder.path()).await;
+    let claim = async |queue: &str| {
+        send(
+            &server,
+            Method::POST,
+            "/v1/jobs",
+            json!({"queue": queue, "kind": "greet", "args": {}}),
+        )
+        .await;
+        let claim = json!({"worker": "w", "max": 9, "wait_seconds": 1});
+        let claimed = send(
+            &server,
+            Method::POST,
+            &format!("/v1/queues/{queue}/claim"),
+            claim,
+        )
+        .await;
+        claimed["jobs"].as_array().expect("jobs").len()
+    };
+    let pictures = async |filter: &str| {
+        let page = send(
+            &server,
+            Method::GET,
+            &format!("/v1/jobs?queue=pictures{filter}"),
+            Value::Null,
+        )
+        .await;
+        page["items"] != json!([])
+    };
+    eventually("a picture waits", DEADLINE, || pictures("")).await;
+    assert_eq!((claim("mail").await, claim("other").await), (0, 1));
+    assert!(!pictures("&state=running").await && !pictures("&state=completed").await);
+    set(&server, true).await;
+    assert_eq!(claim("mail").await, 2);
+    eventually("a picture is rendered", DEADLINE, || {
+        pictures("&state=completed")
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterwards() {
+    let folder = TempDir::new().expect("a folder");
+    let redis = Redis::start(RedisOptions::default()).await;
+    let database = Postgres::shared().await.empty_database().await;
+    let program = serve(folder.path())
+        .env("STANCHION_DATABASE__URL", database.url())
+        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
+    let program = program
+        .env("STANCHION_LIMITER__ENABLED", "true")
+        .env("STANCHION_LIMITER__BACKEND", "redis");
+    let program = program
+        .env("STANCHION_LIMITER__URLS", redis.url())
+        .env("STANCHION_LIMITER__LEASES", "false");
+    let program = program
+        .env("STANCHION_CACHE__REDIS_URLS", redis.url())
+        .env("STANCHION_CACHE__TTL_SECONDS", "1");
+    let server = Server::start(program).await;
+    // A reader of a named pipe waits like a reader of a lost network file system.
+    let picture = format!("/media/r-{}.jpg", "0".repeat(64));
+    let pipe = folder.path().join(format!("stanchion-data{picture}"));
+    succeed(Program::new("mkfifo").arg(&pipe)).await;
+    open_breaker(&server, "picture_store", &picture).await;
+    redis.pause().await;
+    for dependency in ["redis", "redis-cache"] {
+        open_breaker(&server, dependency, "/v1/products?q=N").await;
+    }
+    redis.resume();
+    std::fs::remove_file(pipe).expect("a pipe");
+    for dependency in ["picture_store", "redis", "redis-cache"] {
+        let closed =
+            format!("stanchion_breakers{{dependency=\"{dependency}\",state=\"closed\"}} 1");
+        eventually(&closed, DEADLINE, || async {
+            tokio::join!(server.status(&picture), server.status("/v1/products"));
+            server.text("/metrics").await.contains(&closed)
+        })
+        .await;
+    }
+}
