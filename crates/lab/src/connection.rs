@@ -24,10 +24,21 @@ impl Connection {
     ///
     /// Fails if the status is not 200 or 204, or if the length of the body is unknown.
     pub(crate) async fn send(&mut self, request: &[u8]) -> anyhow::Result<&[u8]> {
+        let status = self.status(request).await?;
+        ensure!(
+            matches!(status, 200 | 204),
+            "{status} {}",
+            String::from_utf8_lossy(&self.body)
+        );
+        Ok(&self.body)
+    }
+
+    /// Sends a request and returns the status of the response.
+    pub(crate) async fn status(&mut self, request: &[u8]) -> anyhow::Result<u16> {
         self.stream.get_mut().write_all(request).await?;
         let mut line = String::new();
         self.stream.read_line(&mut line).await?;
-        let status = line.clone();
+        let status = line.split(' ').nth(1).context("no response")?.parse()?;
         let mut length = None;
         while line != "\r\n" {
             line.clear();
@@ -41,18 +52,13 @@ impl Connection {
                 length = Some(value.trim().parse()?);
             }
         }
-        if status.contains(" 204 ") {
+        if status == 204 {
             length = Some(0);
         }
         self.body
             .resize(length.context("no length of the body")?, 0);
         self.stream.read_exact(&mut self.body).await?;
-        ensure!(
-            [" 200 ", " 204 "].iter().any(|code| status.contains(code)),
-            "{status}{}",
-            String::from_utf8_lossy(&self.body)
-        );
-        Ok(&self.body)
+        Ok(status)
     }
 }
 

@@ -50,6 +50,8 @@ enum Study {
     Peers(studies::peers::Options),
     /// Measure the cache, and compare it with the usual implementations.
     Cache(studies::cache::Options),
+    /// Measure the server under overload and with hanging dependencies.
+    Guard(studies::guard::Options),
     /// Run a minimal HTTP server for the studies `catalog` and `cache`.
     #[command(hide = true)]
     Bare(peers::bare::Options),
@@ -67,6 +69,7 @@ async fn main() -> anyhow::Result<()> {
         Study::LimiterWorker(options) => studies::limiter::worker::serve(&options).await,
         Study::Peers(options) => studies::peers::run(&options).await,
         Study::Cache(options) => studies::cache::run(&options).await,
+        Study::Guard(options) => studies::guard::run(&options).await,
         Study::Bare(options) => peers::bare::serve(&options).await,
     }
 }

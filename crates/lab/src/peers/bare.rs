@@ -21,7 +21,7 @@ pub(crate) struct Options {
 /// The minimal server in its own process.
 pub(crate) struct Bare {
     pub(crate) base: String,
-    _running: Running,
+    running: Running,
 }
 
 impl Bare {
@@ -36,8 +36,12 @@ impl Bare {
         wait_until_up(&listen, "/v1/products").await?;
         Ok(Self {
             base: format!("http://{listen}"),
-            _running: running,
+            running,
         })
+    }
+
+    pub(crate) fn pid(&self) -> u32 {
+        self.running.pid()
     }
 }
 
