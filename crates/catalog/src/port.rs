@@ -192,7 +192,7 @@ pub trait Port: PicturePort + ViewPort + Send + Sync + fmt::Debug {
     /// Number of concurrent [`upsert`](Port::upsert)s that makes an import fastest, at least 1.
     fn parallel_upserts(&self) -> usize;
 
-    /// Updates the statistics of the query planner after a large import.
+    /// Updates the statistics of the query planner and compacts the search index after a large import.
     async fn refresh_statistics(&self) -> Result<(), CatalogError>;
 }
 

@@ -1,6 +1,8 @@
 use std::time::Duration;
 
-use stanchion_catalog::{CatalogError, Edit, ImportOptions, ListQuery, Precondition, ProductInput};
+use stanchion_catalog::{
+    Catalog, CatalogError, Edit, ImportOptions, ListQuery, Precondition, ProductInput,
+};
 use stanchion_store::{StoreConfig, StoreError};
 use stanchion_testkit::{Direction, Postgres, Proxy};
 use tokio::sync::mpsc;
@@ -10,9 +12,7 @@ use crate::databases;
 
 stanchion_catalog::conformance_cases!(conformance_tests databases::postgres;);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_import_updates_the_statistics_of_the_planner() {
-    let (subject, database) = databases::postgres().await;
+async fn import_1000_products(catalog: &Catalog) {
     let line = |n| {
         format!(
             "{{\"sku\":\"S-{n}\",\"name\":\"Lamp {n}\",\"category\":\"c\",\
@@ -22,13 +22,38 @@ async fn an_import_updates_the_statistics_of_the_planner() {
     let text: String = (0..1_000).map(line).collect();
     // The import sends fewer events than fit into the channel, so that no receiver is needed.
     let (events, _received) = mpsc::channel(16);
-    let imported =
-        subject
-            .catalog
-            .import(std::io::Cursor::new(text), ImportOptions::default(), events);
+    let imported = catalog.import(std::io::Cursor::new(text), ImportOptions::default(), events);
     assert_eq!(imported.await.unwrap().created, 1_000);
-    let known = "SELECT reltuples FROM pg_class WHERE oid = 'stanchion_catalog.products'::regclass";
-    assert_eq!(database.psql(known).await.trim(), "1000");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_updates_the_statistics_of_the_planner() {
+    let (subject, database) = databases::postgres().await;
+    import_1000_products(&subject.catalog).await;
+    for table in ["stanchion_catalog.products", "stanchion_store.feed"] {
+        let known = format!("SELECT reltuples FROM pg_class WHERE oid = '{table}'::regclass");
+        assert_eq!(database.psql(&known).await, "1000", "{table}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_empties_the_pending_list_of_the_search_index() {
+    let (subject, database) = databases::postgres().await;
+    import_1000_products(&subject.catalog).await;
+    let pages = "SELECT gin_clean_pending_list('stanchion_catalog.products_by_terms')";
+    assert_eq!(database.psql(pages).await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_role_that_does_not_own_the_tables_can_import() {
+    let (_subject, database) = databases::postgres().await;
+    let role = format!("writer_{}", database.name());
+    let create = format!("CREATE ROLE {role} LOGIN IN ROLE pg_read_all_data, pg_write_all_data");
+    database.psql(&create).await;
+    let url = database.url().replace("//postgres@", &format!("//{role}@"));
+    assert_ne!(url, database.url());
+    let writer = databases::open_subject(StoreConfig::new(url)).await;
+    import_1000_products(&writer.catalog).await;
 }
 
 /// A server of an older release changes a row without the newest columns. Its content hash then does not cover them.

@@ -32,6 +32,7 @@ const CATEGORIES: &str = include_str!("categories.sql");
 const ADD_CATEGORIES: &str = include_str!("add_categories.sql");
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");
+const CLEAN_PENDING_LIST: &str = include_str!("clean_pending_list.sql");
 
 #[async_trait]
 impl Port for PostgresCatalog {
@@ -228,6 +229,8 @@ impl Port for PostgresCatalog {
     async fn refresh_statistics(&self) -> Result<(), CatalogError> {
         let analyze = sqlx::query(ANALYZE).execute(self.postgres.pool());
         self.postgres.timed("product_analyze", analyze).await?;
+        let clean = sqlx::query(CLEAN_PENDING_LIST).execute(self.postgres.pool());
+        self.postgres.timed("product_clean_index", clean).await?;
         Ok(())
     }
 }
