@@ -12,6 +12,7 @@ use super::{Bench, Database};
 use crate::server::memory_mib;
 
 const HOUR: Duration = Duration::from_secs(3_600);
+const COPY: &str = include_str!("copy.sql");
 
 pub(super) async fn measure(
     bench: &mut Bench,
@@ -31,6 +32,16 @@ pub(super) async fn measure(
             &format!("≥ {target:.0}/s"),
             Some(rate >= target),
         );
+        if database.name == "PostgreSQL" {
+            let copy = copy_rate(bench, products).await?;
+            bench.report.row(
+                "import into PostgreSQL beside `COPY` into the same indexes",
+                format!("{:.2} × `COPY`", rate / copy),
+                format!("`COPY`: {copy:.0} products/s"),
+                "> 1 × `COPY`",
+                Some(rate > copy),
+            );
+        }
     }
     let empty = Database {
         name: "SQLite",
@@ -53,6 +64,21 @@ pub(super) async fn measure(
         None,
     );
     Ok(())
+}
+
+/// Copies the imported rows into an empty catalogue. Returns the products per second.
+async fn copy_rate(bench: &Bench, products: usize) -> anyhow::Result<f64> {
+    let copy = COPY.replace("{folder}", &bench.postgres.folder().to_string_lossy());
+    let [save, load] = ["TO", "FROM"].map(|direction| copy.replace("{direction}", direction));
+    bench.postgres.psql(&save).await;
+    let empty = bench.postgres.empty_database().await;
+    let migrate = bench.binary.command(empty.url(), &["migrate"]).start();
+    ensure!(migrate.wait(HOUR).await.success(), "{}", migrate.stderr());
+    let clock = Clock::system();
+    let started = clock.monotonic();
+    empty.psql(&load).await;
+    let seconds = (clock.monotonic() - started).as_secs_f64();
+    Ok(f64::from(u32::try_from(products)?) / seconds)
 }
 
 /// Writes demo products in the format of `stanchion import`.
