@@ -315,6 +315,12 @@ impl CatalogCache {
         self.lists.try_get(key, freshness.need()?, load)
     }
 
+    /// Whether a read of this list would join a load in progress.
+    #[must_use]
+    pub fn is_loading(&self, key: &ListKey) -> bool {
+        self.lists.is_loading(key)
+    }
+
     /// Reads a list as JSON. `load` reads it from the database.
     ///
     /// # Errors

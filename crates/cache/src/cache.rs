@@ -194,6 +194,12 @@ where
         source.map(|_| entry.value)
     }
 
+    /// Whether a read of this key would join a load in progress.
+    #[must_use]
+    pub fn is_loading(&self, key: &K) -> bool {
+        self.0.table.can_join(key)
+    }
+
     /// Whether the cache has entries that it can return while the database is unavailable.
     #[must_use]
     pub fn can_serve(&self) -> bool {

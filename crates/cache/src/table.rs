@@ -124,6 +124,14 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         }
     }
 
+    pub(crate) fn can_join(&self, key: &K) -> bool {
+        let loads = self.loads();
+        loads
+            .by_key
+            .get(key)
+            .is_some_and(|load| load.epoch == self.epoch())
+    }
+
     /// Registers a load to replace an entry; `None` if the key is being loaded.
     pub(crate) fn begin_refresh(&self, key: &K) -> Option<Arc<Load<V, E>>> {
         let mut loads = self.loads();

@@ -85,6 +85,7 @@ pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, Sto
     Ok(rows.into_iter().filter_map(entry).collect())
 }
 
+/// Reads entries, newest first. Those with switches of a newer release are skipped.
 pub(crate) async fn history(
     store: &Store,
     before: Uuid,
@@ -106,11 +107,8 @@ pub(crate) async fn history(
                 .await?
         }
     };
-    let entries: Result<_, _> = rows
-        .iter()
-        .map(|(json,)| serde_json::from_str(json))
-        .collect();
-    entries.map_err(|error| StoreError::Corrupt(error.to_string()))
+    let entries = rows.iter().map(|(json,)| serde_json::from_str(json));
+    Ok(entries.flatten().collect())
 }
 
 /// Registers a server for `lifetime`, and deletes expired registrations.

@@ -1,8 +1,6 @@
 //! Load shedding by class.
 
 mod class_queue;
-#[cfg(test)]
-mod interleavings;
 
 use std::hash::{BuildHasher as _, Hash};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,8 +10,6 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use foldhash::quality::RandomState;
-#[cfg(test)]
-use loom::sync::{Mutex, MutexGuard};
 use metrics::{Counter, counter};
 use stanchion_kernel::Clock;
 
@@ -121,7 +117,8 @@ impl Shedder {
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
         let queue = |class: Class| {
             // The queue must be full before the upper bound is reached, because only the queue distinguishes clients.
-            let max_open = (class.share_of(config.max_in_flight) * 3).div_ceil(4);
+            let quarters = if class == Class::Lists { 2 } else { 3 };
+            let max_open = (class.share_of(config.max_in_flight) * quarters).div_ceil(4);
             // Concurrent reads share a query, and concurrent writes share a commit. Low limits would slow them down.
             let (min, initial, max, waits) = match class {
                 Class::Reads => (64, 256, max_open, 6),
@@ -150,7 +147,8 @@ impl Shedder {
         }
     }
 
-    /// Rejects a request early if [`Shedder::admit`] would reject it. Takes no lock while the class is not overloaded.
+    /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue, because a cache may
+    /// answer them. Takes no lock while the class is not overloaded.
     ///
     /// # Errors
     /// If the request is rejected.
@@ -184,13 +182,6 @@ impl Shedder {
         Ok(slot)
     }
 
-    /// Counts a rejection. Call it for requests that exceed the upper bound of the server.
-    pub fn count_rejection(&self, class: Class) {
-        let state = &self.classes[class as usize];
-        state.rejected.add(self.clock.coarse_us());
-        state.rejected_total.increment(1);
-    }
-
     /// Returns the present load of a class.
     #[must_use]
     pub fn load(&self, class: Class) -> ClassLoad {
@@ -222,10 +213,12 @@ impl Shedder {
         })
     }
 
-    fn reject(&self, class: Class) -> Overloaded {
-        self.count_rejection(class);
-        let now_us = self.clock.coarse_us();
-        let until_us = &self.classes[class as usize].overloaded_until_us;
+    /// Counts a rejection, and marks the class as overloaded. Call it for requests that exceed the upper bound of the server.
+    pub fn reject(&self, class: Class) -> Overloaded {
+        let (state, now_us) = (&self.classes[class as usize], self.clock.coarse_us());
+        state.rejected.add(now_us);
+        state.rejected_total.increment(1);
+        let until_us = &state.overloaded_until_us;
         let before_us = until_us.swap(now_us + OVERLOADED_US, Ordering::Relaxed);
         if before_us == 0 || now_us > before_us + QUIET_US {
             tracing::warn!(class = class.as_str(), "load shedding has begun");
@@ -275,3 +268,9 @@ impl Drop for Slot<'_> {
 fn lock(queue: &Mutex<ClassQueue>) -> MutexGuard<'_, ClassQueue> {
     queue.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+use loom::sync::{Mutex, MutexGuard};
+
+#[cfg(test)]
+mod interleavings;

@@ -33,7 +33,7 @@ section! {
         /// `max-age` of `Strict-Transport-Security`, which is sent over TLS only; 0 disables the header.
         hsts_seconds: u64 = 31_536_000, Integer(0..=63_072_000);
         /// Maximum number of open connections. A further connection replaces the one that has waited longest for its client. If all are
-        /// in use, up to 100 further connections serve only health checks.
+        /// in use, up to 100 further connections serve only health checks and mitigations.
         max_connections: usize = 10_000, Integer(1..=1_000_000);
         /// Age at which a client is asked to open a new connection.
         max_connection_age_seconds: u64 = 3_600, Integer(1..=604_800);

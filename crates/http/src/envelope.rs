@@ -27,7 +27,7 @@ use tracing::{Instrument as _, Span};
 
 use crate::auth::{self, Access, Authenticator, Caller, Identity, Scope};
 use crate::authority::Authority;
-use crate::body;
+use crate::body::{self, BodyLimits};
 use crate::client_addr::TrustedProxies;
 use crate::config::HttpConfig;
 use crate::guard::{self, Guard};
@@ -349,7 +349,7 @@ impl Envelope {
         if let Err(problem) = body::check_encoding(&request) {
             return ([(ACCEPT_ENCODING, "identity")], problem).into_response();
         }
-        let slot = match self.guard(&caller).await {
+        let slot = match self.guard(&caller, &mut request).await {
             Ok(slot) => slot,
             Err(problem) => return problem.into_response(),
         };
@@ -387,8 +387,12 @@ impl Envelope {
     }
 
     /// Applies mitigations, and waits for a slot of the adaptive limit. This follows authentication and rate limits, so that a request
-    /// holds no slot while it waits for the issuer or for Redis.
-    async fn guard(&self, caller: &Caller) -> Result<Option<Slot<'_>>, Problem> {
+    /// holds no slot while it waits for the issuer or for Redis. For the same reason, the body is read first.
+    async fn guard(
+        &self,
+        caller: &Caller,
+        request: &mut Request,
+    ) -> Result<Option<Slot<'_>>, Problem> {
         let (guard, route) = (&self.shared.guard, &self.route);
         if let Some(traffic) = &route.traffic {
             guard.check_limits(traffic, caller)?;
@@ -396,10 +400,17 @@ impl Envelope {
         if route.changes_shop {
             guard.require_default(&Switch::ReadOnly)?;
         }
-        Ok(match route.kind {
-            RouteKind::Ordinary => Some(guard.shedder.admit(route.class, caller.id).await?),
-            _ => None,
-        })
+        if route.kind != RouteKind::Ordinary {
+            return Ok(None);
+        }
+        if route.class == Class::Writes {
+            let (body, limits) = (
+                std::mem::take(request.body_mut()),
+                BodyLimits::of(&self.shared.config),
+            );
+            *request.body_mut() = body::read(request.headers(), body, limits).await?.into();
+        }
+        Ok(Some(guard.shedder.admit(route.class, caller.id).await?))
     }
 
     /// Applies a write to the cache before the client learns of it, so that its next read contains the write. This is also needed
@@ -446,7 +457,9 @@ impl Envelope {
             RouteKind::Upload => Some(&shared.uploads),
             RouteKind::Download => Some(&shared.downloads),
         };
-        if request.extensions().get::<OnlyProbes>().is_some() {
+        if self.route.access != Access::Operator
+            && request.extensions().get::<OnlyProbes>().is_some()
+        {
             let why = "the server has the maximum number of connections";
             return Err(Problem::new(ProblemKind::Overloaded).detail(why));
         }
@@ -458,7 +471,9 @@ impl Envelope {
         let special = special.map(Admission::try_acquire).transpose()?;
         let permit = shared.requests.try_acquire_for(class);
         Ok([
-            Some(permit.inspect_err(|_| shedder.count_rejection(class))?),
+            Some(permit.inspect_err(|_| {
+                shedder.reject(class);
+            })?),
             special,
         ])
     }

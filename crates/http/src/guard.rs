@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::http::StatusCode;
+use stanchion_app::{Cached, Source};
 use stanchion_guard::{Class, Mitigations, Request, Route, Shedder, Slot, Switch};
 
 use crate::auth::{Caller, Identity};
@@ -64,15 +65,16 @@ impl Guard {
         &self,
         class: Class,
         caller: &Caller,
-        load: impl Future<Output = Result<T, E>>,
-    ) -> Result<T, Problem> {
+        load: impl Future<Output = Result<Cached<T>, E>>,
+    ) -> Result<Cached<T>, Problem> {
         let slot = self.shedder.admit(class, caller.id).await?;
         let loaded = load.await.map_err(Into::into);
-        let problem = loaded.as_ref().err();
-        finish(
-            slot,
-            problem.map_or(StatusCode::OK, |problem| problem.kind().status()),
-        );
+        match loaded.as_ref().map(|found| found.source) {
+            Ok(Source::Loaded | Source::Bypassed) => slot.finish(true),
+            // The value did not come from the database, so that its latency would distort the limit.
+            Ok(_) => {}
+            Err(problem) => finish(slot, problem.kind().status()),
+        }
         loaded
     }
 }

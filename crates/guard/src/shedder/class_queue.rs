@@ -12,6 +12,8 @@ use crate::{Class, ClassLoad, ClientId, Gradient, GradientConfig, Overloaded, Sa
 
 /// Smallest capacity of a queue, so that a short burst of slow requests is not rejected.
 const MIN_WAITING: usize = 32;
+/// Number of open requests from which a client is rejected early. A browser opens up to six connections.
+const MANY: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct ClassQueue {
@@ -64,9 +66,12 @@ impl ClassQueue {
         }
     }
 
-    /// Whether [`ClassQueue::enter`] would fail.
+    /// Whether [`ClassQueue::enter`] would fail for a client with many open requests.
     pub(super) fn rejects(&self, client: ClientId, may_wait: bool) -> bool {
-        !self.has_slot() && self.is_full(may_wait) && self.place_of_busier_client(client).is_none()
+        self.open.get(&client) >= Some(&MANY)
+            && !self.has_slot()
+            && self.is_full(may_wait)
+            && self.place_of_busier_client(client).is_none()
     }
 
     /// Adds a request. It has a slot if there is no ticket.

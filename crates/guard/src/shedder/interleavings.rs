@@ -12,7 +12,7 @@ use super::*;
 fn check(end: fn(Slot<'_>)) {
     loom::model(move || {
         let config = ShedderConfig {
-            max_in_flight: 3,
+            max_in_flight: 6,
             max_lists: 1,
             ..ShedderConfig::default()
         };

@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use stanchion_guard::{Class, ClientId};
 use stanchion_http::auth::{ApiKey, Scope};
 use stanchion_testkit::{eventually, hold};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, problem};
 
@@ -204,6 +206,10 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     assert!(deliver().await.status().is_success());
     eventually("the product is cached", SOON, || is_cached(&world, &path)).await;
 
+    eventually("the list is cached", SOON, || {
+        is_cached(&world, "/v1/products")
+    })
+    .await;
     let mut hanging = Vec::new();
     for class in [Class::Lists, Class::Writes, Class::Reads] {
         for client in 0..1_000 {
@@ -221,7 +227,7 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
         assert_eq!(response.headers()["retry-after"], "1", "{path}");
         problem(response, "overloaded").await;
     }
-    assert!(is_cached(&world, &path).await);
+    assert!(is_cached(&world, &path).await && is_cached(&world, "/v1/products").await);
     let order = json!({"lines": [{"sku": "A", "quantity": 1}], "ttl_seconds": 60});
     assert_eq!(post("/v1/reservations", order).await.status(), 201);
     let state = world
@@ -232,4 +238,21 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     assert_eq!(state["load_shedding"][4]["running"], 6);
     drop(hanging);
     assert_eq!(world.get("/v1/products?q=a").status().await, 200);
+}
+
+#[tokio::test]
+async fn writes_that_wait_for_their_bodies_hold_no_slots() {
+    let world = World::start().await;
+    let key = world.key(&Scope::ALL).await;
+    let mut stream = TcpStream::connect(world.address).await.unwrap();
+    let head = format!(
+        "POST /v1/products HTTP/1.1\r\nhost: shop\r\nauthorization: Bearer {key}\r\n\
+         content-type: application/json\r\ncontent-length: 9\r\nexpect: 100-continue\r\n\r\n"
+    );
+    stream.write_all(head.as_bytes()).await.unwrap();
+    // The server sends this status when it begins to read the body.
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 100");
+    assert_eq!(world.guard.shedder.load(Class::Writes).running, 0);
 }

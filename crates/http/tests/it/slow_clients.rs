@@ -128,6 +128,9 @@ async fn health_checks_succeed_while_requests_use_all_connections() {
     let refused = problem(world.get("/v1/products").fetch().await, "overloaded").await;
     let detail = "the server has the maximum number of connections";
     assert_eq!(refused["detail"], detail);
+    let operator = world.key(&[Scope::Ops]).await;
+    let mitigations = world.get("/v1/mitigations").bearer_auth(operator);
+    assert_eq!(mitigations.status().await, StatusCode::OK);
     let mut silent = Vec::new();
     for _ in 0..200 {
         silent.push(Raw::connect(world.address).await);

@@ -24,8 +24,8 @@ pub struct BreakerConfig {
 impl BreakerConfig {
     /// Creates the settings for calls with this timeout.
     ///
-    /// The breaker opens if 10 of 20 calls fail, or if 16 of 20 take half of the timeout. It stays open for a quarter of the timeout,
-    /// and for one second at most. Longer pauses would only delay the recovery, because three trials are little load.
+    /// The breaker opens if 10 of 20 calls fail, or if 16 of 20 take half of the timeout. The open time grows to a quarter of the timeout,
+    /// and to one second at most. Longer pauses would only delay the recovery, because three trials are little load.
     #[must_use]
     pub fn for_timeout(timeout: Duration) -> Self {
         let cap = (timeout / 4).min(Duration::from_secs(1));

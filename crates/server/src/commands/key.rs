@@ -192,7 +192,7 @@ fn parse_name(text: &str) -> Result<String, &'static str> {
 /// Maximum lifetime of a key, ten years, in seconds.
 const MAX_LIFETIME_S: u64 = 10 * 366 * 24 * 60 * 60;
 
-fn parse_lifetime(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_lifetime(text: &str) -> Result<Duration, String> {
     let seconds = text
         .len()
         .checked_sub(1)

@@ -2,6 +2,7 @@ mod output;
 mod servers;
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use reqwest::{Method, StatusCode, Url};
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 use stanchion_guard::{Name, Scope, Switch};
 
 use super::Session;
+use super::key::parse_lifetime;
 use servers::{Answer, Servers};
 
 /// Start, end and list time-limited mitigations on running servers
@@ -80,8 +82,8 @@ struct Start {
     #[arg(long, value_name = "N", conflicts_with_all = ["disable", "enable"])]
     rate: Option<u32>,
     /// Time to live, such as 90s, 10m or 2h
-    #[arg(long, value_parser = seconds)]
-    ttl: u32,
+    #[arg(long, value_parser = parse_lifetime)]
+    ttl: Duration,
     /// Reason for the audit trail
     #[arg(long)]
     reason: String,
@@ -112,7 +114,7 @@ async fn start(servers: &Servers, new: &Start, author: Option<&str>) -> Vec<Answ
     let body = json!({
         "switch": switch, "enabled": switch.map(|_| new.enable.is_some()),
         "scope": new.limit, "requests_per_second": new.rate,
-        "ttl_seconds": new.ttl, "reason": new.reason, "author": author,
+        "ttl_seconds": new.ttl.as_secs(), "reason": new.reason, "author": author,
     });
     let path = format!("mitigations/{}", new.name);
     let query = [("dry_run", new.dry_run.then_some("true"))];
@@ -137,15 +139,4 @@ async fn end(
         });
     }
     answers
-}
-
-fn seconds(text: &str) -> Result<u32, &'static str> {
-    let mut units = [("s", 1), ("m", 60), ("min", 60), ("h", 3_600)].into_iter();
-    let seconds = units.find_map(|(unit, factor)| {
-        text.strip_suffix(unit)?
-            .parse::<u32>()
-            .ok()?
-            .checked_mul(factor)
-    });
-    seconds.ok_or("must be a number with a unit, such as 90s, 10m or 2h")
 }

@@ -18,7 +18,8 @@ const SCOPES: &str =
     "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 4] = [
+const NOT_IN_BACKUPS: [&str; 5] = [
+    "stanchion_guard_servers",
     "stanchion_limiter_buckets",
     "stanchion_limiter_servers",
     "stanchion_store_collection_pauses",
@@ -111,11 +112,8 @@ async fn fill(server: &Server) -> Vec<String> {
         assert_eq!(server.create(&server.key, sku).await.status(), 201);
     }
     let gone = &server.json("/v1/products").await["items"][0]["id"];
-    delete(
-        server,
-        &format!("/v1/products/{}", gone.as_str().expect("an id")),
-    )
-    .await;
+    let gone = format!("/v1/products/{}", gone.as_str().expect("an id"));
+    delete(server, &gone).await;
 
     let uploaded = upload(server, &tent, 1).await;
     let image = uploaded["image_id"].as_str().expect("an id");
@@ -138,7 +136,10 @@ async fn fill(server: &Server) -> Vec<String> {
         .with(&server.key, Method::PUT, "/v1/limits/mails")
         .json(&limit);
     send(limit).await;
+    let switch = server.with(&server.key, Method::PUT, "/v1/switches/imports");
+    send(switch.json(&json!({"enabled": false}))).await;
     let paths = [
+        "/v1/switches".to_owned(),
         "/v1/limits/mails".to_owned(),
         "/v1/products?q=zwei".to_owned(),
         "/v1/products?category=tests".to_owned(),

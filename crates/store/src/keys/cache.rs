@@ -5,7 +5,7 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Uuid};
 use subtle::ConstantTimeEq as _;
 
-use super::KeyRecord;
+use super::{KeyRecord, OPERATOR_SCOPE};
 
 /// Largest number of valid keys, and of other ids. Each map is cleared when it is full.
 const CAPACITY: usize = 10_000;
@@ -114,6 +114,15 @@ impl Cache {
             record,
         };
         self.change(generation, |state| {
+            if state.valid.len() >= CAPACITY {
+                // Operators need their keys during an outage.
+                state.valid.retain(|_, key| {
+                    key.record
+                        .scopes
+                        .iter()
+                        .any(|scope| scope == OPERATOR_SCOPE)
+                });
+            }
             insert(&mut state.valid, key.record.id, key);
         });
     }

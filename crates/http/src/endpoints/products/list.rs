@@ -111,15 +111,14 @@ where
     F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
 {
     let freshness = freshness(app, caller, no_cache);
-    let found = match app.cache.try_list(key, freshness, &load) {
-        Some(found) => found,
-        None => {
-            Box::pin(
-                app.guard
-                    .load(Class::Lists, caller, app.cache.list(key, freshness, load)),
-            )
-            .await?
-        }
+    if let Some(found) = app.cache.try_list(key, freshness, &load) {
+        return Ok(cache_status::list(found));
+    }
+    let list = Box::pin(app.cache.list(key, freshness, load));
+    let found = match app.cache.is_loading(key) {
+        // Callers that share a load need no slot.
+        true => list.await?,
+        false => app.guard.load(Class::Lists, caller, list).await?,
     };
     Ok(cache_status::list(found))
 }

@@ -1,6 +1,8 @@
 //! Time of a check in the process, and processor time of a rejected request.
 
 use std::hint::black_box;
+use std::io::Write as _;
+use std::net::TcpStream;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -11,6 +13,7 @@ use stanchion_guard::{Class, ClientId, Shedder, ShedderConfig};
 use stanchion_kernel::Clock;
 
 use super::shop::Shop;
+use crate::connection::request;
 use crate::cpu;
 use crate::database::Database;
 use crate::load::number;
@@ -21,10 +24,9 @@ use crate::summary::{median, ratio};
 
 const CALLS: u32 = 2_000_000;
 const ROUNDS: usize = 5;
-/// Number of connections whose requests do not hang.
 const CLIENTS: u32 = 32;
 /// Number of open lists with `max_in_flight = 64`.
-const OPEN_LISTS: u32 = 36;
+const OPEN_LISTS: u32 = 24;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
     let config = BreakerConfig::for_timeout(Duration::from_secs(5));
@@ -61,34 +63,39 @@ fn time(report: &mut Report, name: &str, target: f64, call: impl Fn()) {
 
 async fn rejections(report: &mut Report) -> anyhow::Result<()> {
     let shop = Shop::new(Database::Postgresql, 1_000).await?;
-    let variables = [("STANCHION_SERVER__MAX_IN_FLIGHT", "64")];
+    // The timeouts are longer than a measurement, so that the queue stays full.
+    let variables = [
+        ("STANCHION_SERVER__MAX_IN_FLIGHT", "64"),
+        ("STANCHION_STOCK__DEADLINE_MS", "5000"),
+        ("STANCHION_GUARD__MAX_WAIT_MS", "5000"),
+    ];
     let (server, bare) = (shop.serve(&variables).await?, Bare::start("{}").await?);
-    let microseconds = |(base, pid): (&str, u32), path: &str, hanging: u32| {
-        let (url, before) = (format!("{base}{path}"), cpu::of(pid).own);
-        let load = wrk::run(&Plan {
-            url: &url,
-            key: Some(&shop.key),
-            connections: CLIENTS + hanging,
-            seconds: 2,
-            script: None,
-        })?;
-        let expected = if hanging > 0 { load.requests } else { 0.0 };
-        ensure!(number(load.errors) == expected, "{url}: {load:?}");
-        Ok((cpu::of(pid).own - before) * 1e6 / load.requests)
-    };
     let mut locker = PgConnection::connect(&shop.database.url).await?;
     let [mut reads, mut rejections, mut minimal] = [const { Vec::new() }; 3];
+    let (ours, key) = ((server.base.as_str(), server.pid()), &shop.key);
     for round in 0..ROUNDS {
-        let ours = (server.base.as_str(), server.pid());
-        reads.push(microseconds(ours, &shop.product, 0)?);
-        minimal.push(microseconds((&bare.base, bare.pid()), &shop.product, 0)?);
+        reads.push(microseconds(ours, &shop.product, key, false)?);
+        minimal.push(microseconds(
+            (&bare.base, bare.pid()),
+            &shop.product,
+            key,
+            false,
+        )?);
         let mut lock = locker.begin().await?;
         lock.execute("LOCK stanchion_catalog.products").await?;
-        rejections.push(microseconds(
-            ours,
-            &format!("/v1/products?q=word{round}"),
-            OPEN_LISTS,
-        )?);
+        let mut hanging = Vec::new();
+        for n in 0..OPEN_LISTS {
+            let mut stream = TcpStream::connect(server.address())?;
+            stream.write_all(&request(
+                "GET",
+                &format!("/v1/products?q=w{round}x{n}"),
+                key,
+                "",
+            ))?;
+            hanging.push(stream);
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        rejections.push(microseconds(ours, "/v1/products?q=lamp", key, true)?);
         lock.rollback().await?;
     }
     let ratio = ratio(&rejections, &reads);
@@ -104,4 +111,24 @@ async fn rejections(report: &mut Report) -> anyhow::Result<()> {
         Some(ratio <= 0.5),
     );
     Ok(())
+}
+
+/// Processor time of a server for one request.
+fn microseconds(
+    (base, pid): (&str, u32),
+    path: &str,
+    key: &str,
+    is_rejected: bool,
+) -> anyhow::Result<f64> {
+    let (url, before) = (format!("{base}{path}"), cpu::of(pid).own);
+    let load = wrk::run(&Plan {
+        url: &url,
+        key: Some(key),
+        connections: CLIENTS,
+        seconds: 2,
+        script: None,
+    })?;
+    let expected = if is_rejected { load.requests } else { 0.0 };
+    ensure!(number(load.errors) == expected, "{url}: {load:?}");
+    Ok((cpu::of(pid).own - before) * 1e6 / load.requests)
 }

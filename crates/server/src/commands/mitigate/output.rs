@@ -38,7 +38,14 @@ pub(super) fn print_all(
 pub(super) fn result(body: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(count) = body["affected_requests"].as_u64() {
-        lines.push(format!("matching requests in the last minute: {count}"));
+        let hint = if count == 0 {
+            " (check the switch or the scope)"
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "requests or claims of the last minute that it would have changed: {count}{hint}"
+        ));
     }
     let names = |member| each(body, member, text).join(", ");
     let (confirmed, unconfirmed) = (names("confirmed_by"), names("unconfirmed"));
@@ -46,7 +53,7 @@ pub(super) fn result(body: &Value) -> Vec<String> {
         lines.push("dry run: nothing was changed".to_owned());
         return lines;
     }
-    lines.push(format!("confirmed by {confirmed}"));
+    lines.push(format!("the change is in effect on {confirmed}"));
     if !unconfirmed.is_empty() {
         lines.push(format!("not confirmed by {unconfirmed}"));
     }
@@ -88,6 +95,9 @@ pub(super) fn switches(body: &Value) -> Vec<String> {
 }
 
 pub(super) fn history(body: &Value) -> Vec<String> {
+    if body["items"][0].is_null() {
+        return vec!["no entries".to_owned()];
+    }
     each(body, "items", |item| {
         format!("{}  {}", text(&item["at"]), change(item))
     })
