@@ -9,6 +9,9 @@ wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep
 # Reads the whole input, unlike `grep -q`, which can end `curl` with an error.
 has() { grep "$@" > found.txt; }
 
+# Administration is rejected for a second after the overload of the README.
+wait_for call "$BASE/v1/limits"
+
 echo "== read without a key"
 curl -sf "$BASE/readyz" && curl -sf "$BASE/openapi.json" | has '"openapi":'
 curl -sf "$BASE/v1/products?q=saucepan&category=kitchen&sort=price&limit=3" | has '"items":\[{'
