@@ -8,6 +8,9 @@ use tokio::sync::{mpsc, oneshot};
 use crate::LimiterError;
 use crate::operation::{Answer, Operation};
 
+/// Reason of a call that was not sent.
+pub(super) const QUEUE_FULL: &str = "too many calls wait for the store";
+
 /// Result of an operation.
 pub(super) type Reply = Result<Answer, LimiterError>;
 
@@ -64,7 +67,7 @@ impl CallQueue {
             reply,
         };
         let sent = self.calls.try_send(call);
-        sent.map_err(|_| unavailable("too many calls wait for the store"))?;
+        sent.map_err(|_| unavailable(QUEUE_FULL))?;
         match tokio::time::timeout(self.reply_within, answered).await {
             // The timer does not notice that the process was suspended. The quarantine of Redis relies on this limit.
             Ok(Ok(reply)) if self.clock.monotonic() < until => reply,

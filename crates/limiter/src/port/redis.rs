@@ -18,7 +18,7 @@ use stanchion_store::observe::breaker;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
 
-use super::calls::{CallQueue, unavailable};
+use super::calls::{CallQueue, QUEUE_FULL, unavailable};
 use super::{Backend, LeaseRequest, LendResult, Lender, MAX_LIFETIME, Settled, all_differ};
 use crate::operation::{Answer, BucketRef, Operation};
 use crate::{Ask, Decision, Limit, LimiterError};
@@ -224,7 +224,12 @@ impl Redis {
         let permit = breaker.acquire();
         let permit = permit.map_err(|open| unavailable(&open.to_string()))?;
         let answer = queue.call(operation).await;
-        permit.finish(!matches!(answer, Err(LimiterError::Unavailable(_))));
+        match &answer {
+            // A burst can fill the queue although Redis works.
+            Err(LimiterError::Unavailable(why)) if why == QUEUE_FULL => {}
+            Err(LimiterError::Unavailable(_)) => permit.finish(false),
+            _ => permit.finish(true),
+        }
         answer
     }
 }
