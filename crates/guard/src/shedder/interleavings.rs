@@ -10,7 +10,7 @@ use super::*;
 
 /// Runs a client with three requests and a client with one, on one slot and two places in the queue.
 fn check(end: fn(Slot<'_>)) {
-    loom::model(move || {
+    let model = move || {
         let config = ShedderConfig {
             max_in_flight: 6,
             max_lists: 1,
@@ -28,14 +28,23 @@ fn check(end: fn(Slot<'_>)) {
                 assert!(load.running == 1 && load.waiting <= 2, "{load:?}");
                 slots.into_iter().for_each(end);
             };
-            thread::spawn(client)
+            spawn(client)
         });
         threads
             .into_iter()
             .for_each(|thread| thread.join().unwrap());
         let load = shedder.load(Class::Lists);
-        assert_eq!((load.running, load.waiting), (0, 0));
-    });
+        assert_eq!((load.running, load.waiting), (0, 0), "a slot is lost");
+    };
+    loom::model(move || spawn(model).join().unwrap());
+}
+
+/// Starts a thread with a stack that has room for a shedder.
+fn spawn(run: impl FnOnce() + Send + 'static) -> thread::JoinHandle<()> {
+    thread::Builder::new()
+        .stack_size(1 << 16)
+        .spawn(run)
+        .unwrap()
 }
 
 #[test]
@@ -56,6 +65,12 @@ fn wrong_cancellations_are_detected() {
         }
     };
     for wrong in [ignores_a_granted_slot, closes_its_ticket_without_the_lock] {
-        assert!(catch_unwind(|| check(wrong)).is_err());
+        let panic = catch_unwind(|| check(wrong)).unwrap_err();
+        assert!(
+            panic
+                .downcast_ref::<String>()
+                .unwrap()
+                .contains("a slot is lost")
+        );
     }
 }

@@ -36,7 +36,7 @@ fn check(call: fn(&Breaker) -> bool) {
         while trials <= TRIALS && keep(&breaker) {
             trials += 1;
         }
-        assert_eq!(trials, TRIALS);
+        assert_eq!(trials, TRIALS, "number of trials");
     });
 }
 
@@ -70,6 +70,12 @@ fn wrong_breakers_are_detected() {
         false
     };
     for wrong in [changes_state_in_two_steps, leaks_cancelled_permits] {
-        assert!(catch_unwind(|| check(wrong)).is_err());
+        let panic = catch_unwind(|| check(wrong)).unwrap_err();
+        assert!(
+            panic
+                .downcast_ref::<String>()
+                .unwrap()
+                .contains("number of trials")
+        );
     }
 }
