@@ -14,6 +14,8 @@ use crate::report::Report;
 use crate::server::Server;
 
 const BUYERS_PER_SECOND: f64 = 50.0;
+/// Number of clients that measure the capacity.
+const CLIENTS: usize = 8;
 const PATIENCE: Duration = Duration::from_secs(2);
 const NO_CACHE: (&str, &str) = ("STANCHION_CACHE__L1_BYTES", "0");
 const NOT_ADAPTIVE: (&str, &str) = ("STANCHION_GUARD__ADAPTIVE", "false");
@@ -27,7 +29,20 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             .await
             .accepted
             .ms(0.95);
-        let before = capacity(&shop, window).await?;
+        let (before, _) = closed_loop(&shop, CLIENTS, window).await?;
+        for clients in [1, 2] {
+            let (rate, p95) =
+                closed_loop(&shop, clients, Window::of(options.seconds.div_ceil(2))).await?;
+            let name = format!(
+                "{}, no overload: reservations beside searches, {clients} at a time",
+                database.title()
+            );
+            let beside = format!(
+                "searches reach {:.0} % of the capacity",
+                100.0 * rate / before
+            );
+            report.row(&name, format!("p95 {p95:.1} ms"), beside, "", None);
+        }
         let window = Window {
             warm_up: Duration::from_secs(5),
             ..window
@@ -41,7 +56,8 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             ))
         };
         let guarded = overload(&[NO_CACHE]).await?;
-        let capacity = before.midpoint(capacity(&shop, Window::of(options.seconds)).await?);
+        let (after, _) = closed_loop(&shop, CLIENTS, Window::of(options.seconds)).await?;
+        let capacity = before.midpoint(after);
         for (name, has_target, (searches, sales)) in [
             ("with the guard", true, guarded),
             (
@@ -72,8 +88,8 @@ async fn buy(shop: &Shop, server: &Server, window: Window) -> Outcome {
     buyers.arrive(BUYERS_PER_SECOND, window).await
 }
 
-/// Searches per second of clients that wait for their responses.
-async fn capacity(shop: &Shop, window: Window) -> anyhow::Result<f64> {
+/// Searches per second of clients that wait for their responses, and the p95 of reservations beside them in milliseconds.
+async fn closed_loop(shop: &Shop, count: usize, window: Window) -> anyhow::Result<(f64, f64)> {
     let server = shop.serve(&[NO_CACHE, NOT_ADAPTIVE]).await?;
     let clients = Clients::new(server.address(), shop.searches.clone(), PATIENCE);
     let search = move |share| {
@@ -83,8 +99,9 @@ async fn capacity(shop: &Shop, window: Window) -> anyhow::Result<f64> {
             Ok(())
         }
     };
-    let (searched, _) = tokio::join!(load::run(8, window, search), buy(shop, &server, window));
-    Ok(searched?.per_second())
+    let (searched, sales) =
+        tokio::join!(load::run(count, window, search), buy(shop, &server, window));
+    Ok((searched?.per_second(), sales.accepted.ms(0.95)))
 }
 
 fn add_rows(
