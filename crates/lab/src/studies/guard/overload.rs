@@ -25,10 +25,8 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
     for database in Database::ALL {
         let shop = Shop::new(database, options.products).await?;
         let window = Window::of(options.seconds);
-        let unloaded = buy(&shop, &shop.serve(&[NO_CACHE]).await?, window)
-            .await
-            .accepted
-            .ms(0.95);
+        let idle = buy(&shop, &shop.serve(&[NO_CACHE]).await?, window).await;
+        let unloaded = idle.accepted.ms(0.95);
         let (before, _) = closed_loop(&shop, CLIENTS, window).await?;
         for clients in [1, 2] {
             let (rate, p95) =
