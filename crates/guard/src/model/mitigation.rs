@@ -5,8 +5,8 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::{GuardError, Name, Scope, Switch};
 
-/// Lifetime of a permanent setting: 1,000 years.
-const PERMANENT: Duration = Duration::from_hours(1_000 * 365 * 24);
+/// Lifetime of a permanent setting: 100 years. A restore to PostgreSQL rounds times after the year 2255.
+const PERMANENT: Duration = Duration::from_hours(100 * 365 * 24);
 /// Maximum length of an author or a reason, in characters.
 const MAX_TEXT: usize = 500;
 
