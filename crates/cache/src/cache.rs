@@ -270,7 +270,8 @@ where
             key: key.clone(),
             load,
         };
-        tokio::spawn(running.run(permit, loading).in_current_span());
+        let load = stanchion_store::calls::inherit(running.run(permit, loading));
+        tokio::spawn(load.in_current_span());
     }
 }
 

@@ -12,6 +12,7 @@ use redis::cluster_async::ClusterConnection;
 use redis::{Cmd, ErrorKind, FromRedisValue, RedisError, RedisResult, ServerErrorKind};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
+use stanchion_store::calls::{self, CallKind};
 use stanchion_store::observe::{Dependency, breaker};
 use stanchion_store::redis::{Connector, InvalidAddress, Place, Timeouts, cluster_client};
 use tokio::sync::watch;
@@ -129,6 +130,7 @@ impl Redis {
 
     async fn run<T: FromRedisValue>(&self, command: &Cmd) -> Option<T> {
         let permit = self.0.breaker.acquire().ok()?;
+        let _call = calls::begin(CallKind::Dependency, "cache in Redis");
         let answer = self.send(command).await;
         permit.finish(self.0.connection.borrow().is_some());
         answer

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use metrics::histogram;
 use stanchion_kernel::Uuid;
 use stanchion_store::Batcher;
+use stanchion_store::calls::{self, CallKind};
 
 use crate::CatalogError;
 use crate::model::Product;
@@ -34,6 +35,7 @@ impl ReadBatcher {
 
     /// Reads a product; `None` if it does not exist or is deleted.
     pub(crate) async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
+        let _call = calls::begin(CallKind::Statement, "product_get");
         if let Some(found) = self.reads.call(vec![id]).await {
             return Ok(found.into_iter().next().flatten());
         }

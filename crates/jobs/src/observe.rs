@@ -72,7 +72,7 @@ pub(crate) fn claimed(took: Duration, jobs: &[Claimed]) {
 
 /// `stanchion_jobs_ended_total`: ended attempts by event; `stanchion_jobs_retries_total` and `stanchion_jobs_dead_total`: failures
 /// by reason; `stanchion_jobs_run_seconds`: run time of the handler; `stanchion_jobs_end_to_end_seconds`: time from the enqueue to
-/// the completion.
+/// the completion; `stanchion_jobs_attempts_total`: ended attempts by queue.
 pub(crate) fn settled(
     (queue, priority): (&QueueName, Priority),
     outcome: &Outcome,
@@ -81,6 +81,8 @@ pub(crate) fn settled(
 ) {
     let labels = labels(queue, priority);
     counter!("stanchion_jobs_ended_total", "event" => outcome.event().as_str()).increment(1);
+    let has_failed = matches!(outcome, Outcome::Retry { .. } | Outcome::Dead { .. });
+    counter!("stanchion_jobs_attempts_total", "queue" => LABELS.label(queue), "failed" => if has_failed { "true" } else { "false" }).increment(1);
     if let Some(ran) = ran {
         histogram!("stanchion_jobs_run_seconds", &labels).record(ran);
     }

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
+use stanchion_store::calls::{self, CallKind};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, Tx};
 
@@ -276,6 +277,7 @@ impl Stock {
             key.get_or_insert_with(|| self.new_key());
         }
         let command = Command { action, key };
+        let _wait = calls::begin(CallKind::Queue, "stock decision");
         self.engine.run(command, self.strategy).await
     }
 }

@@ -3,8 +3,10 @@
 #[cfg(feature = "objects")]
 pub mod archive;
 mod batcher;
+pub mod calls;
 mod config;
 mod cursor;
+mod delay;
 mod error;
 pub mod feed;
 pub mod idempotency;
@@ -25,6 +27,7 @@ mod tx;
 pub use batcher::Batcher;
 pub use config::StoreConfig;
 pub use cursor::Cursors;
+pub use delay::StatementDelay;
 pub use error::StoreError;
 pub use feed::Listener;
 pub use instance::Instance;

@@ -40,6 +40,7 @@ use stanchion_kernel::Uuid;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use tokio::io::AsyncReadExt as _;
 
+use crate::calls::{self, CallKind};
 use crate::{Store, StoreError, Tx, observe};
 
 pub use error::ObjectsError;
@@ -387,6 +388,7 @@ impl Objects {
     ) -> Result<object_store::Result<T>, ObjectsError> {
         let permit = self.breaker.acquire();
         let permit = permit.map_err(|open| ObjectsError::Unavailable(open.to_string()))?;
+        let _call = calls::begin(CallKind::Dependency, "picture store");
         let response = tokio::time::timeout(self.timeout, request).await;
         permit.finish(match &response {
             // Errors of a folder concern one file, or only writes.

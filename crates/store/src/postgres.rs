@@ -18,6 +18,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use reachability::Reachability;
 use timeouts::Timeouts;
 
+use crate::calls::{self, CallKind};
 use crate::{StoreConfig, StoreError, observe};
 
 pub use connection::Connection;
@@ -101,6 +102,30 @@ impl Postgres {
         Ok(connection?)
     }
 
+    /// Updates `stanchion_db_round_trip_seconds` and `stanchion_db_lock_waiters`.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn probe(&self) -> Result<(), StoreError> {
+        let mut connection = self.acquire().await?;
+        let probe = async {
+            let started = self.clock.monotonic();
+            sqlx::raw_sql(include_str!("ping.sql"))
+                .execute(&mut *connection)
+                .await?;
+            metrics::gauge!("stanchion_db_round_trip_seconds")
+                .set(self.clock.monotonic().saturating_sub(started));
+            let waiters = sqlx::query_scalar(include_str!("postgres/lock_waiters.sql"));
+            let waiters: i64 = waiters
+                .persistent(false)
+                .fetch_one(&mut *connection)
+                .await?;
+            metrics::gauge!("stanchion_db_lock_waiters").set(waiters as f64);
+            connection.finish().await.map(drop)
+        };
+        Ok(self.timeouts.wait(probe, timeouts::timed_out).await?)
+    }
+
     /// Runs a single statement that writes.
     ///
     /// # Errors
@@ -137,6 +162,7 @@ impl Postgres {
     /// [`StoreError::Busy`] after `acquire_timeout`.
     pub async fn write_permit(&self) -> Result<OwnedSemaphorePermit, StoreError> {
         let started = self.clock.monotonic();
+        let _wait = calls::begin(CallKind::Pool, "postgres-write");
         let permit = Arc::clone(&self.writes).acquire_owned();
         let permit = tokio::time::timeout(self.acquire_timeout, permit).await;
         let waited = self.clock.monotonic().saturating_sub(started);
@@ -163,6 +189,7 @@ impl Postgres {
     /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not answer. After any other error nothing is
     /// stored.
     pub async fn commit(&self, transaction: sqlx::Transaction<'_, Pg>) -> Result<(), StoreError> {
+        let _call = calls::begin(CallKind::Statement, "commit");
         let commit = transaction.commit();
         let committed = self.timeouts.wait(commit, timeouts::timed_out).await;
         committed.map_err(StoreError::of_commit)?;
@@ -213,6 +240,8 @@ impl Postgres {
         lost: impl FnOnce() -> E,
     ) -> Result<T, E> {
         let started = self.clock.monotonic();
+        let _call = calls::begin(CallKind::Statement, name);
+        crate::delay::wait(name).await;
         let result = self.timeouts.wait(run, lost).await;
         observe::statement(
             name,

@@ -20,6 +20,7 @@ use tokio::sync::Semaphore;
 pub(crate) use content::restore_mark;
 pub use session::SqliteTx;
 
+use crate::calls::{self, CallKind};
 use crate::feed::Hint;
 use crate::{StoreConfig, StoreError, observe};
 use connection::{Deadline, Role, bound_time, open};
@@ -191,6 +192,7 @@ impl Sqlite {
         F: Fn(&Connection) -> Result<T, E> + Send + 'static,
     {
         let started = self.0.clock.monotonic();
+        let _call = calls::begin(CallKind::Statement, name);
         let Some(result) = self.0.lookups.run(&read) else {
             return self.read(name, read).await;
         };
@@ -251,6 +253,8 @@ impl Sqlite {
         run: impl Future<Output = Result<T, E>>,
     ) -> Result<T, E> {
         let started = self.0.clock.monotonic();
+        let _call = calls::begin(CallKind::Statement, name);
+        crate::delay::wait(name).await;
         let result = run.await;
         self.finish(name, started, result)
     }
@@ -312,6 +316,7 @@ impl Sqlite {
     /// # Errors
     /// The errors of [`Sqlite::write`].
     pub async fn begin(&self) -> Result<SqliteTx, StoreError> {
+        let _wait = calls::begin(CallKind::Pool, "sqlite-write");
         self.0.writer.begin().await
     }
 }

@@ -11,6 +11,7 @@ use sqlx::{
 
 use super::connection::{Connection, Inner};
 use super::reachability::Reachability;
+use crate::calls::{self, CallKind};
 
 /// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.
 #[derive(Clone, Debug)]
@@ -80,6 +81,7 @@ impl Pool {
             None => Transaction::begin(self.connect().await?, None).await,
             // A pooler accepts connections without its server, and the first statement then waits.
             Some(begin) => {
+                let _wait = calls::begin(CallKind::Pool, "postgres");
                 let begin = AssertSqlSafe(Arc::clone(begin));
                 let begin = self.connections.begin_with(begin);
                 self.reachability.or_unreachable(begin).await
@@ -88,6 +90,7 @@ impl Pool {
     }
 
     async fn connect(&self) -> Result<PoolConnection<Pg>, Error> {
+        let _wait = calls::begin(CallKind::Pool, "postgres");
         let acquire = self.connections.acquire();
         self.reachability.or_unreachable(acquire).await
     }

@@ -8,6 +8,7 @@ use tokio::sync::{Semaphore, oneshot};
 
 use super::closed;
 use super::connection::{Deadline, bound_time, wait_for_locks_up_to};
+use crate::calls::{self, CallKind};
 use crate::{StoreConfig, StoreError, observe};
 
 /// A read that sends its own result.
@@ -84,7 +85,9 @@ impl Readers {
     {
         let (answer, answered) = oneshot::channel();
         let queued_at = self.clock.monotonic();
+        let wait = calls::begin(CallKind::Pool, "sqlite-read");
         let job: Job = Box::new(move |connection, started| {
+            drop(wait);
             observe::pool_wait("sqlite-read", started.saturating_sub(queued_at));
             // Without its caller the read is not needed any more.
             if !answer.is_closed() {
