@@ -81,6 +81,7 @@ const TABLE: &[(&str, &[Need])] = &[
     ("stanchion-store", POSTGRES_AND_CLOUDS),
     ("stanchion-catalog", POSTGRES),
     ("stanchion-guard", POSTGRES),
+    ("stanchion-incident", POSTGRES),
     ("stanchion-jobs", POSTGRES),
     ("stanchion-stock", POSTGRES),
     ("stanchion-limiter", BOTH),

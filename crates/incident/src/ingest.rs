@@ -1,0 +1,9 @@
+//! Sources of telemetry.
+
+pub mod files;
+pub mod otlp;
+mod scraper;
+mod tap;
+
+pub use scraper::Scraper;
+pub use tap::{RouteTap, SampledRequest, Tap};

@@ -1,0 +1,187 @@
+//! Recorded telemetry: OTLP as JSON, and the CSV layouts of public data sets.
+
+mod loader;
+mod nezha;
+mod tables;
+
+use std::path::PathBuf;
+
+use crate::runbook::{Context, run};
+use crate::window::{SLOT, floor};
+use crate::{
+    Batch, Detector, FileError, Micros, Period, Question, SECOND, Slo, Window, WindowConfig,
+};
+use loader::Loader;
+
+/// Memory limit of the window of a recording.
+const MAX_BYTES: usize = 2 << 30;
+/// Number of parts into which the estimate of an onset divides a recording.
+const ONSET_STEPS: Micros = 12;
+/// Largest number of runs of the detector.
+const MAX_DETECTIONS: Micros = 5_000;
+const MINUTE: Micros = 60 * SECOND;
+
+/// Files and folders of a recording.
+#[derive(Clone, Debug, Default)]
+pub struct Sources {
+    /// Telemetry around the incident.
+    pub paths: Vec<PathBuf>,
+    /// Additional telemetry without a fault, from any time.
+    pub baseline: Vec<PathBuf>,
+    /// Start of the fault, if it is known.
+    pub onset: Option<Micros>,
+}
+
+/// Loaded telemetry of one incident.
+#[derive(Debug)]
+pub struct Recording {
+    /// The telemetry.
+    pub window: Window,
+    /// Onset from the sources or from the layout of the files.
+    pub onset: Option<Micros>,
+    /// Period of all telemetry.
+    pub period: Period,
+    /// Period that can contain the onset.
+    candidates: Period,
+}
+
+impl Recording {
+    /// Loads files and folders. The content of each file determines its layout.
+    ///
+    /// # Errors
+    /// If a file is unreadable or malformed, if the files exceed 2 GiB, or if there is no telemetry before and after the onset.
+    pub fn load(sources: &Sources) -> Result<Self, FileError> {
+        let mut main = Loader::new(sources.onset);
+        sources.paths.iter().try_for_each(|path| main.read(path))?;
+        let mut normal = Loader::new(None);
+        normal.symptom = main.symptom.clone();
+        sources
+            .baseline
+            .iter()
+            .chain(&main.baseline)
+            .try_for_each(|path| normal.read(path))?;
+        let failure = |reason: &str| FileError {
+            path: sources.paths.first().cloned().unwrap_or_default(),
+            reason: reason.to_owned(),
+        };
+        let mut period = extent(times(&mut main.batch).map(|at| *at))
+            .ok_or_else(|| failure("it contains no telemetry for this period"))?;
+        let mut candidates =
+            extent(main.batch.spans.iter().map(|span| span.start)).unwrap_or(period.clone());
+        let onset = main.onset.or(main.is_anomalous.then_some(period.start));
+        if let Some(usual) = extent(times(&mut normal.batch).map(|at| *at)) {
+            // A later baseline is moved into the past.
+            let offset = if usual.end > period.start {
+                period.start - 60 * MINUTE - usual.end
+            } else {
+                0
+            };
+            times(&mut normal.batch).for_each(|at| *at += offset);
+            period.start = usual.start + offset;
+            if main.is_anomalous {
+                candidates.start = period.start;
+            }
+        }
+        if onset.is_some_and(|onset| onset <= period.start || onset >= period.end) {
+            return Err(failure("it needs telemetry before and after the onset"));
+        }
+        let mut window = Window::new(WindowConfig {
+            max_bytes: MAX_BYTES,
+            ..WindowConfig::default()
+        });
+        window.calls = main.calls;
+        for mut batch in [normal.batch, main.batch] {
+            batch.points.sort_by_key(|point| point.at);
+            window.add(batch);
+        }
+        Ok(Self {
+            window,
+            onset,
+            period,
+            candidates,
+        })
+    }
+
+    /// Returns the question for the known onset. Without it, the onset is that of the first latency shift, or else the time with the
+    /// strongest evidence.
+    #[must_use]
+    pub fn question(&self, detector: Detector) -> Question {
+        match (self.onset, self.first_shift(detector)) {
+            (Some(onset), shift) => Question {
+                endpoint: shift.and_then(|shift| shift.endpoint),
+                ..self.split(onset)
+            },
+            (None, Some(mut shift)) => {
+                shift.baseline.start = self.period.start.max(shift.baseline.end - 30 * MINUTE);
+                shift.incident.end = shift
+                    .incident
+                    .end
+                    .max(self.period.end.min(shift.incident.start + 2 * MINUTE));
+                shift
+            }
+            (None, None) => {
+                let Period { start, end } = self.candidates;
+                let onsets =
+                    (1..ONSET_STEPS).map(|step| start + (end - start) / ONSET_STEPS * step);
+                let scored = onsets.map(|onset| {
+                    (
+                        run(
+                            &Context::new(&self.window, &self.split(onset)),
+                            Slo::default(),
+                        )
+                        .score,
+                        onset,
+                    )
+                });
+                self.split(
+                    scored
+                        .max_by(|one, other| one.0.total_cmp(&other.0))
+                        .map_or(start, |(_, onset)| onset),
+                )
+            }
+        }
+    }
+
+    fn split(&self, onset: Micros) -> Question {
+        Question {
+            endpoint: None,
+            baseline: self.period.start..onset,
+            incident: onset..self.period.end,
+        }
+    }
+
+    fn first_shift(&self, detector: Detector) -> Option<Question> {
+        let slots = self
+            .window
+            .endpoints
+            .values()
+            .flat_map(|endpoint| endpoint.slots.keys());
+        let ends: std::collections::BTreeSet<Micros> = slots
+            .map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT)
+            .collect();
+        let ends = ends
+            .iter()
+            .step_by(1 + ends.len() / MAX_DETECTIONS as usize);
+        let mut shifts =
+            ends.flat_map(|end| detector.shifts(&self.window, &(self.period.start..*end)));
+        shifts.find(|shift| {
+            self.onset
+                .is_none_or(|onset| (shift.incident.start - onset).abs() <= MINUTE)
+        })
+    }
+}
+
+fn times(batch: &mut Batch) -> impl Iterator<Item = &mut Micros> {
+    let spans = batch.spans.iter_mut().map(|span| &mut span.start);
+    spans
+        .chain(batch.points.iter_mut().map(|point| &mut point.at))
+        .chain(batch.logs.iter_mut().map(|line| &mut line.at))
+}
+
+/// Returns the period of all times. OTLP uses 0 for an unknown time.
+fn extent(times: impl Iterator<Item = Micros>) -> Option<Period> {
+    times
+        .filter(|at| *at != 0)
+        .map(|at| at..at + 1)
+        .reduce(|one, other| one.start.min(other.start)..one.end.max(other.end))
+}

@@ -1,0 +1,267 @@
+//! Converts OTLP messages by the semantic conventions of OpenTelemetry.
+
+use super::messages::{self, *};
+use super::{REJECTED, WAIT, WEIGHT};
+use crate::signals::{has_word, kind_of};
+use crate::statistics::ratio;
+use crate::{
+    Batch, CauseKind, LogLine, Micros, Name, Operation, Outcome, Point, SeriesKey, Span, SpanKind,
+    Tag, Value,
+};
+
+pub(super) fn add(request: &JsonRequest, batch: &mut Batch) {
+    for group in &request.resource_spans {
+        let process = Process::new(group.resource.as_ref());
+        batch.spans.extend(
+            group
+                .scope_spans
+                .iter()
+                .flat_map(|scope| &scope.spans)
+                .map(|span| process.span(span)),
+        );
+    }
+    for group in &request.resource_metrics {
+        let process = Process::new(group.resource.as_ref());
+        batch.points.extend(
+            group
+                .scope_metrics
+                .iter()
+                .flat_map(|scope| &scope.metrics)
+                .flat_map(|metric| process.points(metric)),
+        );
+    }
+    for group in &request.resource_logs {
+        let process = Process::new(group.resource.as_ref());
+        batch.logs.extend(
+            group
+                .scope_logs
+                .iter()
+                .flat_map(|scope| &scope.log_records)
+                .map(|record| process.line(record)),
+        );
+    }
+}
+
+/// Sender of telemetry.
+struct Process {
+    service: Name,
+    instance: Name,
+    tags: [Option<Name>; Tag::ALL.len()],
+}
+
+impl Process {
+    fn new(resource: Option<&Resource>) -> Self {
+        let attributes = resource.map_or(&[][..], |resource| &resource.attributes);
+        let instance = [Tag::Instance.attribute(), "k8s.pod.name", "host.name"]
+            .into_iter()
+            .find_map(|key| text(attributes, key));
+        Self {
+            service: text(attributes, "service.name")
+                .unwrap_or("unknown_service")
+                .into(),
+            instance: instance.unwrap_or_default().into(),
+            tags: Tag::ALL.map(|tag| text(attributes, tag.attribute()).map(Name::from)),
+        }
+    }
+
+    fn span(&self, span: &messages::Span) -> Span {
+        let attributes = &span.attributes;
+        let has = |key| text(attributes, key).is_some();
+        let parent = u64::from_be_bytes(id(&span.parent_span_id));
+        let kind = match (span.kind, text(attributes, WAIT)) {
+            (_, Some("pool")) => SpanKind::PoolWait,
+            (_, Some("queue")) => SpanKind::QueueWait,
+            (_, Some("job")) => SpanKind::JobWait,
+            (KIND_SERVER | KIND_CONSUMER, _) => SpanKind::Request,
+            _ if has("db.system") || has("db.system.name") => SpanKind::Statement,
+            (KIND_CLIENT | KIND_PRODUCER, _) => SpanKind::Dependency,
+            (0, _) if parent == 0 => SpanKind::Request,
+            _ => SpanKind::Internal,
+        };
+        let name = match text(attributes, "peer.service")
+            .or_else(|| text(attributes, "server.address"))
+        {
+            Some(peer) if kind == SpanKind::Dependency => format!("{} {peer}", span.name).into(),
+            _ => span.name.as_str().into(),
+        };
+        let tags = Tag::ALL
+            .into_iter()
+            .zip(&self.tags)
+            .filter(|_| kind == SpanKind::Request);
+        let tags = tags.filter_map(|(tag, shared)| {
+            Some((
+                tag,
+                text(attributes, tag.attribute())
+                    .map(Name::from)
+                    .or(shared.clone())?,
+            ))
+        });
+        Span {
+            trace: u128::from_be_bytes(id(&span.trace_id)),
+            id: u64::from_be_bytes(id(&span.span_id)),
+            parent,
+            operation: Operation {
+                service: self.service.clone(),
+                name,
+            },
+            kind,
+            start: micros(span.start_time_unix_nano),
+            duration: micros(span.end_time_unix_nano) - micros(span.start_time_unix_nano),
+            outcome: match &span.status {
+                _ if has(REJECTED) => Outcome::Rejection,
+                Some(SpanStatus { code: STATUS_ERROR }) => Outcome::Failure,
+                _ => Outcome::Success,
+            },
+            weight: weight(attributes),
+            tags: tags.collect(),
+        }
+    }
+
+    fn series(&self, metric: &Name, attributes: &[KeyValue]) -> SeriesKey {
+        SeriesKey {
+            service: self.service.clone(),
+            metric: metric.clone(),
+            labels: labels(attributes),
+            instance: self.instance.clone(),
+        }
+    }
+
+    fn points(&self, metric: &Metric) -> Vec<Point> {
+        let name = Name::from(metric.name.as_str());
+        // The share of the time in pauses shows their effect. Their mean duration does not.
+        let is_pause = kind_of(&name) == CauseKind::GarbageCollection
+            && has_word(&name, &["duration", "pause", "time"]);
+        let mut points = Vec::new();
+        let mut add =
+            |attributes: &[KeyValue], (start, end): (u64, u64), temporality: i32, value: Value| {
+                let value = match value {
+                    Value::Mean(sum, _) if is_pause => Value::Counter(sum),
+                    other => other,
+                };
+                let value = if temporality == DELTA {
+                    of_delta(value, end.saturating_sub(start))
+                } else {
+                    value
+                };
+                let key = self.series(&name, attributes);
+                points.push(Point {
+                    key,
+                    at: micros(end),
+                    value,
+                });
+            };
+        for numbers in metric.gauge.iter().chain(&metric.sum) {
+            for point in &numbers.data_points {
+                let number = point
+                    .as_double
+                    .or(point.as_int.map(|number| number as f64))
+                    .unwrap_or(f64::NAN);
+                let value = if numbers.is_monotonic {
+                    Value::Counter(number)
+                } else {
+                    Value::Gauge(number)
+                };
+                add(
+                    &point.attributes,
+                    (point.start_time_unix_nano, point.time_unix_nano),
+                    numbers.aggregation_temporality,
+                    value,
+                );
+            }
+        }
+        // The two kinds of histograms have different types with the same fields.
+        macro_rules! add_means {
+            ($histogram:expr) => {
+                if let Some(histogram) = &$histogram {
+                    for point in &histogram.data_points {
+                        let times = (point.start_time_unix_nano, point.time_unix_nano);
+                        add(
+                            &point.attributes,
+                            times,
+                            histogram.aggregation_temporality,
+                            Value::Mean(point.sum, point.count as f64),
+                        );
+                    }
+                }
+            };
+        }
+        add_means!(metric.histogram);
+        add_means!(metric.exponential_histogram);
+        points
+    }
+
+    fn line(&self, record: &LogRecord) -> LogLine {
+        LogLine {
+            service: self.service.clone(),
+            at: micros(if record.time_unix_nano == 0 {
+                record.observed_time_unix_nano
+            } else {
+                record.time_unix_nano
+            }),
+            trace: u128::from_be_bytes(id(&record.trace_id)),
+            span: u64::from_be_bytes(id(&record.span_id)),
+            is_error: record.severity_number >= SEVERITY_WARN,
+            text: record
+                .body
+                .as_ref()
+                .and_then(|body| body.string_value.as_deref())
+                .unwrap_or_default()
+                .into(),
+            weight: weight(&record.attributes),
+        }
+    }
+}
+
+/// Converts the increase in an interval to a rate or a mean.
+fn of_delta(value: Value, nanos: u64) -> Value {
+    match value {
+        Value::Counter(increase) => Value::Gauge(ratio(increase, nanos as f64 / 1e9)),
+        Value::Mean(sum, count) => Value::Gauge(ratio(sum, count)),
+        Value::Gauge(_) => value,
+    }
+}
+
+fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
+    attributes
+        .iter()
+        .find(|attribute| attribute.key == key)?
+        .value
+        .as_ref()
+}
+
+fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {
+    value(attributes, key)?.string_value.as_deref()
+}
+
+fn weight(attributes: &[KeyValue]) -> f32 {
+    value(attributes, WEIGHT)
+        .and_then(|value| value.double_value)
+        .unwrap_or(1.0) as f32
+}
+
+/// Joins the values of attributes in the order of their keys.
+fn labels(attributes: &[KeyValue]) -> Name {
+    let mut attributes: Vec<_> = attributes.iter().collect();
+    attributes.sort_by_key(|attribute| &attribute.key);
+    let values = attributes
+        .iter()
+        .filter_map(|attribute| attribute.value.as_ref());
+    let texts = values.filter_map(|value| {
+        value
+            .string_value
+            .clone()
+            .or(value.int_value.map(|number| number.to_string()))
+            .or(value.double_value.map(|number| number.to_string()))
+            .or(value.bool_value.map(|flag| flag.to_string()))
+    });
+    texts.collect::<Vec<_>>().join(",").into()
+}
+
+/// Returns the bytes of an id; zeros if it has a wrong length.
+fn id<const N: usize>(bytes: &[u8]) -> [u8; N] {
+    bytes.try_into().unwrap_or([0; N])
+}
+
+fn micros(nanos: u64) -> Micros {
+    (nanos / 1_000) as Micros
+}

@@ -1,0 +1,56 @@
+//! Scalars in the JSON of OTLP.
+
+use std::str::FromStr;
+
+use serde::de::Error as _;
+use serde::{Deserialize as _, Deserializer};
+use serde_json::value::RawValue;
+
+use super::messages::*;
+
+/// Reads a scalar with or without quotes. `null` is an empty text.
+fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let value = Option::<Box<RawValue>>::deserialize(deserializer)?;
+    Ok(value
+        .map(|value| value.get().trim_matches('"').to_owned())
+        .unwrap_or_default())
+}
+
+pub(super) fn optional<'de, D: Deserializer<'de>, T: FromStr>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    let text = Some(text(deserializer)?).filter(|text| !text.is_empty());
+    text.map(|text| text.parse().map_err(|_| D::Error::custom("invalid number")))
+        .transpose()
+}
+
+pub(super) fn number<'de, D: Deserializer<'de>, T: FromStr + Default>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    optional(deserializer).map(Option::unwrap_or_default)
+}
+
+/// Reads the value of an enumeration. The specification requires numbers, but some exporters write names.
+pub(super) fn enumeration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i32, D::Error> {
+    Ok(match text(deserializer)?.as_str() {
+        "SPAN_KIND_INTERNAL" => KIND_INTERNAL,
+        "SPAN_KIND_SERVER" => KIND_SERVER,
+        "SPAN_KIND_CLIENT" => KIND_CLIENT,
+        "SPAN_KIND_PRODUCER" => KIND_PRODUCER,
+        "SPAN_KIND_CONSUMER" => KIND_CONSUMER,
+        "STATUS_CODE_ERROR" => STATUS_ERROR,
+        "AGGREGATION_TEMPORALITY_DELTA" => DELTA,
+        "SEVERITY_NUMBER_WARN" | "SEVERITY_NUMBER_ERROR" | "SEVERITY_NUMBER_FATAL" => SEVERITY_WARN,
+        other => other.parse().unwrap_or_default(),
+    })
+}
+
+pub(super) fn hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    let text = text(deserializer)?;
+    let bytes = (0..text.len())
+        .step_by(2)
+        .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
+    bytes
+        .collect::<Option<_>>()
+        .ok_or_else(|| D::Error::custom("an id must consist of pairs of hexadecimal digits"))
+}

@@ -1,0 +1,380 @@
+use std::collections::{BTreeMap, BTreeSet};
+
+use stanchion_kernel::{Timestamp, Uuid};
+
+use super::{ActiveMitigation, Command, InvestigatorConfig};
+use crate::runbook::{self, Context};
+use crate::sketch::Sketch;
+use crate::suggest::suggest;
+use crate::verify::{Baseline, Health, Measure, VERIFICATION};
+use crate::{
+    Detector, Incident, IncidentEvent, IncidentStatus, Micros, Name, Operation, Period, Question,
+    RecoveryCheck, SECOND, Window, report,
+};
+
+/// Largest distance between the onsets of two endpoints in the same incident.
+const SAME_ONSET: Micros = 40 * SECOND;
+/// Interval and number of repeated investigations, which include late metrics.
+const REVIEW_INTERVAL: Micros = 30 * SECOND;
+const REVIEWS: u32 = 3;
+/// Time after which a mitigation must have an effect.
+const TRIAL: Micros = 60 * SECOND;
+/// Smallest confidence for an automatic mitigation.
+const MIN_CONFIDENCE: f64 = 0.7;
+/// Largest number of attempts to start an automatic mitigation, and their smallest interval.
+const MAX_ATTEMPTS: u32 = 3;
+const ATTEMPT_INTERVAL: Micros = 30 * SECOND;
+/// Time after which the observation ends: in any case, and without requests.
+const MAX_AGE: Micros = 7_200 * SECOND;
+const MAX_IDLE: Micros = 900 * SECOND;
+const MAX_EVENTS: usize = 100;
+
+/// An incident with the state of its observation.
+#[derive(Debug)]
+pub(super) struct Case {
+    pub(super) incident: Incident,
+    endpoint: Operation,
+    /// Services in the traces of the endpoint.
+    services: BTreeSet<Name>,
+    /// Other affected endpoints with their highest normal p95.
+    others: BTreeMap<Operation, f64>,
+    question: Question,
+    baseline: Baseline,
+    measures: Vec<Measure>,
+    reviews_left: u32,
+    /// Requests to the service from the onset until `counted`.
+    requests: Sketch,
+    counted: Micros,
+    last_request: Micros,
+    mitigations: Vec<ActiveMitigation>,
+    /// Time of the last start or end of a mitigation.
+    changed: Option<Micros>,
+    /// Highest p95 and backlog since the start of a mitigation whose effect is not yet known.
+    trial: Option<(f64, f64)>,
+    attempts: u32,
+    next_attempt: Micros,
+}
+
+/// Runs the runbook, and chooses a mitigation.
+fn examine(
+    config: &InvestigatorConfig,
+    window: &Window,
+    question: &Question,
+) -> Option<(Incident, Baseline, Vec<Measure>)> {
+    let (context, endpoint) = (Context::new(window, question), question.endpoint.as_ref()?);
+    let runbook::Findings {
+        mut incident,
+        measures,
+        ..
+    } = runbook::run(&context, config.slo);
+    let own_cause = incident
+        .cause
+        .as_ref()
+        .filter(|cause| cause.service == *config.service);
+    incident.suggestion = own_cause.and_then(|cause| suggest(&context, cause, config.ttl_seconds));
+    incident.status = IncidentStatus::Open;
+    let min_shift = config
+        .detector
+        .min_shift_of(window.endpoints.get(endpoint)?);
+    Some((
+        incident,
+        Baseline::new(&context, endpoint, measures.first(), min_shift),
+        measures,
+    ))
+}
+
+impl Case {
+    pub(super) fn open(
+        id: Uuid,
+        config: &InvestigatorConfig,
+        window: &Window,
+        question: Question,
+        now: Micros,
+    ) -> Option<Self> {
+        let (incident, baseline, measures) = examine(config, window, &question)?;
+        let onset = question.incident.start;
+        let services = Context::new(window, &question)
+            .related_services()
+            .into_iter()
+            .cloned()
+            .collect();
+        let mut case = Self {
+            services,
+            others: BTreeMap::new(),
+            incident: Incident { id, ..incident },
+            endpoint: question.endpoint.clone()?,
+            question,
+            baseline,
+            measures,
+            reviews_left: REVIEWS,
+            requests: Sketch::default(),
+            counted: onset,
+            last_request: now,
+            mitigations: Vec::new(),
+            changed: None,
+            trial: None,
+            attempts: 0,
+            next_attempt: now,
+        };
+        case.note(onset, "The latency rose.".to_owned());
+        case.note(
+            now,
+            format!(
+                "The shift was detected. Cause: {}.",
+                report::verdict(&case.incident)
+            ),
+        );
+        Some(case)
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        !self.incident.status.is_final()
+    }
+
+    /// Adds the endpoint of a shift if it is a part of this incident. The end of a mitigation can cause a relapse of other endpoints.
+    pub(super) fn absorb(&mut self, detector: Detector, window: &Window, shift: &Question) -> bool {
+        let Some((operation, endpoint)) = shift
+            .endpoint
+            .as_ref()
+            .and_then(|operation| window.endpoints.get_key_value(operation))
+        else {
+            return false;
+        };
+        let is_near = |at: Micros| (shift.incident.start - at).abs() <= SAME_ONSET;
+        let is_related = operation.service == self.endpoint.service
+            || self.services.contains(&operation.service);
+        if *operation != self.endpoint
+            && is_related
+            && (is_near(self.question.incident.start) || self.changed.is_some_and(is_near))
+        {
+            let usual = window.latency(operation, &shift.baseline).p95();
+            self.others
+                .entry(operation.clone())
+                .or_insert((2.0 * usual).max(usual + detector.min_shift_of(endpoint)));
+        }
+        *operation == self.endpoint || self.others.contains_key(operation)
+    }
+
+    fn check_others(&self, window: &Window, end: Micros) -> Option<RecoveryCheck> {
+        let is_slow = |(endpoint, limit): &(&Operation, &f64)| {
+            window.latency(endpoint, &(end - VERIFICATION..end)).p95() > **limit
+        };
+        let (slow, all) = (
+            self.others.iter().filter(is_slow).count(),
+            self.others.len(),
+        );
+        (all > 0).then(|| RecoveryCheck {
+            text: format!("Other affected endpoints: {slow} of {all} are slow"),
+            passed: slow == 0,
+        })
+    }
+
+    pub(super) fn note(&mut self, at: Micros, text: String) {
+        let timeline = &mut self.incident.timeline;
+        if timeline.len() == MAX_EVENTS {
+            timeline.remove(MAX_EVENTS / 2);
+        }
+        timeline.push(IncidentEvent {
+            at: Timestamp::from_micros(at),
+            text,
+        });
+        timeline.sort_by_key(|event| event.at);
+    }
+
+    /// Updates the incident. `delay` is the period from the end of the complete telemetry until now.
+    pub(super) fn update(
+        &mut self,
+        config: &InvestigatorConfig,
+        window: &Window,
+        delay: Period,
+        mitigations: &[ActiveMitigation],
+    ) -> Option<Command> {
+        let (end, now) = (delay.start, delay.end);
+        let mut health = self.baseline.verify(window, end);
+        health.checks.extend(self.check_others(window, end));
+        self.follow(mitigations, now);
+        if health.is_slow
+            && self.changed.is_none()
+            && self.reviews_left > 0
+            && end >= self.question.incident.end + REVIEW_INTERVAL
+        {
+            self.review(config, window, &delay);
+        }
+        self.requests
+            .merge(&window.requests(&self.endpoint.service, &(self.counted..end)));
+        self.counted = self.counted.max(end);
+        self.incident.impact = config.slo.impact(&self.requests, self.baseline.goodput);
+        self.incident.updated_at = Timestamp::from_micros(now);
+        let whole = Question {
+            incident: self.question.incident.start..end,
+            ..self.question.clone()
+        };
+        report::extend_charts(
+            &mut self.incident.charts,
+            report::charts(window, &whole, &self.measures),
+        );
+        self.update_status(&health, &delay);
+        self.judge_trial(&health, now)
+            .or_else(|| self.mitigate(config, &health, &delay))
+    }
+
+    fn review(&mut self, config: &InvestigatorConfig, window: &Window, delay: &Period) {
+        self.reviews_left -= 1;
+        self.question.incident.end = delay.start;
+        let Some((incident, baseline, measures)) = examine(config, window, &self.question) else {
+            return;
+        };
+        let [old, new] = [&self.incident, &incident].map(|incident| {
+            incident
+                .cause
+                .clone()
+                .map(|cause| (cause.kind, cause.service))
+        });
+        let timeline = std::mem::take(&mut self.incident.timeline);
+        self.incident = Incident {
+            id: self.incident.id,
+            timeline,
+            ..incident
+        };
+        (self.baseline, self.measures) = (baseline, measures);
+        if old != new {
+            self.note(
+                delay.end,
+                format!(
+                    "New evidence changed the cause: {}.",
+                    report::verdict(&self.incident)
+                ),
+            );
+        }
+    }
+
+    /// Records the starts and ends of mitigations since the onset.
+    fn follow(&mut self, all: &[ActiveMitigation], now: Micros) {
+        let active: Vec<_> = all
+            .iter()
+            .filter(|mitigation| mitigation.since >= self.question.incident.start)
+            .cloned()
+            .collect();
+        let known = std::mem::replace(&mut self.mitigations, active.clone());
+        for ended in known
+            .iter()
+            .filter(|mitigation| !active.contains(mitigation))
+        {
+            self.note(now, format!("The mitigation {} ended.", ended.name));
+            (self.changed, self.trial) = (Some(now), None);
+        }
+        for started in active
+            .iter()
+            .filter(|mitigation| !known.contains(mitigation))
+        {
+            self.note(
+                started.since,
+                format!("The mitigation {} started.", started.name),
+            );
+            (self.changed, self.trial) = (Some(now), Some((0.0, 0.0)));
+        }
+    }
+
+    /// Whether a whole verification has passed since the last start or end of a mitigation.
+    fn is_settled(&self, end: Micros) -> bool {
+        self.changed
+            .is_none_or(|changed| end - VERIFICATION >= changed)
+    }
+
+    fn update_status(&mut self, health: &Health, delay: &Period) {
+        let (is_healthy, now) = (health.checks.iter().all(|check| check.passed), delay.end);
+        let is_unaided = self.mitigations.is_empty() && self.is_settled(delay.start);
+        let text = format!(
+            "No relapse for {} seconds without a mitigation",
+            VERIFICATION / SECOND
+        );
+        self.incident.checks = [
+            &health.checks[..],
+            &[RecoveryCheck {
+                text,
+                passed: is_healthy && is_unaided,
+            }],
+        ]
+        .concat();
+        if health.p95 > 0.0 {
+            self.last_request = now;
+        }
+        let is_expired =
+            now - self.question.incident.start > MAX_AGE || now - self.last_request > MAX_IDLE;
+        let (status, text) = match self.incident.status {
+            _ if is_healthy && is_unaided => {
+                (IncidentStatus::Recovered, "The recovery is verified.")
+            }
+            _ if is_expired => (
+                IncidentStatus::Unverified,
+                "The observation ended without a verified recovery.",
+            ),
+            IncidentStatus::Open if is_healthy && !self.mitigations.is_empty() => (
+                IncidentStatus::Mitigated,
+                "All checks passed with the mitigation.",
+            ),
+            IncidentStatus::Mitigated if health.is_slow => {
+                (IncidentStatus::Open, "The latency rose again.")
+            }
+            _ => return,
+        };
+        self.incident.status = status;
+        self.note(now, text.to_owned());
+    }
+
+    /// Ends an automatic mitigation that has reduced neither the p95 nor the backlog.
+    fn judge_trial(&mut self, health: &Health, now: Micros) -> Option<Command> {
+        let (p95, backlog) = self.trial.take()?;
+        if now - self.changed? < TRIAL {
+            self.trial = Some((p95.max(health.p95), backlog.max(health.backlog)));
+            return None;
+        }
+        if !health.is_slow || health.p95 < 0.5 * p95 || health.backlog < 0.9 * backlog {
+            return None;
+        }
+        self.note(
+            now,
+            "The mitigation has no effect and should end.".to_owned(),
+        );
+        let id = self.incident.id;
+        self.mitigations
+            .iter()
+            .find(|mitigation| mitigation.incident == Some(id))?;
+        self.attempts = MAX_ATTEMPTS;
+        Some(Command::End(id))
+    }
+
+    fn mitigate(
+        &mut self,
+        config: &InvestigatorConfig,
+        health: &Health,
+        delay: &Period,
+    ) -> Option<Command> {
+        let suggestion = self
+            .incident
+            .suggestion
+            .as_ref()
+            .filter(|suggestion| config.auto.contains(&suggestion.kind))?;
+        let is_needed = self.is_open()
+            && health.is_slow
+            && self.mitigations.is_empty()
+            && self.is_settled(delay.start);
+        if !is_needed || self.attempts >= MAX_ATTEMPTS || delay.end < self.next_attempt {
+            return None;
+        }
+        self.attempts += 1;
+        self.next_attempt = delay.end + ATTEMPT_INTERVAL;
+        let obstacle = if self.incident.cause.as_ref()?.confidence < MIN_CONFIDENCE {
+            "the confidence is too low"
+        } else if suggestion.affected_share > config.max_share {
+            "it would affect too many requests"
+        } else {
+            return Some(Command::Start(self.incident.id, suggestion.clone()));
+        };
+        self.note(
+            delay.end,
+            format!("The mitigation needs an operator, because {obstacle}."),
+        );
+        None
+    }
+}

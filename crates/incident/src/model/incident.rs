@@ -1,0 +1,242 @@
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::{Timestamp, Uuid};
+use utoipa::ToSchema;
+
+use crate::CauseKind;
+
+/// A latency shift with its causes, evidence and history.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct Incident {
+    /// Id; nil for recorded telemetry.
+    pub id: Uuid,
+    /// State.
+    pub status: IncidentStatus,
+    /// Summary in one line.
+    pub title: String,
+    /// Start of the shift.
+    #[schema(value_type = String, format = DateTime)]
+    pub onset: Timestamp,
+    /// Time of the last check.
+    #[schema(value_type = String, format = DateTime)]
+    pub updated_at: Timestamp,
+    /// Most likely cause; `null` for "none of these".
+    pub cause: Option<IncidentCause>,
+    /// Up to ten candidates, the most likely first.
+    pub candidates: Vec<IncidentCause>,
+    /// Up to ten services with candidates, the most likely first.
+    pub services: Vec<String>,
+    /// Missing signals and defects of the telemetry, which lower the confidence.
+    pub limitations: Vec<String>,
+    /// Results of the runbook.
+    pub steps: Vec<RunbookResult>,
+    /// Mitigation for the cause; `null` if the server has none.
+    pub suggestion: Option<Suggestion>,
+    /// Conditions of the recovery.
+    pub checks: Vec<RecoveryCheck>,
+    /// Requests to the service since the onset.
+    pub impact: IncidentImpact,
+    /// Up to 100 events, oldest first.
+    pub timeline: Vec<IncidentEvent>,
+    /// Latency, goodput and metrics of the cause.
+    pub charts: Vec<IncidentChart>,
+    /// A typical slow request.
+    pub exemplar: Option<Exemplar>,
+}
+
+/// State of an incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum IncidentStatus {
+    /// The recovery is not verified.
+    Open,
+    /// All checks passed while a mitigation was in effect.
+    Mitigated,
+    /// All checks passed without a mitigation. This state is final.
+    Recovered,
+    /// The observation ended without a verified recovery. This state is final.
+    Unverified,
+}
+
+impl IncidentStatus {
+    /// Returns the name.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Mitigated => "mitigated",
+            Self::Recovered => "recovered",
+            Self::Unverified => "unverified",
+        }
+    }
+
+    /// Whether the incident no longer changes.
+    #[must_use]
+    pub fn is_final(self) -> bool {
+        matches!(self, Self::Recovered | Self::Unverified)
+    }
+}
+
+/// A possible cause.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct IncidentCause {
+    /// Kind.
+    pub kind: CauseKind,
+    /// Service.
+    pub service: String,
+    /// Statement, queue, client or other object; may be empty.
+    pub subject: String,
+    /// Estimated probability from 0 to 1. The remainder of all candidates belongs to "none of these".
+    pub confidence: f64,
+}
+
+impl fmt::Display for IncidentCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in {}", self.kind.texts().0, self.service)?;
+        if !self.subject.is_empty() {
+            write!(f, ": {}", self.subject)?;
+        }
+        write!(f, " (confidence {:.0} %)", self.confidence * 100.0)
+    }
+}
+
+/// Step of the runbook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunbookStep {
+    /// Affected requests, and changes of traffic, versions and switches.
+    Scope,
+    /// CPU, memory, garbage collection, disks and file descriptors.
+    Saturation,
+    /// Statements, connections and locks.
+    Database,
+    /// Misses of the cache.
+    Cache,
+    /// Waiting jobs and requests.
+    Queues,
+    /// Latency and errors of other services.
+    Dependencies,
+    /// Critical path of slow requests.
+    Traces,
+    /// New, frequent and missing log lines.
+    Logs,
+}
+
+/// Result of a step.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct RunbookResult {
+    /// Step.
+    pub step: RunbookStep,
+    /// Result in a few sentences.
+    pub finding: String,
+    /// Up to five changes, the strongest first. A step without changes has its normal values.
+    pub evidence: Vec<Evidence>,
+}
+
+/// An observation.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct Evidence {
+    /// Values before and after the onset.
+    pub text: String,
+    /// PromQL, TraceQL or LogQL query that shows the values.
+    pub query: String,
+    /// Weight as a log-likelihood ratio; 0 for a normal value.
+    pub score: f64,
+}
+
+/// Kind of a mitigation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SuggestionKind {
+    /// Limit the rate of a route.
+    Shed,
+    /// Limit the rate of a client.
+    Limit,
+    /// Disable a feature.
+    Disable,
+    /// Pause a job queue.
+    Pause,
+    /// Enable the mode `stale-reads`.
+    Degrade,
+}
+
+/// A mitigation for the cause.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct Suggestion {
+    /// Kind.
+    pub kind: SuggestionKind,
+    /// Scope of a limit, or name of a switch.
+    pub target: String,
+    /// Requests per second of a limit on each server; 0 for a switch.
+    pub per_second: u32,
+    /// Estimated share of the requests that it affects, from 0 to 1. A limited client counts with its share before the onset.
+    pub affected_share: f64,
+    /// Shell command that starts the mitigation.
+    pub command: String,
+}
+
+/// A condition of the recovery.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+pub struct RecoveryCheck {
+    /// Condition with its present value.
+    pub text: String,
+    /// Whether the condition holds.
+    pub passed: bool,
+}
+
+/// Effect on the service level objective.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct IncidentImpact {
+    /// Number of requests.
+    pub requests: u64,
+    /// Number of slow, failed and rejected requests.
+    pub bad_requests: u64,
+    /// Used share of the error budget of 30 days, at the request rate of the baseline.
+    pub budget_used: f64,
+}
+
+/// Entry of the timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+pub struct IncidentEvent {
+    /// Time.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+    /// Description.
+    pub text: String,
+}
+
+/// A time series for the report.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct IncidentChart {
+    /// Name and unit.
+    pub title: String,
+    /// Times in seconds after the onset.
+    pub seconds: Vec<i64>,
+    /// One value for each time.
+    pub values: Vec<f64>,
+}
+
+/// A trace for the report.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct Exemplar {
+    /// Id in hexadecimal digits.
+    pub trace_id: String,
+    /// Up to 40 spans, each before its children.
+    pub spans: Vec<ExemplarSpan>,
+    /// Templates of up to ten log lines of the trace.
+    pub logs: Vec<String>,
+}
+
+/// A bar of the trace waterfall.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
+pub struct ExemplarSpan {
+    /// Service and operation.
+    pub name: String,
+    /// Number of ancestors.
+    pub depth: u32,
+    /// Start after the start of the request.
+    pub start_ms: f64,
+    /// Duration.
+    pub duration_ms: f64,
+}

@@ -1,0 +1,242 @@
+use std::fmt;
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+
+/// A duration, or a time since the Unix epoch, in microseconds.
+pub type Micros = i64;
+/// A period of time.
+pub type Period = Range<Micros>;
+/// One second.
+pub const SECOND: Micros = 1_000_000;
+
+/// One line of at most 200 bytes without control characters. Longer texts are truncated. Cheap to clone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Name(Arc<str>);
+
+impl From<&str> for Name {
+    fn from(text: &str) -> Self {
+        let text = text[..text.floor_char_boundary(200)].trim();
+        Self(match text.contains(char::is_control) {
+            true => text.replace(char::is_control, " ").into(),
+            false => text.into(),
+        })
+    }
+}
+
+impl From<String> for Name {
+    fn from(text: String) -> Self {
+        text.as_str().into()
+    }
+}
+
+impl Deref for Name {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self)
+    }
+}
+
+/// Telemetry in any order.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Batch {
+    /// Finished spans.
+    pub spans: Vec<Span>,
+    /// Points of metrics. Those of one series must be in the order of their times.
+    pub points: Vec<Point>,
+    /// Log lines.
+    pub logs: Vec<LogLine>,
+}
+
+/// An operation of a service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Operation {
+    /// `service.name`
+    pub service: Name,
+    /// Name of its spans, such as `GET /v1/products`.
+    pub name: Name,
+}
+
+/// One execution of an operation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Span {
+    /// Id of the trace, not 0.
+    pub trace: u128,
+    /// Id within the trace, not 0.
+    pub id: u64,
+    /// Id of the parent; 0 for a root.
+    pub parent: u64,
+    /// Service and name.
+    pub operation: Operation,
+    /// Role in the trace.
+    pub kind: SpanKind,
+    /// Start by the clock of the service.
+    pub start: Micros,
+    /// Duration.
+    pub duration: Micros,
+    /// Result.
+    pub outcome: Outcome,
+    /// Number of requests that this sample represents; 1 without sampling.
+    pub weight: f32,
+    /// Properties of a request.
+    pub tags: Vec<(Tag, Name)>,
+}
+
+impl Span {
+    /// Creates a successful request without a parent.
+    #[must_use]
+    pub fn request(trace: u128, operation: Operation, start: Micros, duration: Micros) -> Self {
+        Self {
+            trace,
+            id: 1,
+            parent: 0,
+            operation,
+            kind: SpanKind::Request,
+            start,
+            duration,
+            outcome: Outcome::Success,
+            weight: 1.0,
+            tags: Vec::new(),
+        }
+    }
+
+    pub(crate) fn end(&self) -> Micros {
+        self.start.saturating_add(self.duration)
+    }
+
+    /// Whether the latency of the operation is monitored.
+    pub(crate) fn is_endpoint(&self) -> bool {
+        matches!(self.kind, SpanKind::Request | SpanKind::JobWait)
+    }
+}
+
+/// Role of a span.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum SpanKind {
+    /// A request that a service receives.
+    Request,
+    /// Work within a service.
+    Internal,
+    /// A statement of a database.
+    Statement,
+    /// A call of another service.
+    Dependency,
+    /// Wait for a connection.
+    PoolWait,
+    /// Wait in a queue within a service.
+    QueueWait,
+    /// Wait of a job for a worker. The span has the name of the queue.
+    JobWait,
+}
+
+/// Result of a span.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Outcome {
+    /// Success, or an error of the client.
+    Success,
+    /// Error of the service.
+    Failure,
+    /// Rejection by load shedding or a mitigation. Its duration does not count as latency.
+    Rejection,
+}
+
+/// Property of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Tag {
+    /// Id of the API key, or address of the client.
+    Client,
+    /// SKU that the request changes.
+    Sku,
+    /// Feature switch that the request needs.
+    Feature,
+    /// Process.
+    Instance,
+    /// Version of the service.
+    Version,
+}
+
+impl Tag {
+    pub(crate) const ALL: [Self; 5] = [
+        Self::Client,
+        Self::Sku,
+        Self::Feature,
+        Self::Instance,
+        Self::Version,
+    ];
+
+    /// Returns the name of the attribute in OTLP.
+    #[must_use]
+    pub const fn attribute(self) -> &'static str {
+        match self {
+            Self::Client => "client.address",
+            Self::Sku => "stanchion.sku",
+            Self::Feature => "feature_flag.key",
+            Self::Instance => "service.instance.id",
+            Self::Version => "service.version",
+        }
+    }
+
+    pub(crate) fn of_attribute(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|tag| tag.attribute() == name)
+    }
+}
+
+/// Identity of a time series.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SeriesKey {
+    /// `service.name`
+    pub service: Name,
+    /// Name of the metric.
+    pub metric: Name,
+    /// Values of the labels, separated by commas.
+    pub labels: Name,
+    /// Process; may be empty.
+    pub instance: Name,
+}
+
+/// A point of a time series.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Point {
+    /// Series.
+    pub key: SeriesKey,
+    /// Time.
+    pub at: Micros,
+    /// Value.
+    pub value: Value,
+}
+
+/// Value of a point.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Value {
+    /// Present value.
+    Gauge(f64),
+    /// Cumulative counter. The series contains its increase per second.
+    Counter(f64),
+    /// Cumulative sum and count. The series contains the mean since the previous point.
+    Mean(f64, f64),
+}
+
+/// A log line.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LogLine {
+    /// `service.name`
+    pub service: Name,
+    /// Time.
+    pub at: Micros,
+    /// Id of the trace; 0 if unknown.
+    pub trace: u128,
+    /// Id of the span; 0 if unknown.
+    pub span: u64,
+    /// Whether the level is warning or higher.
+    pub is_error: bool,
+    /// Message.
+    pub text: Name,
+    /// Number of lines that this sample represents; 1 without sampling.
+    pub weight: f32,
+}

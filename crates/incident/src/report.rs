@@ -1,0 +1,154 @@
+//! Reports of an incident. All formats escape the texts from telemetry.
+
+mod charts;
+mod html;
+mod text;
+
+use stanchion_kernel::Timestamp;
+
+use crate::statistics::{number, percent};
+use crate::{Exemplar, Incident, IncidentChart, SECOND};
+pub(crate) use charts::{charts, extend_charts};
+pub use html::html;
+pub use text::{markdown, plain};
+
+/// Part of a report, independent of its format.
+enum Block<'a> {
+    /// Level and text.
+    Heading(usize, String),
+    Paragraph(String),
+    /// Items, each with an optional query.
+    List(Vec<(String, Option<&'a str>)>),
+    Command(&'a str),
+    Charts(&'a [IncidentChart]),
+    Waterfall(&'a Exemplar),
+}
+
+/// Returns the cause of an incident as text.
+#[must_use]
+pub fn verdict(incident: &Incident) -> String {
+    incident
+        .cause
+        .as_ref()
+        .map_or_else(|| "none of these".to_owned(), ToString::to_string)
+}
+
+/// Formats a time without fractions of a second.
+#[must_use]
+pub fn time(at: Timestamp) -> String {
+    let text = Timestamp::from_micros(crate::window::floor(at.as_micros(), SECOND)).to_string();
+    text.replace(".000000", "")
+}
+
+fn blocks(incident: &Incident) -> Vec<Block<'_>> {
+    let mut blocks = vec![
+        Block::Heading(1, incident.title.clone()),
+        list(summary(incident)),
+        Block::Charts(&incident.charts),
+    ];
+    if let Some(exemplar) = &incident.exemplar {
+        blocks.extend([
+            Block::Heading(2, format!("A slow request: trace {}", exemplar.trace_id)),
+            Block::Waterfall(exemplar),
+        ]);
+        blocks.extend(section("Log lines of this request", exemplar.logs.clone()));
+    }
+    if let Some(suggestion) = &incident.suggestion {
+        let share = format!(
+            "It affects about {} of the requests.",
+            percent(suggestion.affected_share)
+        );
+        blocks.extend([
+            Block::Heading(2, "Suggested mitigation".to_owned()),
+            Block::Command(&suggestion.command),
+            Block::Paragraph(share),
+        ]);
+    }
+    blocks.extend(section(
+        "Timeline",
+        incident
+            .timeline
+            .iter()
+            .map(|event| format!("{} {}", time(event.at), event.text))
+            .collect(),
+    ));
+    let checks = incident.checks.iter().map(|check| {
+        format!(
+            "{}. {}",
+            if check.passed { "Passed" } else { "Not passed" },
+            check.text
+        )
+    });
+    blocks.extend(section("Verification", checks.collect()));
+    blocks.extend(analysis(incident));
+    blocks
+}
+
+/// Returns the evidence for and against the causes.
+fn analysis(incident: &Incident) -> Vec<Block<'_>> {
+    let mut blocks = vec![Block::Heading(2, "Runbook".to_owned())];
+    for (number, result) in (1..).zip(&incident.steps) {
+        blocks.extend([
+            Block::Heading(3, format!("{number}. {:?}", result.step)),
+            Block::Paragraph(result.finding.clone()),
+        ]);
+        blocks.push(Block::List(
+            result
+                .evidence
+                .iter()
+                .map(|evidence| (evidence.text.clone(), Some(&*evidence.query)))
+                .collect(),
+        ));
+    }
+    let rest = 1.0
+        - incident
+            .candidates
+            .iter()
+            .take(5)
+            .map(|candidate| candidate.confidence)
+            .sum::<f64>();
+    let candidates = incident.candidates.iter().take(5).map(ToString::to_string);
+    blocks.extend(section(
+        "Candidates",
+        candidates
+            .chain([format!("None of these ({})", percent(rest))])
+            .collect(),
+    ));
+    blocks.extend(section("Limitations", incident.limitations.clone()));
+    let follow_up = incident.cause.as_ref().map_or(
+        "Follow the runbook by hand, and add the missing telemetry.",
+        |cause| cause.kind.texts().1,
+    );
+    blocks.extend(section("Follow-up", vec![follow_up.to_owned()]));
+    blocks
+}
+
+fn summary(incident: &Incident) -> Vec<String> {
+    let status = incident.status.as_str();
+    let mut lines = vec![
+        format!("Cause: {}", verdict(incident)),
+        format!("Onset: {}", time(incident.onset)),
+        format!("Status: {status}"),
+    ];
+    let impact = &incident.impact;
+    if impact.requests > 0 {
+        lines.push(format!(
+            "Impact: {} of {} requests missed the objective. This is {} % of the error budget of 30 days.",
+            impact.bad_requests, impact.requests, number(impact.budget_used * 100.0)
+        ));
+    }
+    lines
+}
+
+fn list(items: Vec<String>) -> Block<'static> {
+    Block::List(items.into_iter().map(|item| (item, None)).collect())
+}
+
+/// Returns a heading with a list; nothing for an empty list.
+fn section(title: &str, items: Vec<String>) -> Vec<Block<'static>> {
+    if items.is_empty() {
+        Vec::new()
+    } else {
+        vec![Block::Heading(2, title.to_owned()), list(items)]
+    }
+}

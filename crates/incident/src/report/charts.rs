@@ -1,0 +1,88 @@
+use crate::verify::{Measure, goodput};
+use crate::window::{SLOT, floor};
+use crate::{IncidentChart, Micros, Question, SECOND, Window};
+
+/// Largest number of points in a chart.
+const MAX_POINTS: usize = 240;
+
+/// Returns charts of the latency, the goodput and the metrics of the cause.
+pub(crate) fn charts(
+    window: &Window,
+    question: &Question,
+    measures: &[Measure],
+) -> Vec<IncidentChart> {
+    let (onset, end) = (question.incident.start, question.incident.end);
+    let period = question
+        .baseline
+        .start
+        .max(onset - (2 * (end - onset)).max(120 * SECOND))..end;
+    let chart = |title: String, points: Vec<(Micros, f64)>| {
+        let (seconds, values) = points
+            .into_iter()
+            .map(|(at, value)| ((at - onset) / SECOND, value))
+            .unzip();
+        let mut chart = IncidentChart {
+            title,
+            seconds,
+            values,
+        };
+        thin(&mut chart);
+        chart
+    };
+    let mut charts = Vec::new();
+    if let Some(endpoint) = &question.endpoint {
+        let step = 2 * SLOT + floor((end - period.start) / MAX_POINTS as Micros, SLOT);
+        let starts = (floor(period.start + step, SLOT)..=end - step).step_by(step as usize);
+        let p95 = starts.clone().map(|at| {
+            (
+                at,
+                window.latency(endpoint, &(at..at + step)).p95().round() / 1e3,
+            )
+        });
+        charts.push(chart(
+            format!("p95 of {} in ms", endpoint.name),
+            p95.filter(|(_, p95)| *p95 > 0.0).collect(),
+        ));
+        let rates = starts.map(|at| (at, goodput(window, &endpoint.service, &(at..at + step))));
+        charts.push(chart(
+            "Successful requests per second".to_owned(),
+            rates.collect(),
+        ));
+    }
+    for measure in measures {
+        if let Measure::Series(key) = measure
+            && let Some(series) = window.series.get(key)
+        {
+            charts.push(chart(measure.to_string(), series.within(&period).to_vec()));
+        }
+    }
+    charts
+}
+
+/// Appends the newer points, so that a chart can be longer than the window.
+pub(crate) fn extend_charts(charts: &mut [IncidentChart], newer: Vec<IncidentChart>) {
+    for (chart, newer) in charts.iter_mut().zip(newer) {
+        let known = newer
+            .seconds
+            .partition_point(|at| Some(at) <= chart.seconds.last());
+        chart.seconds.extend(&newer.seconds[known..]);
+        chart.values.extend(&newer.values[known..]);
+        thin(chart);
+    }
+}
+
+/// Reduces a chart with too many points to one point for each of several equal intervals.
+fn thin(chart: &mut IncidentChart) {
+    if let [first, .., last] = chart.seconds[..]
+        && chart.seconds.len() > MAX_POINTS
+    {
+        let interval = 1 + 2 * (last - first) / MAX_POINTS as i64;
+        let mut points: Vec<_> = chart
+            .seconds
+            .drain(..)
+            .zip(chart.values.drain(..))
+            .collect();
+        points.dedup_by_key(|(at, _)| at.div_euclid(interval));
+        (chart.seconds, chart.values) = points.into_iter().unzip();
+    }
+}

@@ -1,0 +1,69 @@
+use super::{Block, blocks};
+use crate::Incident;
+use crate::statistics::number;
+
+/// Returns the report as Markdown.
+#[must_use]
+pub fn markdown(incident: &Incident) -> String {
+    render(incident, escape, "\n\n")
+}
+
+/// Returns the report for a terminal. It is Markdown without escapes and with fewer empty lines.
+#[must_use]
+pub fn plain(incident: &Incident) -> String {
+    render(incident, str::to_owned, "\n")
+}
+
+fn render(incident: &Incident, escape: fn(&str) -> String, gap: &str) -> String {
+    let mut text = String::new();
+    for block in blocks(incident) {
+        let separator = if matches!(block, Block::Heading(..)) {
+            "\n\n"
+        } else {
+            gap
+        };
+        let lines = match block {
+            Block::Heading(level, title) => {
+                vec![format!("{} {}", "#".repeat(level), escape(&title))]
+            }
+            Block::Paragraph(paragraph) => vec![escape(&paragraph)],
+            Block::List(items) => {
+                let code = |query: Option<&str>| {
+                    query
+                        .map(|query| format!("{gap}      {query}"))
+                        .unwrap_or_default()
+                };
+                items
+                    .iter()
+                    .map(|(item, query)| format!("* {}{}", escape(item), code(*query)))
+                    .collect()
+            }
+            Block::Command(command) => vec![format!("    {command}")],
+            Block::Charts(_) => Vec::new(),
+            Block::Waterfall(exemplar) => {
+                let spans = exemplar.spans.iter();
+                spans
+                    .map(|span| {
+                        format!(
+                            "    {:>7} ms  {}{}",
+                            number(span.duration_ms),
+                            "  ".repeat(span.depth as usize),
+                            span.name
+                        )
+                    })
+                    .collect()
+            }
+        };
+        if !lines.is_empty() {
+            text.extend([separator, &lines.join("\n")]);
+        }
+    }
+    format!("{}\n", text.trim_start())
+}
+
+/// Escapes the characters that start HTML, links, code and emphasis.
+fn escape(text: &str) -> String {
+    text.chars()
+        .flat_map(|c| "\\`*<[]".contains(c).then_some('\\').into_iter().chain([c]))
+        .collect()
+}

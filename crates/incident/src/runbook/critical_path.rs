@@ -1,0 +1,194 @@
+//! Splits the duration of a request into parts that add up to it.
+
+use std::cmp::Reverse;
+
+use foldhash::HashMap;
+
+use crate::window::Trace;
+use crate::{Micros, Period, Span, SpanKind};
+
+/// Largest depth of a trace. Deeper spans count for their ancestor.
+const MAX_DEPTH: u32 = 64;
+/// Largest lead of a child before its parent that rounding explains.
+const ROUNDING: Micros = 2_000;
+
+/// Spans of a trace with their children.
+pub(super) struct Tree<'a> {
+    pub(super) trace: &'a Trace,
+    children: Vec<Vec<usize>>,
+    pub(super) roots: Vec<usize>,
+    /// Whether the trace has a missing parent, a cycle or clock skew.
+    pub(super) is_damaged: bool,
+}
+
+/// A span within a request.
+pub(super) struct Segment<'a> {
+    pub(super) span: &'a Span,
+    pub(super) depth: u32,
+    /// Start after the start of the request, corrected for clock skew.
+    pub(super) offset: Micros,
+    /// Time on the critical path without the time of the children.
+    pub(super) time: f64,
+    /// Span of the callee. `time` is then the gap between client and server.
+    pub(super) callee: Option<&'a Span>,
+    pub(super) has_failed_child: bool,
+}
+
+impl<'a> Tree<'a> {
+    pub(super) fn new(trace: &'a Trace) -> Self {
+        let spans = &trace.spans;
+        let places: HashMap<u64, usize> = spans.iter().map(|span| span.id).zip(0..).collect();
+        let mut tree = Self {
+            trace,
+            children: vec![Vec::new(); spans.len()],
+            roots: Vec::new(),
+            is_damaged: false,
+        };
+        for (place, span) in spans.iter().enumerate() {
+            if let Some(parent) = places.get(&span.parent) {
+                tree.children[*parent].push(place);
+                tree.is_damaged |= span.start + ROUNDING < spans[*parent].start;
+            } else {
+                tree.roots.push(place);
+                // The caller of a request need not send its spans.
+                tree.is_damaged |= span.parent != 0 && !span.is_endpoint();
+            }
+        }
+        tree.is_damaged |= tree.roots.is_empty() && !spans.is_empty();
+        tree
+    }
+
+    /// Lists the outermost spans that match. Spans in a cycle are not reachable from a root.
+    pub(super) fn outermost(&self, matches: impl Fn(&Span) -> bool) -> Vec<usize> {
+        let (mut found, mut open) = (Vec::new(), self.roots.clone());
+        while let Some(place) = open.pop() {
+            match matches(&self.trace.spans[place]) {
+                true => found.push(place),
+                false => open.extend(&self.children[place]),
+            }
+        }
+        found
+    }
+
+    /// Lists a span and its descendants, each before its children.
+    pub(super) fn segments(&self, root: usize) -> Vec<Segment<'a>> {
+        let mut segments = Vec::new();
+        self.visit(root, (0, 0), 1.0, &mut segments);
+        segments
+    }
+
+    /// Visits a span, of which the share `critical` is on the critical path.
+    fn visit(
+        &self,
+        place: usize,
+        (depth, offset): (u32, Micros),
+        critical: f64,
+        segments: &mut Vec<Segment<'a>>,
+    ) {
+        let spans = &self.trace.spans;
+        let span = &spans[place];
+        let mut children = if depth < MAX_DEPTH {
+            self.children[place].clone()
+        } else {
+            Vec::new()
+        };
+        let callee = match children[..] {
+            [only] if is_remote_call(span, &spans[only]) => Some(&spans[only]),
+            _ => None,
+        };
+        // Concurrent time belongs to the longest call. An internal span without children only waits for its siblings.
+        children.sort_by_key(|child| {
+            (
+                spans[*child].kind == SpanKind::Internal && self.children[*child].is_empty(),
+                Reverse(spans[*child].duration),
+            )
+        });
+        let mut free: Vec<Period> = std::iter::once(0..span.duration).collect();
+        let claim = |child: &usize| {
+            let start = start_within(span, &spans[*child]);
+            (
+                start,
+                *child,
+                take(&mut free, &(start..start + spans[*child].duration)),
+            )
+        };
+        let mut claims: Vec<_> = children.iter().map(claim).collect();
+        claims.sort_unstable();
+        let own: Micros = free.iter().map(|period| period.end - period.start).sum();
+        let has_failed_child = children
+            .iter()
+            .any(|child| spans[*child].outcome == crate::Outcome::Failure);
+        segments.push(Segment {
+            span,
+            depth,
+            offset,
+            time: critical * own as f64,
+            callee,
+            has_failed_child,
+        });
+        for (start, child, time) in claims {
+            let share = time as f64 / spans[child].duration.max(1) as f64;
+            self.visit(
+                child,
+                (depth + 1, offset + start),
+                critical * share,
+                segments,
+            );
+        }
+    }
+}
+
+fn is_remote_call(parent: &Span, child: &Span) -> bool {
+    !parent.is_endpoint()
+        && (child.kind == SpanKind::Request || child.operation.service != parent.operation.service)
+}
+
+/// Returns the start of a child after the start of its parent. A span of another process is moved into its parent.
+fn start_within(parent: &Span, child: &Span) -> Micros {
+    let start = child.start - parent.start;
+    match child.kind == SpanKind::Request || child.operation.service != parent.operation.service {
+        true => start.clamp(0, (parent.duration - child.duration).max(0)),
+        false => start,
+    }
+}
+
+/// Removes a period from the free periods, and returns the removed time.
+fn take(free: &mut Vec<Period>, wanted: &Period) -> Micros {
+    let mut taken = 0;
+    for place in 0..free.len() {
+        let Period { start, end } = free[place];
+        let overlap = start.max(wanted.start)..end.min(wanted.end);
+        if !overlap.is_empty() {
+            taken += overlap.end - overlap.start;
+            free[place].end = overlap.start;
+            free.push(overlap.end..end);
+        }
+    }
+    free.retain(|period| !period.is_empty());
+    taken
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::{Batch, Operation, Window, WindowConfig};
+
+    proptest! {
+        #[test]
+        fn the_parts_add_up_to_the_duration(spans in prop::collection::vec((0..12_u64, 0..900_i64, 0..900_i64, any::<bool>()), 1..12)) {
+            let span = |((parent, start, duration, is_remote), id)| {
+                let kind = if is_remote { SpanKind::Request } else { SpanKind::Internal };
+                Span { id, parent, kind, ..Span::request(1, Operation::default(), start, duration) }
+            };
+            let mut window = Window::new(WindowConfig::default());
+            window.add(Batch { spans: spans.into_iter().zip(1..).map(span).collect(), ..Batch::default() });
+            let tree = Tree::new(window.traces.within(&(0..2_000))[0]);
+            for root in &tree.roots {
+                let sum: f64 = tree.segments(*root).iter().map(|segment| segment.time).sum();
+                prop_assert!((sum - tree.trace.spans[*root].duration as f64).abs() < 1e-6);
+            }
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! New, frequent and missing log lines.
+
+use foldhash::{HashMap, HashSet};
+
+use super::{Context, Observation, Source};
+use crate::statistics::{Share, number, ratio, temper};
+use crate::verify::Measure;
+use crate::window::{Template, seconds};
+use crate::{CauseKind, Evidence, Operation, RunbookStep};
+
+/// Smallest rate of a log storm in lines per second, and its smallest growth.
+const STORM_RATE: f64 = 100.0;
+const STORM_GROWTH: f64 = 10.0;
+
+pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
+    let templates = context.window.templates.by_id.iter();
+    let mut found: Vec<_> = templates
+        .filter_map(|(id, template)| rate(context, *id, template))
+        .collect();
+    found.extend(broken_successions(context));
+    found
+}
+
+fn observation(template: &Template, kind: CauseKind, text: String, score: f64) -> Observation {
+    Observation {
+        step: RunbookStep::Logs,
+        source: Source::Logs,
+        service: template.service.clone(),
+        kind,
+        subject: template.text.clone(),
+        evidence: Evidence {
+            text,
+            query: template.query(),
+            score,
+        },
+        measure: None,
+    }
+}
+
+fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observation> {
+    let question = context.question;
+    let [before, after] =
+        [&question.baseline, &question.incident].map(|period| template.count(period));
+    let [old, new] = [&context.rate_baseline(), &question.incident]
+        .map(|period| ratio(template.count(period), seconds(period)));
+    let growth = new / (old + 1.0);
+    let (kind, score) = if new >= STORM_RATE && growth >= STORM_GROWTH {
+        (CauseKind::LogStorm, 2.0 + growth.ln())
+    } else if template.is_error && new > old {
+        // Callers log the errors of their callees, so that these lines are weak evidence.
+        (
+            CauseKind::Errors,
+            0.5 * (after / (before + 1.0)).max(1.0).ln(),
+        )
+    } else {
+        (CauseKind::LogStorm, 0.0)
+    };
+    let text = format!(
+        "\"{}\" in {}: {} lines per second before, {} after.",
+        template.text,
+        template.service,
+        number(old),
+        number(new)
+    );
+    (before + after > 0.0).then(|| Observation {
+        measure: Some(Measure::Lines(id)),
+        ..observation(template, kind, text, score)
+    })
+}
+
+/// Finds lines that usually follow another line in the same span, and are now missing.
+fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
+    let counts = count_successions(context);
+    let mut keys: Vec<_> = counts.keys().collect();
+    keys.sort_unstable();
+    let templates = &context.window.templates.by_id;
+    let observe = |key: &Succession<'_>| {
+        let (operation, first, second) = *key;
+        let missing = templates.get(&second?)?;
+        let [old, new] = [0, 1]
+            .map(|phase| Share::new(counts[key][phase], counts[&(operation, first, None)][phase]));
+        if old.events < 4.0
+            || old.value() < 0.4
+            || new.trials == 0.0
+            || new.value() >= old.value()
+            || missing.is_error
+        {
+            return None;
+        }
+        let predecessor = match first {
+            Some(first) => format!("\"{}\"", templates.get(&first)?.text),
+            None => format!("the start of {}", operation.name),
+        };
+        let text = format!(
+            "\"{}\" followed {predecessor} in {} of {} traces before, and in {} of {} after.",
+            missing.text, old.events, old.trials, new.events, new.trials
+        );
+        // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
+        let lost = 1.0 - new.value() / old.value();
+        Some(observation(
+            missing,
+            CauseKind::SkippedCode,
+            text,
+            temper(old.exceeds(new)) * lost.sqrt(),
+        ))
+    };
+    keys.into_iter().filter_map(observe).collect()
+}
+
+/// Operation, a template or the start of the span, and the next template. A successor of `None` matches all.
+type Succession<'a> = (&'a Operation, Option<u32>, Option<u32>);
+
+/// Counts the traces with each succession, in the baseline and in the incident.
+fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64; 2]> {
+    let mut counts: HashMap<Succession<'a>, [f64; 2]> = HashMap::default();
+    for (phase, traces) in context.traces.iter().enumerate() {
+        // A trace without any line can be the result of lost or late logs.
+        for trace in traces.iter().filter(|trace| !trace.logs.is_empty()) {
+            let mut logs = trace.logs.clone();
+            logs.sort_unstable();
+            logs.dedup();
+            let mut seen = HashSet::default();
+            for span in &trace.spans {
+                let lines = logs[logs.partition_point(|line| line.0 < span.id)..].iter();
+                let mut previous = None;
+                seen.insert((&span.operation, None, None));
+                for (.., template) in lines.take_while(|line| line.0 == span.id) {
+                    seen.insert((
+                        &span.operation,
+                        previous.replace(*template),
+                        Some(*template),
+                    ));
+                    seen.insert((&span.operation, previous, None));
+                }
+            }
+            seen.into_iter()
+                .for_each(|key| counts.entry(key).or_default()[phase] += 1.0);
+        }
+    }
+    counts
+}

@@ -1,0 +1,278 @@
+//! Shifts of metrics, for the steps saturation, database, cache, queues and dependencies.
+
+use std::collections::BTreeMap;
+
+use super::{Context, Observation, Source};
+use crate::signals::{SWITCH, Signal, has_word, kind_of};
+use crate::statistics::{median, number, quantile, ratio};
+use crate::verify::Measure;
+use crate::window::Series;
+use crate::{CauseKind, Evidence, Micros, Name, Period, Question, RunbookStep, SECOND, SeriesKey};
+
+/// Length of the part of the baseline that sets the usual level.
+const RECENT: Micros = 1_800 * SECOND;
+/// Largest additional score for a shift above the static threshold of a metric.
+const ABOVE_THRESHOLD: f64 = 3.0;
+/// Score of a changed switch. It is small, because most changes before an incident are unrelated.
+const SWITCH_PRIOR: f64 = 1.0;
+
+/// Score of a service that has stopped sending metrics.
+const SILENCE: f64 = 4.0;
+
+/// Change of a series. It does not depend on the unit.
+struct Shift {
+    before: f64,
+    after: f64,
+    /// Size of the change as a multiple of the changes in the baseline.
+    surprise: f64,
+}
+
+impl Shift {
+    fn new(
+        key: &SeriesKey,
+        series: &Series,
+        Question {
+            baseline, incident, ..
+        }: &Question,
+    ) -> Option<Self> {
+        let (all, values) = (series.values(baseline), series.values(incident));
+        if all.len() < 2 || values.is_empty() {
+            return None;
+        }
+        let recent = series.values(&(baseline.start.max(baseline.end - RECENT)..baseline.end));
+        let recent = if recent.is_empty() { &all } else { &recent };
+        let (usual, level) = (median(&all), median(recent));
+        let after = extreme(&values, level);
+        // A level that was normal in the past is not a change.
+        let before = if (after - usual).abs() < (after - level).abs() {
+            usual
+        } else {
+            level
+        };
+        let size = (after - before).abs();
+        let (early, late) = recent.split_at(recent.len() / 2);
+        let drift = if early.len() >= 4 {
+            (median(early) - median(late)).abs()
+        } else {
+            0.0
+        };
+        // Rare events have no usual level from which a resolution follows, so that their surprise is limited.
+        let resolution = match usual == 0.0 || is_success_share(&key.metric) {
+            true => size / 20.0,
+            false => (0.02 * before.abs()).max(size / 10_000.0),
+        };
+        let spread = quantile(&all, 0.75) - quantile(&all, 0.25);
+        let scale = spread.max(drift).max(resolution);
+        let earlier = all.chunks(values.len().min(all.len().div_ceil(8)));
+        let null: Vec<f64> = earlier
+            .map(|values| (extreme(values, usual) - usual).abs())
+            .collect();
+        Some(Self {
+            before,
+            after,
+            surprise: ratio(size, 2.0 * scale.max(quantile(&null, 0.7))),
+        })
+    }
+}
+
+fn is_success_share(metric: &str) -> bool {
+    has_word(metric, &["availability", "success"])
+}
+
+/// Returns the quartile or the initial level that is furthest from `level`, because a fault can end early. Few values give the median.
+fn extreme(values: &[f64], level: f64) -> f64 {
+    if values.len() < 8 {
+        return median(values);
+    }
+    let initial = median(&values[..(values.len() / 4).max(8)]);
+    let further = |one: f64, other: f64| {
+        if (other - level).abs() > (one - level).abs() {
+            other
+        } else {
+            one
+        }
+    };
+    [0.25, 0.75]
+        .map(|share| quantile(values, share))
+        .into_iter()
+        .fold(initial, further)
+}
+
+pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
+    let series = context.window.series.iter();
+    let shifts: Vec<_> = series
+        .filter_map(|(key, series)| Some((key, Shift::new(key, series, context.question)?)))
+        .collect();
+    let mut found: Vec<_> = shifts
+        .iter()
+        .map(|(key, shift)| observation(key, shift))
+        .collect();
+    if !context.window.calls.is_empty() {
+        for kind in [CauseKind::SlowCode, CauseKind::Errors] {
+            subtract_callees(context, kind, &shifts, &mut found);
+        }
+    }
+    // Without any effect on latency or errors, a changed resource is probably harmless.
+    let is_symptom = |key: &SeriesKey| {
+        matches!(
+            kind_of(&key.metric),
+            CauseKind::SlowCode | CauseKind::Errors
+        )
+    };
+    let symptom = shifts
+        .iter()
+        .filter(|(key, _)| is_symptom(key))
+        .map(|(_, shift)| shift.surprise)
+        .reduce(f64::max);
+    if context.traces[1].is_empty() && symptom.is_some_and(|surprise| surprise <= 1.0) {
+        found
+            .iter_mut()
+            .for_each(|observation| observation.evidence.score /= 2.0);
+    }
+    found.extend(silent_services(context));
+    found
+}
+
+/// Finds services whose regular metrics have all stopped.
+fn silent_services(context: &Context<'_>) -> Vec<Observation> {
+    let Period { start, end } = context.question.incident;
+    let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
+    for (key, series) in &context.window.series {
+        let most = points.entry(&key.service).or_default();
+        most[0] = most[0].max(series.within(&(2 * start - end..start)).len());
+        most[1] = most[1].max(series.within(&(start..end)).len());
+    }
+    let silent = points
+        .into_iter()
+        .filter(|(_, [before, after])| *before >= 10 && *after == 0);
+    let observation = |(service, _): (&Name, _)| Observation {
+        step: RunbookStep::Dependencies,
+        source: Source::Metrics,
+        service: service.clone(),
+        kind: CauseKind::Errors,
+        subject: "no metrics".into(),
+        evidence: Evidence {
+            text: format!("{service} has sent no metrics since the onset."),
+            query: format!("count({{job={:?}}})", &**service),
+            score: SILENCE,
+        },
+        measure: None,
+    };
+    silent.map(observation).collect()
+}
+
+fn observation(key: &SeriesKey, shift: &Shift) -> Observation {
+    let signal = Signal::named(&key.metric);
+    let (kind, score) = match signal {
+        Some(signal) => (signal.kind, known_score(signal, shift)),
+        None => inferred_score(&key.metric, shift),
+    };
+    let measure = Measure::Series(key.clone());
+    let selector = || {
+        let metric = key
+            .metric
+            .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        format!("{{__name__=~\"{metric}.*\", job={:?}}}", &*key.service)
+    };
+    Observation {
+        step: kind.step(),
+        source: Source::Metrics,
+        service: key.service.clone(),
+        kind,
+        subject: if signal.is_some() {
+            key.labels.clone()
+        } else {
+            key.metric.clone()
+        },
+        evidence: Evidence {
+            text: format!(
+                "{measure}: {} before, {} after.",
+                number(shift.before),
+                number(shift.after)
+            ),
+            query: signal.map_or_else(selector, Signal::promql),
+            score,
+        },
+        measure: (&*key.metric != SWITCH).then_some(measure),
+    }
+}
+
+fn known_score(signal: &Signal, shift: &Shift) -> f64 {
+    if shift.after < signal.threshold || shift.after <= shift.before || shift.surprise <= 1.0 {
+        return 0.0;
+    }
+    let score = shift.surprise.ln();
+    match signal.kind {
+        CauseKind::ExpensiveFeature => SWITCH_PRIOR,
+        // The duration of a statement includes waits for connections. Only traces separate them.
+        CauseKind::SlowStatement => score.min(1.0),
+        _ => score + score.min(ABOVE_THRESHOLD),
+    }
+}
+
+/// Scores a metric of another service. Resources weigh more than latency and errors, because the latter spread to all callers.
+fn inferred_score(metric: &str, shift: &Shift) -> (CauseKind, f64) {
+    let is_worse = (shift.after > shift.before) != has_word(metric, &["avail", "success"]);
+    let kind = if is_worse || shift.surprise <= 1.0 {
+        kind_of(metric)
+    } else {
+        CauseKind::MetricShift
+    };
+    // Level relative to the static threshold, if the unit is known.
+    let level = match kind {
+        CauseKind::GarbageCollection => shift.after / 0.05,
+        _ if has_word(metric, &["utilization"]) => shift.after / 0.8,
+        _ => 1.0,
+    };
+    let weight = match kind {
+        CauseKind::MetricShift => 0.3,
+        CauseKind::SlowCode | CauseKind::Errors => 1.0,
+        _ => 2.0 * level.clamp(0.15, 1.0),
+    };
+    (kind, weight * shift.surprise.max(1.0).ln())
+}
+
+/// Weights the latency or the errors of each service by the part that its callees do not explain.
+///
+/// The excess of a service is its shift times its number of requests, which is the additional time or the additional failures.
+fn subtract_callees(
+    context: &Context<'_>,
+    kind: CauseKind,
+    shifts: &[(&SeriesKey, Shift)],
+    found: &mut [Observation],
+) {
+    let counts = shifts
+        .iter()
+        .filter(|(key, _)| has_word(&key.metric, &["requests"]));
+    let counts: BTreeMap<&Name, f64> = counts
+        .map(|(key, shift)| (&key.service, shift.after))
+        .collect();
+    let mut excess: BTreeMap<&Name, f64> = BTreeMap::new();
+    for ((key, shift), observation) in shifts.iter().zip(&*found) {
+        if observation.kind == kind && observation.evidence.score > 0.0 {
+            let requests = counts.get(&key.service).unwrap_or(&1.0);
+            excess.insert(&key.service, (shift.after - shift.before).abs() * requests);
+        }
+    }
+    let own = |service: &Name| {
+        let callees = context
+            .window
+            .calls
+            .iter()
+            .filter(|(caller, callee)| caller == service && callee != service);
+        let explained: f64 = callees.filter_map(|(_, callee)| excess.get(callee)).sum();
+        excess
+            .get(service)
+            .map_or(0.0, |total| (total - explained).max(0.1 * total))
+    };
+    let largest = excess
+        .keys()
+        .map(|service| own(service))
+        .fold(0.0, f64::max);
+    for observation in found
+        .iter_mut()
+        .filter(|observation| observation.kind == kind)
+    {
+        observation.evidence.score *= 2.0 * ratio(own(&observation.service), largest).sqrt();
+    }
+}

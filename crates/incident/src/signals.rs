@@ -1,0 +1,149 @@
+//! Meaning of metrics.
+
+use crate::CauseKind::{self, *};
+
+/// Computation of a series from Prometheus metrics.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Formula {
+    Gauge,
+    /// Increase per second.
+    Rate,
+    /// Mean of a histogram.
+    Mean,
+    /// Share of a counter's increase that matches a selector.
+    Share(&'static str),
+    /// Quotient with another gauge.
+    Per(&'static str),
+    /// One minus the quotient with another gauge.
+    Rest(&'static str),
+}
+
+/// A metric of Stanchion that the runbook checks.
+#[derive(Debug)]
+pub(crate) struct Signal {
+    /// Name of the series in the window.
+    pub(crate) name: &'static str,
+    pub(crate) kind: CauseKind,
+    /// Smallest value that can be evidence.
+    pub(crate) threshold: f64,
+    pub(crate) formula: Formula,
+    /// Prometheus metric, optionally with one label selector.
+    pub(crate) source: &'static str,
+    /// Label that separates the series; may be empty.
+    pub(crate) by: &'static str,
+}
+
+const fn signal(
+    name: &'static str,
+    kind: CauseKind,
+    threshold: f64,
+    formula: Formula,
+    source: &'static str,
+    by: &'static str,
+) -> Signal {
+    Signal {
+        name,
+        kind,
+        threshold,
+        formula,
+        source,
+        by,
+    }
+}
+
+pub(crate) const SWITCH: &str = "switch_enabled";
+pub(crate) const BACKLOG: &str = "waiting_jobs";
+pub(crate) const JOB_WAIT: &str = "job_wait_seconds";
+
+#[rustfmt::skip]
+pub(crate) const SIGNALS: &[Signal] = &[
+    signal(SWITCH, ExpensiveFeature, 1.0, Formula::Gauge, "stanchion_guard_switch_enabled", "switch"),
+    signal("threads_waiting_for_cpu", CpuLoad, 0.5, Formula::Gauge, "stanchion_cpu_waiting_threads", ""),
+    signal("cpu_throttled_share", CpuLoad, 0.25, Formula::Gauge, "stanchion_cpu_throttled_ratio", ""),
+    signal("cpu_used_share", CpuLoad, 0.8, Formula::Gauge, "stanchion_cpu_used_ratio", ""),
+    signal("memory_stall_share", MemoryPressure, 0.1, Formula::Gauge, "stanchion_memory_stalled_ratio", ""),
+    signal("disk_stall_share", IoSaturation, 0.5, Formula::Gauge, "stanchion_io_stalled_ratio", ""),
+    signal("open_files_share", IoSaturation, 0.8, Formula::Per("process_max_fds"), "process_open_fds", ""),
+    signal("disk_used_share", IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "folder"),
+    signal("statement_seconds", SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
+    signal("pool_wait_seconds", PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
+    signal("write_lock_wait_seconds", LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
+    signal("lock_waiters", LockPileUp, 1.0, Formula::Gauge, "stanchion_db_lock_waiters", ""),
+    signal("locked_skus", LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),
+    signal("cache_miss_share", ColdCache, 0.1, Formula::Share("result=\"miss\""), "stanchion_cache_reads_total", "cache"),
+    signal(BACKLOG, QueueBacklog, 20.0, Formula::Gauge, "stanchion_jobs_backlog", "queue"),
+    signal("oldest_job_seconds", QueueBacklog, 5.0, Formula::Gauge, "stanchion_jobs_oldest_age_seconds", "queue"),
+    signal(JOB_WAIT, QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_wait_seconds", "queue"),
+    signal("job_run_seconds", QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_run_seconds", "queue"),
+    signal("failed_attempts_share", PoisonJobs, 0.2, Formula::Share("failed=\"true\""), "stanchion_jobs_attempts_total", "queue"),
+    signal("shed_requests_per_second", Queueing, 1.0, Formula::Rate, "stanchion_guard_rejected_total", "class"),
+    signal("database_round_trip_seconds", NetworkDelay, 0.01, Formula::Gauge, "stanchion_db_round_trip_seconds", ""),
+    signal("limit_check_seconds", SlowDependency, 0.005, Formula::Mean, "stanchion_limiter_check_duration_seconds", ""),
+    signal("open_breakers", SlowDependency, 1.0, Formula::Gauge, "stanchion_breakers{state=\"open\"}", "dependency"),
+];
+
+impl Signal {
+    pub(crate) fn named(name: &str) -> Option<&'static Self> {
+        SIGNALS.iter().find(|signal| signal.name == name)
+    }
+
+    /// Splits the source into the metric and its selector.
+    pub(crate) fn parts(&self) -> (&'static str, &'static str) {
+        self.source
+            .trim_end_matches('}')
+            .split_once('{')
+            .unwrap_or((self.source, ""))
+    }
+
+    pub(crate) fn promql(&self) -> String {
+        let (metric, _) = self.parts();
+        let (source, selector) = (self.source, &self.source[metric.len()..]);
+        let by = if self.by.is_empty() {
+            String::new()
+        } else {
+            format!(" by ({}) ", self.by)
+        };
+        let rate = |suffix: &str| format!("sum{by}(rate({metric}{suffix}{selector}[1m]))");
+        match self.formula {
+            Formula::Gauge if self.by.is_empty() => source.to_owned(),
+            Formula::Gauge => format!("sum by (instance, {}) ({source})", self.by),
+            Formula::Rate => rate(""),
+            Formula::Mean => format!("{} / {}", rate("_sum"), rate("_count")),
+            Formula::Share(part) => format!("{} / {}", rate(&format!("{{{part}}}")), rate("")),
+            Formula::Per(whole) => format!("{source} / {whole}"),
+            Formula::Rest(whole) => format!("1 - {source} / {whole}"),
+        }
+    }
+}
+
+/// Starts of words in the names of other metrics. The first match decides.
+const WORDS: &[(&[&str], CauseKind)] = &[
+    (&["limit", "committed", "free", "idle"], MetricShift),
+    (&["mem", "rss", "heap", "oom"], MemoryPressure),
+    (&["gc"], GarbageCollection),
+    (&["cpu"], CpuLoad),
+    (&["disk", "fds", "socket"], IoSaturation),
+    (&["err", "fail", "avail", "success"], Errors),
+    (&["pending"], PoolExhaustion),
+    (&["backlog", "lag"], QueueBacklog),
+    (&["lat", "duration"], SlowCode),
+];
+
+/// Whether a word of a metric's name starts with one of the prefixes.
+pub(crate) fn has_word(metric: &str, prefixes: &[&str]) -> bool {
+    let starts = |word: &str, prefix: &str| {
+        word.get(..prefix.len())
+            .is_some_and(|start| start.eq_ignore_ascii_case(prefix))
+    };
+    metric
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .any(|word| prefixes.iter().any(|prefix| starts(word, prefix)))
+}
+
+/// Infers the meaning of a metric of another service from its name.
+pub(crate) fn kind_of(metric: &str) -> CauseKind {
+    WORDS
+        .iter()
+        .find(|(prefixes, _)| has_word(metric, prefixes))
+        .map_or(MetricShift, |(_, kind)| *kind)
+}

@@ -1,0 +1,113 @@
+//! Latency distribution with logarithmic buckets: DDSketch (Masson, Rim and Lee, VLDB 2019) with weighted counts.
+
+use crate::{Micros, Outcome};
+
+/// Number of buckets for each doubling of the duration. A bucket is 19 % wide.
+const PER_OCTAVE: f64 = 4.0;
+/// Number of buckets. They cover durations from 1 µs to 71 minutes.
+pub(crate) const BUCKETS: usize = 128;
+
+pub(crate) fn bucket(duration: Micros) -> usize {
+    (((duration as f64).log2() * PER_OCTAVE) as usize).min(BUCKETS - 1)
+}
+
+/// Numbers of requests by duration and outcome.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Sketch {
+    /// Sorted by bucket and outcome.
+    counts: Vec<((u8, Outcome), f32)>,
+}
+
+impl Sketch {
+    pub(crate) fn add(&mut self, duration: Micros, outcome: Outcome, weight: f32) {
+        self.increment((bucket(duration) as u8, outcome), weight);
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        for (key, count) in &other.counts {
+            self.increment(*key, *count);
+        }
+    }
+
+    pub(crate) fn sum<'a>(parts: impl IntoIterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        parts.into_iter().for_each(|part| sum.merge(part));
+        sum
+    }
+
+    fn increment(&mut self, key: (u8, Outcome), weight: f32) {
+        match self.counts.binary_search_by_key(&key, |(key, _)| *key) {
+            Ok(place) => self.counts[place].1 += weight,
+            Err(place) => self.counts.insert(place, (key, weight)),
+        }
+    }
+
+    /// Counts requests with these outcomes and at most this duration.
+    fn count(&self, outcomes: &[Outcome], most: f64) -> f64 {
+        let limit = most.log2() * PER_OCTAVE;
+        let counts = self
+            .counts
+            .iter()
+            .filter(|((_, outcome), _)| outcomes.contains(outcome));
+        counts.fold(0.0, |sum, ((bucket, _), count)| {
+            sum + f64::from(*count) * (limit - f64::from(*bucket)).clamp(0.0, 1.0)
+        })
+    }
+
+    pub(crate) fn total(&self) -> f64 {
+        self.admitted() + self.count(&[Outcome::Rejection], f64::MAX)
+    }
+
+    pub(crate) fn admitted(&self) -> f64 {
+        self.count(&[Outcome::Success, Outcome::Failure], f64::MAX)
+    }
+
+    pub(crate) fn successes_within(&self, duration: f64) -> f64 {
+        self.count(&[Outcome::Success], duration)
+    }
+
+    pub(crate) fn slower_than(&self, duration: f64) -> f64 {
+        self.admitted() - self.count(&[Outcome::Success, Outcome::Failure], duration)
+    }
+
+    /// Returns a quantile of the admitted requests in microseconds; 0 without requests.
+    pub(crate) fn quantile(&self, quantile: f64) -> f64 {
+        let mut rank = quantile * self.admitted();
+        for ((bucket, outcome), count) in &self.counts {
+            let count = f64::from(*count);
+            if *outcome == Outcome::Rejection {
+                continue;
+            }
+            if rank <= count {
+                return ((f64::from(*bucket) + rank / count) / PER_OCTAVE).exp2();
+            }
+            rank -= count;
+        }
+        0.0
+    }
+
+    pub(crate) fn p95(&self) -> f64 {
+        self.quantile(0.95)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn the_p95_is_within_one_bucket(mut durations in prop::collection::vec(1..60_000_000_i64, 1..300)) {
+            let mut sketch = Sketch::default();
+            sketch.add(1, Outcome::Rejection, 1_000.0);
+            for duration in &durations {
+                sketch.add(*duration, Outcome::Success, 1.0);
+            }
+            durations.sort_unstable();
+            let exact = durations[(durations.len() as f64 * 0.95).ceil() as usize - 1];
+            prop_assert!((0.84..1.19).contains(&(sketch.p95() / exact as f64)));
+        }
+    }
+}

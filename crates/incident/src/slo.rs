@@ -1,0 +1,106 @@
+//! Service level objective and its burn rates (The Site Reliability Workbook, chapter 5).
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::sketch::Sketch;
+use crate::statistics::{Share, ratio};
+use crate::window::floor;
+use crate::{IncidentImpact, Micros, Name, SECOND, Window};
+
+const MINUTE: Micros = 60 * SECOND;
+/// Long window, short window and threshold of each alert.
+const ALERTS: [(i64, i64, f64); 3] = [(60, 5, 14.4), (360, 30, 6.0), (4_320, 360, 1.0)];
+
+/// Objective for the requests of a service.
+#[derive(Clone, Copy, Debug)]
+pub struct Slo {
+    /// Longest duration of a good request.
+    pub latency: Micros,
+    /// Allowed share of slow, failed and rejected requests, above 0.
+    pub budget: f64,
+}
+
+impl Default for Slo {
+    fn default() -> Self {
+        Self {
+            latency: 250_000,
+            budget: 0.001,
+        }
+    }
+}
+
+impl Slo {
+    fn bad(self, requests: &Sketch) -> Share {
+        Share::new(
+            requests.total() - requests.successes_within(self.latency as f64),
+            requests.total(),
+        )
+    }
+
+    pub(crate) fn impact(self, requests: &Sketch, usual_per_second: f64) -> IncidentImpact {
+        let bad = self.bad(requests);
+        IncidentImpact {
+            requests: bad.trials.round() as u64,
+            bad_requests: bad.events.round() as u64,
+            budget_used: ratio(bad.events, self.budget * usual_per_second * 30.0 * 86_400.0),
+        }
+    }
+}
+
+/// Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct BurnRate {
+    /// Length of the long window. The short window is one twelfth of it.
+    pub window_minutes: i64,
+    /// Rate in the long window, or since the start of the server.
+    pub long_rate: f64,
+    /// Rate in the short window.
+    pub short_rate: f64,
+    /// Threshold of the alert.
+    pub threshold: f64,
+    /// Whether both rates exceed the threshold.
+    pub alerting: bool,
+}
+
+/// Bad requests for each minute of the last three days.
+#[derive(Debug, Default)]
+pub(crate) struct SloHistory(BTreeMap<Micros, Share>);
+
+impl SloHistory {
+    pub(crate) fn update(&mut self, slo: Slo, window: &Window, service: &Name, now: Micros) {
+        for start in [now - MINUTE, now].map(|at| floor(at, MINUTE)) {
+            self.0.insert(
+                start,
+                slo.bad(&window.requests(service, &(start..start + MINUTE))),
+            );
+        }
+        self.0 = self.0.split_off(&(now - ALERTS[2].0 * MINUTE));
+    }
+
+    pub(crate) fn burn_rates(&self, slo: Slo, now: Micros) -> Vec<BurnRate> {
+        let rate = |minutes: i64| {
+            let shares = self
+                .0
+                .range(now - minutes * MINUTE..)
+                .map(|(_, share)| share);
+            ratio(
+                shares.clone().map(|bad| bad.events).sum(),
+                shares.map(|bad| bad.trials).sum(),
+            ) / slo.budget
+        };
+        let alert = |(long, short, threshold)| {
+            let (long_rate, short_rate) = (rate(long), rate(short));
+            BurnRate {
+                window_minutes: long,
+                long_rate,
+                short_rate,
+                threshold,
+                alerting: long_rate.min(short_rate) > threshold,
+            }
+        };
+        ALERTS.map(alert).into()
+    }
+}

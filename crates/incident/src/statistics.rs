@@ -1,0 +1,83 @@
+//! Robust statistics, and numbers as text.
+
+/// Returns a quantile with linear interpolation; 0 without values.
+pub(crate) fn quantile(values: &[f64], quantile: f64) -> f64 {
+    let Some(last) = values.len().checked_sub(1) else {
+        return 0.0;
+    };
+    let rank = quantile * last as f64;
+    let mut values = values.to_vec();
+    let (_, low, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
+    let high = above.iter().copied().reduce(f64::min).unwrap_or(*low);
+    *low + (high - *low) * rank.fract()
+}
+
+pub(crate) fn median(values: &[f64]) -> f64 {
+    quantile(values, 0.5)
+}
+
+/// Number of events in a number of trials.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Share {
+    pub(crate) events: f64,
+    pub(crate) trials: f64,
+}
+
+impl Share {
+    pub(crate) fn new(events: f64, trials: f64) -> Self {
+        Self { events, trials }
+    }
+
+    pub(crate) fn value(self) -> f64 {
+        ratio(self.events, self.trials)
+    }
+
+    /// Returns the log-likelihood ratio for a higher probability than in `lower` (half the statistic of the G-test).
+    pub(crate) fn exceeds(self, lower: Self) -> f64 {
+        let pooled = Self::new(self.events + lower.events, self.trials + lower.trials);
+        match self.value() > lower.value() {
+            true => (self.likelihood() + lower.likelihood() - pooled.likelihood()).max(0.0),
+            false => 0.0,
+        }
+    }
+
+    fn likelihood(self) -> f64 {
+        let counts = [self.events, self.trials - self.events].into_iter();
+        counts
+            .filter(|count| *count > 0.0)
+            .map(|count| count * (count / self.trials).ln())
+            .sum()
+    }
+}
+
+/// Reduces large log-likelihood ratios, because requests are not independent.
+pub(crate) fn temper(ratio: f64) -> f64 {
+    4.0 * (ratio.min(100.0) / 4.0).asinh()
+}
+
+/// Divides two numbers; 0 unless the divisor is positive.
+pub(crate) fn ratio(dividend: f64, divisor: f64) -> f64 {
+    if divisor > 0.0 {
+        dividend / divisor
+    } else {
+        0.0
+    }
+}
+
+/// Formats a number with three significant digits.
+pub(crate) fn number(value: f64) -> String {
+    let decimals = (2.0 - value.abs().log10().floor()).clamp(0.0, 6.0) as usize;
+    let text = format!("{:.decimals$}", value + 0.0);
+    match decimals {
+        0 => text,
+        _ => text.trim_end_matches('0').trim_end_matches('.').to_owned(),
+    }
+}
+
+pub(crate) fn millis(micros: f64) -> String {
+    format!("{} ms", number(micros / 1e3))
+}
+
+pub(crate) fn percent(share: f64) -> String {
+    format!("{:.0} %", share * 100.0 + 0.0)
+}

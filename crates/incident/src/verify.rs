@@ -1,0 +1,218 @@
+//! Conditions of a recovery.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::runbook::{Context, request_rate, time_per_request};
+use crate::signals::BACKLOG;
+use crate::statistics::{median, millis, number, percent, ratio};
+use crate::window::seconds;
+use crate::{Micros, Name, Operation, Period, RecoveryCheck, SECOND, SeriesKey, Tag, Window};
+
+/// Number and length of the consecutive intervals in which the p95 must be normal.
+const INTERVALS: Micros = 3;
+const INTERVAL: Micros = 8 * SECOND;
+/// Length of a verification.
+pub(crate) const VERIFICATION: Micros = INTERVALS * INTERVAL;
+/// Smallest goodput relative to the baseline.
+const MIN_GOODPUT: f64 = 0.95;
+/// Number of waiting jobs above the baseline that counts as drained.
+const SPARE_JOBS: f64 = 20.0;
+
+/// Quantity that shows a cause.
+#[derive(Clone, Debug)]
+pub(crate) enum Measure {
+    Series(SeriesKey),
+    /// Requests per second to a service, optionally with a tag.
+    Requests(Name, Option<(Tag, Name)>),
+    /// Milliseconds of an operation for each request to an endpoint.
+    Time(Option<Operation>, Operation),
+    /// Lines per second of a log template.
+    Lines(u32),
+}
+
+impl Measure {
+    /// Returns the mean in a period; `None` for a series without recent points.
+    fn value(&self, window: &Window, period: &Period) -> Option<f64> {
+        Some(match self {
+            Self::Series(key) => {
+                let series = window.series.get(key)?;
+                let values = series.values(period);
+                if values.is_empty() {
+                    // Many exporters send one point each minute.
+                    return series.values(&(period.end - 90 * SECOND..period.end)).pop();
+                }
+                values.iter().sum::<f64>() / values.len() as f64
+            }
+            Self::Requests(service, group) => request_rate(window, service, group.as_ref(), period),
+            Self::Time(endpoint, operation) => {
+                time_per_request(window, endpoint.as_ref(), operation, period)
+            }
+            Self::Lines(id) => window.templates.by_id.get(id).map_or(0.0, |template| {
+                ratio(template.count(period), seconds(period))
+            }),
+        })
+    }
+}
+
+impl fmt::Display for Measure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Series(key) if key.labels.is_empty() => {
+                write!(f, "{} in {}", key.metric, key.service)
+            }
+            Self::Series(key) => write!(f, "{} of {} in {}", key.metric, key.labels, key.service),
+            Self::Requests(_, None) => f.write_str("requests per second"),
+            Self::Requests(_, Some((_, value))) => write!(f, "requests per second of {value}"),
+            Self::Time(_, operation) => write!(f, "milliseconds per request in {}", operation.name),
+            Self::Lines(_) => f.write_str("log lines per second"),
+        }
+    }
+}
+
+/// Normal values of an incident. They are stored, because an incident can outlast the window.
+#[derive(Debug)]
+pub(crate) struct Baseline {
+    endpoint: Operation,
+    max_p95: f64,
+    pub(crate) goodput: f64,
+    backlogs: BTreeMap<SeriesKey, f64>,
+    /// Measure of the cause, with its values before and during the incident.
+    cause: Option<(Measure, f64, f64)>,
+}
+
+/// Result of a verification.
+pub(crate) struct Health {
+    pub(crate) checks: Vec<RecoveryCheck>,
+    /// Whether the p95 is too high in all intervals.
+    pub(crate) is_slow: bool,
+    pub(crate) p95: f64,
+    pub(crate) backlog: f64,
+}
+
+impl Baseline {
+    pub(crate) fn new(
+        context: &Context<'_>,
+        endpoint: &Operation,
+        cause: Option<&Measure>,
+        min_shift: f64,
+    ) -> Self {
+        let (window, question, usual) = (context.window, context.question, context.rate_baseline());
+        // The median ignores earlier spikes.
+        let starts = question.baseline.clone().step_by(INTERVAL as usize);
+        let levels = starts.map(|start| {
+            window
+                .latency(
+                    endpoint,
+                    &(start..(start + INTERVAL).min(question.baseline.end)),
+                )
+                .p95()
+        });
+        let p95 = median(&levels.filter(|level| *level > 0.0).collect::<Vec<_>>());
+        let values = |measure: &Measure| {
+            Some((
+                measure.clone(),
+                measure.value(window, &usual)?,
+                measure.value(window, &question.incident)?,
+            ))
+        };
+        Self {
+            endpoint: endpoint.clone(),
+            max_p95: (1.5 * p95).max(p95 + min_shift),
+            goodput: goodput(window, &endpoint.service, &usual),
+            backlogs: backlogs(window, &endpoint.service, &usual),
+            cause: cause.and_then(values),
+        }
+    }
+
+    /// Checks that the measure of the cause is nearer to its baseline than to its value during the incident.
+    fn check_cause(&self, window: &Window, period: &Period) -> Option<(bool, String)> {
+        let (measure, before, during) = self.cause.as_ref()?;
+        let value = measure.value(window, period);
+        let is_back = value.is_some_and(|value| (value - before).abs() <= (value - during).abs());
+        let value = value.map_or_else(|| "unknown".to_owned(), number);
+        Some((
+            is_back,
+            format!(
+                "Cause: {value} {measure} (limit {})",
+                number(before.midpoint(*during))
+            ),
+        ))
+    }
+
+    /// Checks the period of a verification before `end`.
+    pub(crate) fn verify(&self, window: &Window, end: Micros) -> Health {
+        let (period, service) = (end - VERIFICATION..end, &self.endpoint.service);
+        let starts = period.clone().step_by(INTERVAL as usize);
+        let levels: Vec<f64> = starts
+            .map(|start| {
+                window
+                    .latency(&self.endpoint, &(start..start + INTERVAL))
+                    .p95()
+            })
+            .collect();
+        let p95 = levels.iter().copied().fold(0.0, f64::max);
+        let goodput = goodput(window, service, &period);
+        let queues = backlogs(window, service, &(end - INTERVAL..end)).into_iter();
+        let backlog = queues
+            .map(|(queue, jobs)| jobs - 1.5 * self.backlogs.get(&queue).unwrap_or(&0.0))
+            .fold(0.0, f64::max);
+        let mut checks = vec![
+            match p95 > 0.0 {
+                true => (
+                    p95 <= self.max_p95,
+                    format!(
+                        "Highest p95 of {INTERVALS} intervals: {} (limit {})",
+                        millis(p95),
+                        millis(self.max_p95)
+                    ),
+                ),
+                false => (
+                    false,
+                    "The p95 is unknown, because the endpoint has no requests".to_owned(),
+                ),
+            },
+            (
+                goodput >= MIN_GOODPUT * self.goodput,
+                format!(
+                    "Goodput: {} of the baseline (minimum {})",
+                    percent((ratio(goodput, self.goodput) * 100.0).floor() / 100.0),
+                    percent(MIN_GOODPUT)
+                ),
+            ),
+            (
+                backlog <= SPARE_JOBS,
+                format!("Backlog: {backlog:.0} additional jobs (limit {SPARE_JOBS})"),
+            ),
+        ];
+        checks.extend(self.check_cause(window, &period));
+        Health {
+            checks: checks
+                .into_iter()
+                .map(|(passed, text)| RecoveryCheck { text, passed })
+                .collect(),
+            is_slow: levels.iter().all(|level| *level > self.max_p95),
+            p95: median(&levels),
+            backlog,
+        }
+    }
+}
+
+/// Returns the successful requests per second.
+pub(crate) fn goodput(window: &Window, service: &Name, period: &Period) -> f64 {
+    ratio(
+        window.requests(service, period).successes_within(f64::MAX),
+        seconds(period),
+    )
+}
+
+/// Returns the length of each job queue.
+fn backlogs(window: &Window, service: &Name, period: &Period) -> BTreeMap<SeriesKey, f64> {
+    let queues = window
+        .series
+        .iter()
+        .filter(|(key, _)| key.service == *service && &*key.metric == BACKLOG);
+    queues
+        .map(|(key, series)| (key.clone(), median(&series.values(period))))
+        .collect()
+}

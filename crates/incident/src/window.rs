@@ -1,0 +1,320 @@
+//! Recent telemetry in bounded memory.
+
+mod series;
+mod templates;
+mod traces;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::sketch::Sketch;
+use crate::{
+    Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
+};
+pub(crate) use series::Series;
+pub(crate) use templates::Template;
+use templates::Templates;
+pub(crate) use traces::Trace;
+use traces::Traces;
+
+/// Interval of the latency sketches.
+pub(crate) const SLOT: Micros = 2 * SECOND;
+/// Age from which sketches are merged, and their interval afterwards.
+const COARSE_AFTER: Micros = 600 * SECOND;
+const COARSE_SLOT: Micros = 10 * SECOND;
+/// Largest tolerated lead of the sender's clock.
+const MAX_LEAD: Micros = 60 * SECOND;
+/// Largest weight of a sample.
+const MAX_WEIGHT: f32 = 1e7;
+/// Largest number of series of one metric in one service.
+const MAX_LABEL_VALUES: usize = 64;
+/// Parts of the memory limit that allow one more endpoint, series and log template. One service can have half of each.
+const ENDPOINT_BYTES: usize = 512 << 10;
+const SERIES_BYTES: usize = 64 << 10;
+const TEMPLATE_BYTES: usize = 128 << 10;
+
+/// Bounds of a [`Window`].
+#[derive(Clone, Debug)]
+pub struct WindowConfig {
+    /// Age after which [`Window::advance`] removes telemetry.
+    pub retention: Micros,
+    /// Approximate memory limit. Traces get one half. The other half determines the number of endpoints, series and log templates.
+    pub max_bytes: usize,
+}
+
+impl Default for WindowConfig {
+    fn default() -> Self {
+        Self {
+            retention: 1_800 * SECOND,
+            max_bytes: 64 << 20,
+        }
+    }
+}
+
+/// Reason for which a span, a point or a log line was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Defect {
+    /// A missing id, a negative duration, or a number out of range.
+    Invalid,
+    /// The window already contains it.
+    Duplicate,
+    /// Its time is before the window or in the future.
+    WrongTime,
+    /// Too many endpoints, series, templates or spans of one trace.
+    OverLimit,
+}
+
+impl Defect {
+    /// Returns the label for metrics.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Invalid => "invalid",
+            Self::Duplicate => "duplicate",
+            Self::WrongTime => "wrong_time",
+            Self::OverLimit => "over_limit",
+        }
+    }
+}
+
+/// Requests of an endpoint by the slot of their end.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Endpoint {
+    pub(crate) is_queue: bool,
+    pub(crate) slots: BTreeMap<Micros, Sketch>,
+}
+
+/// Spans, metrics and logs of a period.
+#[derive(Clone, Debug)]
+pub struct Window {
+    config: WindowConfig,
+    accepted: Period,
+    /// Smallest interval between two points of a series.
+    spacing: Micros,
+    pub(crate) endpoints: BTreeMap<Operation, Endpoint>,
+    pub(crate) series: BTreeMap<SeriesKey, Series>,
+    pub(crate) traces: Traces,
+    pub(crate) templates: Templates,
+    /// Pairs of caller and callee, for telemetry without traces.
+    pub(crate) calls: BTreeSet<(Name, Name)>,
+    /// Numbers of lost and of received items. They decay, so that they describe the last minutes.
+    pub(crate) losses: (f64, f64),
+}
+
+impl Window {
+    /// Creates an empty window. It accepts any time until the first call of [`Window::advance`].
+    #[must_use]
+    pub fn new(config: WindowConfig) -> Self {
+        Self {
+            accepted: -(1 << 55)..1 << 55,
+            spacing: 1,
+            endpoints: BTreeMap::new(),
+            series: BTreeMap::new(),
+            traces: Traces::new(config.max_bytes / 2),
+            templates: Templates::default(),
+            calls: BTreeSet::new(),
+            losses: (0.0, 0.0),
+            config,
+        }
+    }
+
+    /// Adds telemetry. Returns the numbers of dropped items.
+    pub fn add(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
+        self.add_within(batch, self.config.max_bytes)
+    }
+
+    /// Like [`Window::add`], with a reserve of endpoints, series and templates, so that other senders cannot displace this process.
+    pub fn add_own(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
+        self.add_within(batch, self.config.max_bytes + (32 << 20))
+    }
+
+    fn add_within(&mut self, batch: Batch, bytes: usize) -> BTreeMap<Defect, u64> {
+        let mut results = Vec::new();
+        results.extend(
+            batch
+                .spans
+                .into_iter()
+                .map(|span| self.add_span(span, bytes / ENDPOINT_BYTES)),
+        );
+        results.extend(
+            batch
+                .points
+                .into_iter()
+                .map(|point| self.add_point(point, bytes / SERIES_BYTES)),
+        );
+        results.extend(
+            batch
+                .logs
+                .iter()
+                .map(|line| self.add_log(line, bytes / TEMPLATE_BYTES)),
+        );
+        self.losses.1 += results.len() as f64;
+        let mut defects = BTreeMap::new();
+        for defect in results.into_iter().filter_map(Result::err) {
+            *defects.entry(defect).or_default() += 1;
+            self.losses.0 += f64::from(defect != Defect::Duplicate);
+        }
+        defects
+    }
+
+    fn check(&self, at: Micros, weight: f32) -> Result<(), Defect> {
+        if !(1.0..=MAX_WEIGHT).contains(&weight) {
+            return Err(Defect::Invalid);
+        }
+        self.accepted
+            .contains(&at)
+            .then_some(())
+            .ok_or(Defect::WrongTime)
+    }
+
+    fn add_span(&mut self, span: Span, max_endpoints: usize) -> Result<(), Defect> {
+        if span.trace == 0 || span.id == 0 || !(0..86_400 * SECOND).contains(&span.duration) {
+            return Err(Defect::Invalid);
+        }
+        self.check(span.end(), span.weight)?;
+        if self.traces.contains(&span) {
+            return Err(Defect::Duplicate);
+        }
+        if span.is_endpoint() {
+            if !self.endpoints.contains_key(&span.operation) {
+                let siblings = self
+                    .endpoints
+                    .keys()
+                    .filter(|other| other.service == span.operation.service);
+                if self.endpoints.len() >= max_endpoints || siblings.count() >= max_endpoints / 2 {
+                    return Err(Defect::OverLimit);
+                }
+            }
+            let endpoint = self.endpoints.entry(span.operation.clone()).or_default();
+            endpoint.is_queue = span.kind == SpanKind::JobWait;
+            let sketch = endpoint.slots.entry(floor(span.end(), SLOT)).or_default();
+            sketch.add(span.duration, span.outcome, span.weight);
+        }
+        self.traces.add_span(span)
+    }
+
+    fn add_point(
+        &mut self,
+        Point { key, at, value }: Point,
+        max_series: usize,
+    ) -> Result<(), Defect> {
+        self.check(at, 1.0)?;
+        if !self.series.contains_key(&key) {
+            let first = SeriesKey {
+                service: key.service.clone(),
+                ..SeriesKey::default()
+            };
+            let siblings = self
+                .series
+                .range(first..)
+                .map(|(other, _)| other)
+                .take_while(|other| other.service == key.service);
+            let labels = siblings
+                .clone()
+                .filter(|other| other.metric == key.metric && other.instance == key.instance);
+            if self.series.len() >= max_series
+                || siblings.count() >= max_series / 2
+                || labels.count() >= MAX_LABEL_VALUES
+            {
+                return Err(Defect::OverLimit);
+            }
+        }
+        self.series
+            .entry(key)
+            .or_default()
+            .add(at, value, self.spacing)
+    }
+
+    fn add_log(&mut self, line: &LogLine, max_templates: usize) -> Result<(), Defect> {
+        self.check(line.at, line.weight)?;
+        let template = self.templates.add(line, max_templates)?;
+        self.traces.add_log(line, template)
+    }
+
+    /// Sets the present time, and removes old telemetry. Call it every few seconds.
+    pub fn advance(&mut self, now: Micros) {
+        let kept = now - self.config.retention..now + MAX_LEAD;
+        self.spacing = self.config.retention / 1_000;
+        let before = std::mem::replace(&mut self.accepted, kept.clone());
+        if before.start / COARSE_SLOT == kept.start / COARSE_SLOT {
+            return;
+        }
+        self.endpoints.retain(|_, endpoint| {
+            let slots = &mut endpoint.slots;
+            let fine: Vec<_> = slots
+                .extract_if(..now - COARSE_AFTER, |at, _| at % COARSE_SLOT != 0)
+                .collect();
+            for (at, sketch) in fine {
+                slots
+                    .entry(floor(at, COARSE_SLOT))
+                    .or_default()
+                    .merge(&sketch);
+            }
+            slots.retain(|at, _| kept.contains(at));
+            !slots.is_empty()
+        });
+        self.series.retain(|_, series| series.retain(&kept));
+        self.traces.retain(&kept);
+        self.templates.retain(&kept);
+        self.losses = (self.losses.0 * 0.9, self.losses.1 * 0.9);
+    }
+
+    /// Whether sampling cannot free memory for more traces. Senders should retry after ten seconds.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.traces.is_full
+    }
+
+    /// Returns the estimated memory of the traces.
+    #[must_use]
+    pub fn trace_bytes(&self) -> usize {
+        self.traces.bytes
+    }
+
+    /// Lists all series with their values in a period.
+    pub fn values(&self, period: &Period) -> impl Iterator<Item = (&SeriesKey, Vec<f64>)> {
+        self.series
+            .iter()
+            .map(move |(key, series)| (key, series.values(period)))
+    }
+
+    pub(crate) fn latency(&self, endpoint: &Operation, period: &Period) -> Sketch {
+        let slots = self
+            .endpoints
+            .get(endpoint)
+            .into_iter()
+            .flat_map(|endpoint| within(&endpoint.slots, period));
+        Sketch::sum(slots.map(|(_, sketch)| sketch))
+    }
+
+    /// Sums the requests to all endpoints of a service.
+    pub(crate) fn requests(&self, service: &Name, period: &Period) -> Sketch {
+        let slots = self
+            .routes(service)
+            .flat_map(|(_, endpoint)| within(&endpoint.slots, period));
+        Sketch::sum(slots.map(|(_, sketch)| sketch))
+    }
+
+    /// Lists the endpoints of a service, without its queues.
+    pub(crate) fn routes(&self, service: &Name) -> impl Iterator<Item = (&Operation, &Endpoint)> {
+        self.endpoints.iter().filter(move |(operation, endpoint)| {
+            operation.service == *service && !endpoint.is_queue
+        })
+    }
+}
+
+/// Returns the start of the interval that contains a time.
+pub(crate) fn floor(at: Micros, interval: Micros) -> Micros {
+    at - at.rem_euclid(interval)
+}
+
+/// Lists the entries in a period, which may be empty or reversed.
+pub(crate) fn within<'a, T>(
+    map: &'a BTreeMap<Micros, T>,
+    period: &Period,
+) -> std::collections::btree_map::Range<'a, Micros, T> {
+    map.range(period.start..period.end.max(period.start))
+}
+
+pub(crate) fn seconds(period: &Period) -> f64 {
+    period.end.saturating_sub(period.start) as f64 / 1e6
+}

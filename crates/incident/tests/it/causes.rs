@@ -1,0 +1,126 @@
+use stanchion_incident::CauseKind::*;
+use stanchion_incident::*;
+
+use crate::shop::*;
+
+#[test]
+fn each_fault_is_charged_to_the_callee() {
+    let faults: [(fn(&mut Request), _); 6] = [
+        (|request| request.statement = 80, SlowStatement),
+        (|request| request.network = 80, NetworkDelay),
+        (|request| request.code = 80, SlowCode),
+        (|request| request.statements = 20, RepeatedCalls),
+        (|request| request.outcome = Outcome::Failure, Errors),
+        (|request| request.lines.truncate(1), SkippedCode),
+    ];
+    for (fault, kind) in faults {
+        assert_cause(&explain(&window(fault, |_, _| {})), kind, "shop");
+    }
+}
+
+#[test]
+fn healthy_telemetry_has_no_shift_and_no_cause() {
+    let window = window(|_| {}, |_, _| {});
+    assert_eq!(Detector::default().shifts(&window, &(0..END * SECOND)), []);
+    assert!(report::plain(&explain(&window)).contains("Cause: none of these"));
+}
+
+#[test]
+fn a_shift_of_few_requests_is_detected_with_its_onset() {
+    let window = window(
+        |request| request.statement = if request.number % 10 == 0 { 80 } else { 3 },
+        |_, _| {},
+    );
+    let shifts = Detector::default().shifts(&window, &(0..END * SECOND));
+    assert_eq!(shifts[0].incident.start, ONSET * SECOND);
+}
+
+#[test]
+fn a_short_spike_is_no_shift() {
+    let spike = |at, batch: &mut Batch| {
+        if (40..52).contains(&at) {
+            *batch = second(at, |request| request.code = 200);
+        }
+    };
+    let window = window(|_| {}, spike);
+    assert!((0..END).all(|end| {
+        Detector::default()
+            .shifts(&window, &(0..end * SECOND))
+            .is_empty()
+    }));
+}
+
+#[test]
+fn a_saturated_resource_explains_slow_code_in_any_unit_but_only_in_its_service() {
+    for (service, unit, kind) in [
+        ("shop", 1e-3, CpuLoad),
+        ("shop", 1e6, CpuLoad),
+        ("other", 1.0, SlowCode),
+    ] {
+        let cpu = |at, batch: &mut Batch| {
+            batch.points.push(point(
+                service,
+                "cpu",
+                at,
+                unit * (at % 3 + if at < ONSET { 5 } else { 95 }) as f64,
+            ));
+        };
+        assert_cause(
+            &explain(&window(|request| request.code = 80, cpu)),
+            kind,
+            "shop",
+        );
+    }
+}
+
+#[test]
+fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
+    let groups = [
+        (Tag::Client, 200.0, GreedyClient),
+        (Tag::Sku, 200.0, HotSku),
+        (Tag::Feature, 200.0, ExpensiveFeature),
+        (Tag::Version, 1.0, SlowStatement),
+    ];
+    for (tag, weight, kind) in groups {
+        let fault = |request: &mut Request| {
+            request.statement = 80;
+            if request.number < 4 {
+                (request.weight, request.tags) = (weight, vec![(tag, "new".into())]);
+            }
+        };
+        assert_cause(&explain(&window(fault, |_, _| {})), kind, "shop");
+    }
+}
+
+#[test]
+fn a_small_rise_across_a_threshold_explains_nothing() {
+    for (after, kind) in [(0.7, SlowStatement), (6.0, CpuLoad)] {
+        let waiting = |at| (at % 3) as f64 / 20.0 + if at < ONSET { 0.35 } else { after };
+        let cpu = |at, batch: &mut Batch| {
+            batch
+                .points
+                .push(point("shop", "threads_waiting_for_cpu", at, waiting(at)))
+        };
+        assert_cause(
+            &explain(&window(|request| request.statement = 80, cpu)),
+            kind,
+            "shop",
+        );
+    }
+}
+
+#[test]
+fn a_small_loss_of_availability_is_significant() {
+    let availability = |at, batch: &mut Batch| {
+        batch.points.push(point(
+            "shop",
+            "availability",
+            at,
+            if at < ONSET { 100.0 } else { 98.0 },
+        ));
+    };
+    assert_eq!(
+        explain(&window(|_| {}, availability)).candidates[0].kind,
+        Errors
+    );
+}

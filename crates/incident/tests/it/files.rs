@@ -1,0 +1,228 @@
+use std::fmt::Write as _;
+
+use serde_json::json;
+use stanchion_incident::ingest::files::{Recording, Sources};
+use stanchion_incident::*;
+use stanchion_testkit::TempDir;
+
+use crate::shop::*;
+
+fn explain_files(files: &[(&str, &str)], onset: Option<i64>) -> Result<Incident, FileError> {
+    let folder = TempDir::new().unwrap();
+    for (name, text) in files {
+        let path = folder.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    let recording = Recording::load(&Sources {
+        paths: vec![folder.path().into()],
+        baseline: Vec::new(),
+        onset: onset.map(|at| at * SECOND),
+    })?;
+    Ok(investigate(
+        &recording.window,
+        &recording.question(Detector::default()),
+        Slo::default(),
+    ))
+}
+
+fn batches(fault: fn(&mut Request)) -> impl Iterator<Item = Batch> {
+    (0..END).map(move |at| {
+        second(
+            at,
+            if at < ONSET {
+                |_: &mut Request| {}
+            } else {
+                fault
+            },
+        )
+    })
+}
+
+#[test]
+fn a_resource_in_a_table_outweighs_the_latency_of_its_callers() {
+    let table = |start: i64, factor: i64| {
+        let rows = (start..start + 300).map(|at| {
+            format!(
+                "{at},{},{},NaN,\n",
+                (20 + at % 3) * factor * factor,
+                (5 + at % 2) * factor
+            )
+        });
+        format!(
+            "time,front-end_lat_90,carts-db_cpu,carts_mem,user_err\n{}",
+            rows.collect::<String>()
+        )
+    };
+    // The normal period can be later than the fault, and the onset can be late.
+    for (normal, onset) in [(700, None), (5_000, None), (700, Some(1_060))] {
+        let incident = explain_files(
+            &[
+                ("normal.csv", &table(normal, 1)),
+                ("anomalous.csv", &table(1_000, 12)),
+            ],
+            onset,
+        )
+        .unwrap();
+        assert_eq!(incident.services, ["carts", "front-end"]);
+    }
+}
+
+#[test]
+fn the_onset_in_otlp_lines_is_detected() {
+    let line = |span: Span| {
+        let resource = json!({"attributes": [{"key": "service.name", "value": {"stringValue": *span.operation.service}}]});
+        let span = json!({
+            "traceId": format!("{:032x}", span.trace), "spanId": format!("{:016x}", span.id), "parentSpanId": format!("{:016x}", span.parent),
+            "name": *span.operation.name, "kind": 3 - span.id % 2,
+            "startTimeUnixNano": span.start * 1_000, "endTimeUnixNano": (span.start + span.duration) * 1_000,
+        });
+        json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]})
+            .to_string()
+            + "\n"
+    };
+    let text: String = batches(|request| request.code = 90)
+        .flat_map(|batch| batch.spans)
+        .map(line)
+        .collect();
+    let incident = explain_files(&[("traces.jsonl", &text)], None).unwrap();
+    assert_cause(&incident, CauseKind::SlowCode, "shop");
+    assert_eq!(incident.onset.as_micros(), ONSET * SECOND);
+}
+
+#[test]
+fn nezha_tables_show_skipped_code_and_network_delays() {
+    let faults: [(fn(&mut Request), _); 2] = [
+        (|request| request.lines.truncate(1), CauseKind::SkippedCode),
+        (|request| request.network = 90, CauseKind::NetworkDelay),
+    ];
+    for (fault, kind) in faults {
+        let mut spans =
+            "TraceID,SpanID,ParentID,PodName,OperationName,StartTimeUnixNano,EndTimeUnixNano\n"
+                .to_owned();
+        let mut logs = "TimeUnixNano,PodName,TraceID,SpanID,Log\n".to_owned();
+        for batch in batches(fault) {
+            for Span {
+                trace,
+                id,
+                parent,
+                operation: Operation { service, name },
+                start,
+                duration,
+                ..
+            } in batch.spans
+            {
+                writeln!(
+                    spans,
+                    "{trace:x},{id},{parent},{service}-6f-h5,{name},{start}000,{}000",
+                    start + duration
+                )
+                .unwrap();
+            }
+            for LogLine {
+                at, trace, text, ..
+            } in batch.logs
+            {
+                writeln!(
+                    logs,
+                    r#"{at}000,shop-6f-h5,{trace:x},3,"{{""log"":""INFO s.Cart#{} {trace}""}}""#,
+                    text.len()
+                )
+                .unwrap();
+            }
+        }
+        assert_cause(
+            &explain_files(
+                &[("trace/a.csv", &spans), ("log/a.csv", &logs)],
+                Some(ONSET),
+            )
+            .unwrap(),
+            kind,
+            "shop",
+        );
+    }
+}
+
+#[test]
+fn a_callee_in_the_graph_explains_the_latency_of_its_caller() {
+    let table = |start: i64, added: i64| {
+        let rows = (start..start + 20)
+            .map(|n| format!("{},{},{}\n", n * 300, 100 + added, 50 + n % 8 + added));
+        format!(
+            "microservice,site,search\nmetric,latency,latency\nstatistic,Average,Average\nunix_timestamp,,\n{}",
+            rows.collect::<String>()
+        )
+    };
+    let (normal, fault) = (table(500, 0), table(100, 200));
+    let target = r#"{"target": {"metric": "latency", "timestamp": 30000}}"#;
+    for (calls, first) in [(1, "search"), (0, "site")] {
+        let graph = format!(",site,search\nsite,0,{calls}\nsearch,0,1\n");
+        let files = [
+            ("target.json", target),
+            ("metrics.csv", &fault),
+            ("noissue/metrics.csv", &normal),
+            ("graph.csv", &graph),
+        ];
+        assert_eq!(explain_files(&files, None).unwrap().services[0], first);
+    }
+}
+
+#[test]
+fn errors_name_the_file_and_the_reason() {
+    for (file, onset, reason) in [
+        (("a.json", "{\"resourceSpans\": ["), None, "a.json: EOF"),
+        (("a.csv", "time,a_cpu\nnoon,1\n"), None, "line 2: the time"),
+        (
+            ("a.csv", "time,a_cpu\n1,1\n"),
+            Some(9),
+            "before and after the onset",
+        ),
+        (
+            ("anomalous.csv", "time,a_cpu\n1,1\n"),
+            None,
+            "normal.csv: No such file",
+        ),
+        (
+            ("case/anomalous.csv", ""),
+            None,
+            "name the folder of one case",
+        ),
+        (("notes.txt", ""), None, "no telemetry"),
+    ] {
+        let error = explain_files(&[file], onset).unwrap_err().to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn tables_show_short_faults_and_silent_services_but_no_harmless_changes() {
+    type Cells = fn(i64) -> &'static str;
+    let table = |start: i64, cells: Cells| {
+        let newest_first = (0..300)
+            .rev()
+            .map(|n| format!("{},{}\n", start + n, cells(n)));
+        format!(
+            "time,web_lat_90,carts_cpu,queue_cpu\n{}",
+            newest_first.collect::<String>()
+        )
+    };
+    let cases: [(Cells, _); 3] = [
+        (|n| if n < 65 { "40,99,0" } else { "20,5,0" }, Some("carts")),
+        (|_| "40,,0", Some("carts")),
+        (|_| "20,5,0.001", None),
+    ];
+    for (cells, service) in cases {
+        let files = [
+            ("normal.csv", &*table(700, |_| "20,5,0")),
+            ("anomalous.csv", &table(1_000, cells)),
+        ];
+        assert_eq!(
+            explain_files(&files, None)
+                .unwrap()
+                .cause
+                .map(|cause| cause.service)
+                .as_deref(),
+            service
+        );
+    }
+}

@@ -1,0 +1,231 @@
+use stanchion_incident::IncidentStatus::*;
+use stanchion_incident::*;
+use stanchion_kernel::{Clock, Entropy, Ids};
+
+use crate::shop::*;
+
+/// A server whose searches can be slow. They are 4 % of its requests, and 10 % of those to one endpoint.
+struct Server {
+    window: Window,
+    investigator: Investigator,
+    second: i64,
+    mitigations: Vec<ActiveMitigation>,
+    commands: Vec<Command>,
+    feature: &'static str,
+}
+
+fn healthy(_: &mut Request) {}
+
+fn slow_search(request: &mut Request) {
+    if request.number < 4 {
+        request.statement = 500;
+    }
+}
+
+fn reject(count: i64) -> impl Fn(&mut Request) {
+    move |request| {
+        request.outcome = if request.number < count {
+            Outcome::Rejection
+        } else {
+            Outcome::Success
+        }
+    }
+}
+
+impl Server {
+    /// Runs until the incident is detected.
+    fn with_incident(auto: &[SuggestionKind], max_share: f64, feature: &'static str) -> Self {
+        let config = InvestigatorConfig {
+            auto: auto.into(),
+            max_share,
+            ..InvestigatorConfig::new("shop")
+        };
+        let investigator = Investigator::new(config, Ids::new(Clock::system(), Entropy::seeded(1)));
+        let mut server = Self {
+            window: Window::new(WindowConfig::default()),
+            investigator,
+            second: 0,
+            mitigations: Vec::new(),
+            commands: Vec::new(),
+            feature,
+        };
+        assert_eq!(server.run(40, healthy), None);
+        assert_eq!(server.run(26, slow_search), Some(Open));
+        server
+    }
+
+    fn run(&mut self, seconds: i64, change: impl Fn(&mut Request)) -> Option<IncidentStatus> {
+        for _ in 0..seconds {
+            let mut batch = second(self.second, |request| {
+                request
+                    .tags
+                    .extend((request.number < 4).then(|| (Tag::Feature, self.feature.into())));
+                change(request);
+            });
+            batch.spans.retain(|span| span.id >= 3);
+            batch.spans.push(Span {
+                weight: 60.0,
+                ..Span::request(
+                    self.second as u128 + 1,
+                    operation("shop", "GET /"),
+                    self.second * SECOND,
+                    1,
+                )
+            });
+            self.window.add(batch);
+            self.second += 1;
+            if self.second % 2 == 0 {
+                self.tick();
+            }
+        }
+        self.investigator
+            .incidents()
+            .last()
+            .map(|incident| incident.status)
+    }
+
+    fn tick(&mut self) {
+        let since = self.second * SECOND;
+        for command in self
+            .investigator
+            .tick(&self.window, since, &self.mitigations)
+        {
+            self.mitigations = match command {
+                Command::Start(id, _) => vec![ActiveMitigation {
+                    name: "automatic".to_owned(),
+                    since,
+                    incident: Some(id),
+                }],
+                Command::End(_) => Vec::new(),
+            };
+            self.commands.push(command);
+        }
+    }
+
+    fn report(&self) -> String {
+        report::plain(self.investigator.incidents().last().unwrap())
+    }
+}
+
+#[test]
+fn a_recovery_needs_a_healthy_period_without_the_mitigation() {
+    let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
+    assert_eq!(server.run(60, reject(4)), Some(Mitigated));
+    server.mitigations.clear();
+    assert_eq!(server.run(32, slow_search), Some(Open));
+    assert!(matches!(
+        server.commands[..],
+        [Command::Start(..), Command::Start(..)]
+    ));
+    assert_eq!(server.run(32, reject(4)), Some(Mitigated));
+    server.mitigations.clear();
+    assert_eq!(server.run(20, healthy), Some(Mitigated));
+    assert_eq!(server.run(20, healthy), Some(Recovered));
+    assert_eq!(server.investigator.incidents().count(), 1);
+    assert_eq!(server.run(30, slow_search), Some(Open));
+    assert_eq!(server.investigator.incidents().count(), 2);
+}
+
+#[test]
+fn shedding_alone_is_no_recovery() {
+    let mut server = Server::with_incident(&[], 0.2, "search");
+    assert_eq!(server.run(60, reject(20)), Some(Open));
+    assert!(
+        server.report().contains("Not passed. Goodput: 80 %"),
+        "{}",
+        server.report()
+    );
+}
+
+#[test]
+fn a_backlog_is_no_recovery() {
+    let mut server = Server::with_incident(&[], 0.2, "search");
+    server.window.add(Batch {
+        points: (60..130)
+            .map(|at| point("shop", "waiting_jobs", at, 500.0))
+            .collect(),
+        ..Batch::default()
+    });
+    assert_eq!(server.run(60, healthy), Some(Open));
+    assert_eq!(server.run(20, healthy), Some(Recovered));
+}
+
+#[test]
+fn an_automatic_mitigation_without_an_effect_ends_and_is_not_repeated() {
+    let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
+    assert_eq!(server.run(140, slow_search), Some(Open));
+    assert!(matches!(
+        server.commands[..],
+        [Command::Start(..), Command::End(_)]
+    ));
+}
+
+#[test]
+fn other_kinds_and_larger_shares_are_only_suggested() {
+    for (kind, max_share) in [(SuggestionKind::Shed, 1.0), (SuggestionKind::Disable, 0.03)] {
+        let server = Server::with_incident(&[kind], max_share, "search");
+        assert_eq!(server.commands, []);
+        assert!(
+            server
+                .report()
+                .contains("stanchion mitigate start slow-statement --disable 'search' --ttl 300s")
+        );
+    }
+}
+
+#[test]
+fn telemetry_cannot_inject_a_shell_command() {
+    assert!(
+        !Server::with_incident(&[], 0.2, "'; reboot '")
+            .report()
+            .contains("stanchion mitigate")
+    );
+}
+
+#[test]
+fn an_incident_without_further_telemetry_stays_unverified() {
+    let mut server = Server::with_incident(&[], 0.2, "search");
+    server.second += 1_000;
+    server.tick();
+    assert_eq!(server.run(0, healthy), Some(Unverified));
+}
+
+#[test]
+fn a_burn_rate_alerts_only_while_both_windows_exceed_the_threshold() {
+    let server = Server::with_incident(&[], 0.2, "search");
+    let [now, later] =
+        [66, 600].map(|second| server.investigator.burn_rates(second * SECOND).remove(0));
+    assert!(
+        (now.long_rate - 26.0 * 4.0 / 6_600.0 / 0.001).abs() < 0.1,
+        "{now:?}"
+    );
+    assert!(now.alerting && !later.alerting && later.long_rate == now.long_rate);
+}
+
+#[test]
+fn a_simultaneous_shift_delays_the_recovery_only_in_a_related_service() {
+    for (service, expected) in [("shop", &[Open][..]), ("mail", &[Recovered, Open])] {
+        let mut server = Server::with_incident(&[], 0.2, "search");
+        let span = |n: i64| {
+            Span::request(
+                n as u128 + 9_000,
+                operation(service, "GET /other"),
+                n * SECOND / 10,
+                if n < 500 { 900 } else { 90_000 },
+            )
+        };
+        server.window.add(Batch {
+            spans: (0..1_200).map(span).collect(),
+            ..Batch::default()
+        });
+        server.run(50, healthy);
+        assert_eq!(
+            server
+                .investigator
+                .incidents()
+                .map(|incident| incident.status)
+                .collect::<Vec<_>>(),
+            expected
+        );
+    }
+}

@@ -1,0 +1,12 @@
+//! Tests of the public interface.
+
+#![expect(clippy::unwrap_used, reason = "helpers of tests")]
+
+mod bad_input;
+mod causes;
+mod files;
+mod life_cycle;
+mod otlp;
+mod port;
+mod shop;
+mod tap;

@@ -1,0 +1,99 @@
+use proptest::prelude::*;
+use stanchion_incident::ingest::otlp::{Encoding, Signal, encode};
+use stanchion_incident::*;
+
+use crate::shop::*;
+
+#[test]
+fn forwarded_telemetry_arrives_unchanged() {
+    let mut batch = second(5, |request| {
+        (request.weight, request.tags) = (2.5, vec![(Tag::Sku, "A".into())]);
+        request.outcome =
+            [Outcome::Success, Outcome::Failure, Outcome::Rejection][request.number as usize % 3];
+    });
+    batch.points.extend(
+        [Value::Counter(3.0), Value::Mean(0.5, 2.0)].map(|value| Point {
+            value,
+            ..point("shop", "m", 5, 0.0)
+        }),
+    );
+    let waits = [
+        SpanKind::PoolWait,
+        SpanKind::QueueWait,
+        SpanKind::JobWait,
+        SpanKind::Internal,
+    ];
+    batch.spans.extend(waits.map(|kind| Span {
+        kind,
+        ..Span::request(1, operation("shop", "wait"), 1, 1)
+    }));
+    let [traces, metrics, logs] = Signal::ALL.map(|signal| {
+        Encoding::Protobuf
+            .decode(signal, &encode(signal, &batch))
+            .unwrap()
+    });
+    assert_eq!(
+        Batch {
+            spans: traces.spans,
+            points: metrics.points,
+            logs: logs.logs
+        },
+        batch
+    );
+}
+
+#[test]
+fn json_has_hexadecimal_ids_and_numbers_with_or_without_quotes() {
+    let json = br#"{
+        "resourceSpans": [{"scopeSpans": [{"scope": {}, "spans": [{"traceId": "000000000000000000000000000000Ff",
+            "spanId": "0000000000000001", "parentSpanId": "", "name": "GET /", "kind": "SPAN_KIND_SERVER",
+            "startTimeUnixNano": "1000", "endTimeUnixNano": 3000, "status": {}, "events": []}]}]}],
+        "resourceMetrics": [{"scopeMetrics": [{"metrics": [
+            {"name": "a", "sum": {"isMonotonic": true, "aggregationTemporality": 1, "dataPoints": [{"timeUnixNano": "2000000000", "asInt": "6"}]}},
+            {"name": "jvm.gc.duration", "histogram": {"aggregationTemporality": 2, "dataPoints": [{"count": "4", "sum": 0.5}]}}]}]}],
+        "resourceLogs": [{"scopeLogs": [{"logRecords": [{"observedTimeUnixNano": "7000", "severityNumber": 17, "body": {"stringValue": "failed"}}]}]}]
+    }"#;
+    let batch = Encoding::Json.decode(Signal::Traces, json).unwrap();
+    assert_eq!(
+        batch.spans,
+        [Span::request(
+            255,
+            operation("unknown_service", "GET /"),
+            1,
+            2
+        )]
+    );
+    assert_eq!(
+        [batch.points[0].value, batch.points[1].value],
+        [Value::Gauge(3.0), Value::Counter(0.5)]
+    );
+    assert!(batch.logs[0].is_error && batch.logs[0].at == 7);
+}
+
+#[test]
+fn a_small_request_cannot_expand_to_much_memory() {
+    let json = format!(r#"{{"resourceSpans":[{}{{}}]}}"#, "{},".repeat(500_000));
+    for (encoding, bytes) in [
+        (Encoding::Protobuf, [0x0a, 0].repeat(500_000)),
+        (Encoding::Json, json.into_bytes()),
+    ] {
+        assert!(
+            encoding
+                .decode(Signal::Traces, &bytes)
+                .unwrap_err()
+                .to_string()
+                .contains("smaller batches")
+        );
+    }
+}
+
+proptest! {
+    #[test]
+    fn a_damaged_request_causes_no_panic(signal in 0..3_usize, place: prop::sample::Index, byte: u8) {
+        let mut bytes = encode(Signal::ALL[signal], &second(1, |_| {}));
+        *place.get_mut(&mut bytes) = byte;
+        if let Ok(batch) = Encoding::Protobuf.decode(Signal::ALL[signal], &bytes) {
+            Window::new(WindowConfig::default()).add(batch);
+        }
+    }
+}

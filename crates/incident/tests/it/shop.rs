@@ -1,0 +1,175 @@
+//! Simulated telemetry: `web` calls `shop`, which runs a statement.
+
+use stanchion_incident::*;
+use stanchion_kernel::Entropy;
+
+/// Second in which faults start, and second in which they are investigated.
+pub(crate) const ONSET: i64 = 60;
+pub(crate) const END: i64 = 90;
+
+/// Behaviour of a request. Times are in milliseconds.
+#[derive(Clone)]
+pub(crate) struct Request {
+    /// Number within its second, below 40.
+    pub(crate) number: i64,
+    pub(crate) network: i64,
+    pub(crate) code: i64,
+    pub(crate) statement: i64,
+    pub(crate) statements: i64,
+    pub(crate) outcome: Outcome,
+    pub(crate) weight: f32,
+    pub(crate) tags: Vec<(Tag, Name)>,
+    pub(crate) lines: Vec<&'static str>,
+}
+
+pub(crate) fn operation(service: &str, name: &str) -> Operation {
+    Operation {
+        service: service.into(),
+        name: name.into(),
+    }
+}
+
+pub(crate) fn point(service: &str, metric: &str, second: i64, value: f64) -> Point {
+    let key = SeriesKey {
+        service: service.into(),
+        metric: metric.into(),
+        ..SeriesKey::default()
+    };
+    Point {
+        key,
+        at: second * SECOND,
+        value: Value::Gauge(value),
+    }
+}
+
+/// Returns the telemetry of one second.
+pub(crate) fn second(second: i64, change: impl Fn(&mut Request)) -> Batch {
+    let (entropy, mut batch) = (Entropy::seeded(second as u64), Batch::default());
+    batch.points.push(point("shop", "threads", second, 8.0));
+    for number in 0..40 {
+        let (outcome, lines) = (
+            Outcome::Success,
+            vec!["checking the cart", "order was stored"],
+        );
+        let mut request = Request {
+            number,
+            network: 1,
+            code: 1,
+            statement: 3,
+            statements: 1,
+            outcome,
+            weight: 1.0,
+            tags: Vec::new(),
+            lines,
+        };
+        change(&mut request);
+        add(
+            &request,
+            second * SECOND + number * 25_000,
+            &entropy,
+            &mut batch,
+        );
+    }
+    batch
+}
+
+fn add(request: &Request, start: Micros, entropy: &Entropy, batch: &mut Batch) {
+    let noisy = |milliseconds: i64| milliseconds * (700 + entropy.below(600) as i64);
+    let trace = u128::from_le_bytes(entropy.bytes());
+    let statement = noisy(request.statement);
+    let (server, gap) = (
+        noisy(request.code) + request.statements * statement,
+        noisy(request.network),
+    );
+    let span = |id: u64, (service, name), kind, offset, took| Span {
+        id,
+        parent: (id - 1).min(3),
+        kind,
+        outcome: request.outcome,
+        weight: request.weight,
+        tags: if id == 3 {
+            request.tags.clone()
+        } else {
+            Vec::new()
+        },
+        ..Span::request(trace, operation(service, name), start + offset, took)
+    };
+    batch.spans.extend([
+        span(
+            1,
+            ("web", "GET /page"),
+            SpanKind::Request,
+            0,
+            server + gap + 500,
+        ),
+        span(2, ("web", "GET"), SpanKind::Dependency, 0, server + gap),
+        span(
+            3,
+            ("shop", "GET /orders"),
+            SpanKind::Request,
+            gap / 2,
+            server,
+        ),
+    ]);
+    batch.spans.extend((0..request.statements).map(|n| {
+        span(
+            4 + n as u64,
+            ("shop", "find"),
+            SpanKind::Statement,
+            gap / 2 + n * statement,
+            statement,
+        )
+    }));
+    let line = |(text, at): (&&str, _)| LogLine {
+        service: "shop".into(),
+        at,
+        trace,
+        span: 3,
+        is_error: false,
+        text: (*text).into(),
+        weight: 1.0,
+    };
+    batch
+        .logs
+        .extend(request.lines.iter().zip(start..).map(line));
+}
+
+/// Returns a window with a fault from [`ONSET`]. `edit` changes the batch of each second.
+pub(crate) fn window(fault: impl Fn(&mut Request), edit: impl Fn(i64, &mut Batch)) -> Window {
+    let mut window = Window::new(WindowConfig::default());
+    for at in 0..END {
+        let mut batch = if at < ONSET {
+            second(at, |_| {})
+        } else {
+            second(at, &fault)
+        };
+        edit(at, &mut batch);
+        window.add(batch);
+    }
+    window
+}
+
+pub(crate) fn explain(window: &Window) -> Incident {
+    let question = Question {
+        endpoint: Some(operation("web", "GET /page")),
+        baseline: 0..ONSET * SECOND,
+        incident: ONSET * SECOND..END * SECOND,
+    };
+    investigate(window, &question, Slo::default())
+}
+
+#[track_caller]
+pub(crate) fn assert_cause(incident: &Incident, kind: CauseKind, service: &str) -> f64 {
+    let cause = incident
+        .cause
+        .as_ref()
+        .filter(|cause| cause.kind == kind && cause.service == service);
+    cause
+        .unwrap_or_else(|| {
+            panic!(
+                "expected {kind:?} in {service}:\n{}",
+                report::plain(incident)
+            )
+        })
+        .confidence
+}
