@@ -124,3 +124,28 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} panics on {{ $labels.instance }} within 15 minutes"
           runbook_url: https://stanchion.example/handbook/operations.html#a-task-panicked
+
+      # Burn rate: (slow requests + failed requests) / all requests / budget. A slow failure counts twice.
+      - alert: ErrorBudgetBurnsFast
+        expr: (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[1h])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[1h])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[1h])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[1h])) / 0.001 > 14.4 and (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[5m])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[5m])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[5m])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[5m])) / 0.001 > 14.4
+        for: 2m
+        labels: {severity: page, owner: backend}
+        annotations:
+          summary: The error budget burns {{ $value | printf "%.0f" }} times as fast as allowed
+          runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
+
+      - alert: ErrorBudgetBurns
+        expr: (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[6h])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[6h])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[6h])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[6h])) / 0.001 > 6 and (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[30m])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[30m])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[30m])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[30m])) / 0.001 > 6
+        for: 2m
+        labels: {severity: page, owner: backend}
+        annotations:
+          summary: The error budget burns {{ $value | printf "%.0f" }} times as fast as allowed
+          runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
+
+      - alert: ErrorBudgetBurnsSlowly
+        expr: (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[3d])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[3d])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[3d])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[3d])) / 0.001 > 1 and (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[6h])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[6h])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[6h])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[6h])) / 0.001 > 1
+        for: 2m
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: The error budget burns {{ $value | printf "%.0f" }} times as fast as allowed
+          runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns

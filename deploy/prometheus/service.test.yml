@@ -264,3 +264,54 @@ tests:
               summary: 1 panics on a within 15 minutes
               runbook_url: https://stanchion.example/handbook/operations.html#a-task-panicked
       - {eval_time: 40m, alertname: TasksPanic}
+
+  - name: a burn rate of 20 raises ErrorBudgetBurnsFast until the short window is healthy
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="200"}', values: '0+990x140'}
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="500"}', values: '0+10x90 900x49'}
+      - {series: 'stanchion_http_request_duration_seconds_count{route="/v1/products"}', values: '0+1000x140'}
+      - {series: 'stanchion_http_request_duration_seconds_bucket{route="/v1/products", le="0.25"}', values: '0+990x90 90100+1000x49'}
+    alert_rule_test:
+      - eval_time: 80m
+        alertname: ErrorBudgetBurnsFast
+        exp_alerts:
+          - exp_labels: {severity: page, owner: backend}
+            exp_annotations:
+              summary: The error budget burns 20 times as fast as allowed
+              runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
+      - {eval_time: 104m, alertname: ErrorBudgetBurnsFast}
+
+  - name: a burn rate of 8 raises ErrorBudgetBurns until the short window is healthy
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="200"}', values: '0+996x140'}
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="500"}', values: '0+4x90 360x49'}
+      - {series: 'stanchion_http_request_duration_seconds_count{route="/v1/products"}', values: '0+1000x140'}
+      - {series: 'stanchion_http_request_duration_seconds_bucket{route="/v1/products", le="0.25"}', values: '0+996x90 90640+1000x49'}
+    alert_rule_test:
+      - eval_time: 80m
+        alertname: ErrorBudgetBurns
+        exp_alerts:
+          - exp_labels: {severity: page, owner: backend}
+            exp_annotations:
+              summary: The error budget burns 8 times as fast as allowed
+              runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
+      - {eval_time: 104m, alertname: ErrorBudgetBurns}
+
+  - name: a burn rate of 2 raises ErrorBudgetBurnsSlowly until the short window is healthy
+    interval: 5m
+    input_series:
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="200"}', values: '0+999x140'}
+      - {series: 'stanchion_http_requests_total{route="/v1/products", status="500"}', values: '0+1x90 90x49'}
+      - {series: 'stanchion_http_request_duration_seconds_count{route="/v1/products"}', values: '0+1000x140'}
+      - {series: 'stanchion_http_request_duration_seconds_bucket{route="/v1/products", le="0.25"}', values: '0+999x90 90910+1000x49'}
+    alert_rule_test:
+      - eval_time: 400m
+        alertname: ErrorBudgetBurnsSlowly
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend}
+            exp_annotations:
+              summary: The error budget burns 2 times as fast as allowed
+              runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
+      - {eval_time: 690m, alertname: ErrorBudgetBurnsSlowly}

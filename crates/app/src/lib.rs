@@ -3,6 +3,7 @@
 mod catalog_cache;
 mod error;
 mod idempotency;
+mod incidents;
 pub mod pictures;
 mod sales;
 
@@ -11,6 +12,7 @@ pub use catalog_cache::{
 };
 pub use error::AppError;
 pub use idempotency::{KeyedAnswer, run_once};
+pub use incidents::{IncidentList, Incidents};
 pub use pictures::{PictureSettings, Pictures};
 pub use sales::Sales;
 pub use stanchion_cache::{Cached, InvalidAddress, Place, Redis, RedisConfig, Source};

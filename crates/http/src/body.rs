@@ -168,7 +168,8 @@ pub(crate) async fn collect(body: Body) -> Result<Bytes, Problem> {
     Ok(collected.to_bytes())
 }
 
-fn check(length: usize, limits: BodyLimits) -> Result<(), Problem> {
+/// Checks the size of a body.
+pub(crate) fn check(length: usize, limits: BodyLimits) -> Result<(), Problem> {
     if length > limits.max_bytes {
         Err(too_large(limits))
     } else {

@@ -21,8 +21,11 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
 use stanchion_app::CatalogCache;
 use stanchion_guard::{Class, ClientId, Slot, Switch};
+use stanchion_incident::ingest::{RouteTap, SampledRequest, Tap};
+use stanchion_incident::{Outcome, Tag};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
+use stanchion_store::calls::{self, CallKind};
 use tracing::{Instrument as _, Span};
 
 use crate::auth::{self, Access, Authenticator, Caller, Identity, Scope};
@@ -68,6 +71,7 @@ pub(crate) struct Shared {
     compression: Threads,
     metrics: SharedMetrics,
     security: SecurityHeaders,
+    tap: Tap,
     adopt: Option<AdoptContext>,
     config: HttpConfig,
 }
@@ -79,7 +83,7 @@ impl Shared {
         (limiter, route_limits): (Limiter, Vec<RouteLimit>),
         clock: Clock,
         entropy: &Entropy,
-        adopt: Option<AdoptContext>,
+        (tap, adopt): (Tap, Option<AdoptContext>),
     ) -> Self {
         let metrics = SharedMetrics::new();
         // Request and trace ids are not secret. A seeded generator avoids a system call for each request.
@@ -106,6 +110,7 @@ impl Shared {
             compression: Threads::new(),
             metrics,
             security: SecurityHeaders::new(&config),
+            tap,
             adopt,
             config,
         }
@@ -176,6 +181,8 @@ pub(crate) struct Route {
     changes_shop: bool,
     /// `None` if mitigations cannot limit the route.
     traffic: Option<Arc<stanchion_guard::Route>>,
+    /// `None` for routes whose latency is not monitored.
+    tap: Option<Arc<RouteTap>>,
     metrics: RouteMetrics,
     limits: RouteLimits,
 }
@@ -193,7 +200,13 @@ impl Route {
             access.scope(),
             Some(Scope::CatalogRead | Scope::CatalogWrite | Scope::StockWrite)
         );
+        let is_monitored = class != Class::Control
+            && matches!(
+                kind,
+                RouteKind::Ordinary | RouteKind::Light | RouteKind::Download
+            );
         Self {
+            tap: is_monitored.then(|| shared.tap.route(&name)),
             path: path.to_owned(),
             traffic: shared.guard.mitigations.route(name.clone(), class),
             span_name: name,
@@ -226,13 +239,17 @@ pub(crate) async fn handle(
     let id = auth::client_id(address, request.headers());
     let permits = match envelope.admit(&request, id) {
         Ok(permits) => permits,
-        Err(overloaded) => return envelope.reject(&request, &overloaded),
+        Err(overloaded) => return envelope.reject(&request, address, &overloaded),
     };
     let scope = RequestScope::begin(shared, route, &request, address);
     request.extensions_mut().insert(scope.trace);
     // Boxed, because the large state of this future would otherwise be copied for rejected requests, too.
     let response = Box::pin(envelope.answer(next, request, (address, id), permits));
-    let response = response.instrument(scope.span.clone()).await;
+    let response = scope
+        .calls
+        .scope(response)
+        .instrument(scope.span.clone())
+        .await;
     scope.finish(response)
 }
 
@@ -271,10 +288,25 @@ impl Envelope {
     }
 
     /// Rejects a request at the lowest possible cost: without authentication, a trace and a log line.
-    fn reject(&self, request: &Request, problem: &Problem) -> Response {
+    fn reject(&self, request: &Request, client: IpAddr, problem: &Problem) -> Response {
         let status = problem.kind().status();
         self.shared.metrics.refused.increment(1);
         self.route.metrics.count(status);
+        if let Some(tap) = &self.route.tap {
+            tap.record(
+                std::time::Duration::ZERO,
+                Outcome::Rejection,
+                u32::MAX,
+                || SampledRequest {
+                    trace: u128::from_le_bytes(self.shared.trace_ids.bytes()),
+                    span: 1,
+                    parent: 0,
+                    end: self.shared.clock.now(),
+                    client,
+                    calls: None,
+                },
+            );
+        }
         let id = RequestId::of(request.headers(), &self.shared.ids);
         let mut response = Response::new(Body::from(problem.to_json(id.as_str())));
         *response.status_mut() = status;
@@ -323,11 +355,14 @@ impl Envelope {
         let admitted = auth.admit(self.route.access, request.headers(), client, Some(limits));
         let (mut caller, refusal) = admitted.await;
         caller.id = id;
+        if let Identity::Key(key) = &caller.identity {
+            calls::tag(Tag::Client.attribute(), key);
+        }
         let is_operator = self.route.access == Access::Operator && refusal.is_none();
         let cost = limits::cost(request.uri());
         let limited = match is_operator {
             true => LimitResult::Allowed(LimitHeaders::default()),
-            false => self.route.limits.check(limiter, &caller, cost).await,
+            false => self.check_limits(&caller, cost).await,
         };
         let headers = match limited {
             LimitResult::Allowed(headers) => headers,
@@ -343,6 +378,16 @@ impl Envelope {
         };
         headers.add(&mut response);
         response
+    }
+
+    /// Checks the rate limits. A check in memory is not recorded as a call, because it takes less time than the record.
+    async fn check_limits(&self, caller: &Caller, cost: u64) -> LimitResult {
+        let mut check = std::pin::pin!(self.route.limits.check(&self.shared.limiter, caller, cost));
+        if let Some(result) = futures_util::future::poll_immediate(&mut check).await {
+            return result;
+        }
+        let _call = calls::begin(CallKind::Dependency, "rate limiter");
+        check.await
     }
 
     async fn call(&self, next: Next, mut request: Request, caller: Caller) -> Response {
@@ -410,7 +455,7 @@ impl Envelope {
             );
             *request.body_mut() = body::read(request.headers(), body, limits).await?.into();
         }
-        Ok(Some(guard.shedder.admit(route.class, caller.id).await?))
+        guard.admit(route.class, caller).await.map(Some)
     }
 
     /// Applies a write to the cache before the client learns of it, so that its next read contains the write. This is also needed
@@ -536,7 +581,7 @@ mod tests {
             limits,
             clock,
             &entropy,
-            None,
+            (Tap::default(), None),
         );
         let route = Route::new(
             &shared,

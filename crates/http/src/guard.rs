@@ -5,6 +5,8 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use stanchion_app::{Cached, Source};
 use stanchion_guard::{Class, Mitigations, Request, Route, Shedder, Slot, Switch};
+use stanchion_incident::Tag;
+use stanchion_store::calls::{self, CallKind};
 
 use crate::auth::{Caller, Identity};
 use crate::problem::{Problem, ProblemKind};
@@ -24,6 +26,9 @@ pub struct Guard {
 impl Guard {
     /// Rejects a request unless a switch has its normal value.
     pub(crate) fn require_default(&self, switch: &Switch) -> Result<(), Problem> {
+        if switch.is_enabled_by_default() {
+            calls::tag(Tag::Feature.attribute(), switch);
+        }
         let state = self.mitigations.check_switch(switch);
         if state.is_enabled == switch.is_enabled_by_default() {
             return Ok(());
@@ -60,6 +65,12 @@ impl Guard {
         })
     }
 
+    /// Waits for a slot of the adaptive limit.
+    pub(crate) async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot<'_>, Problem> {
+        let _wait = calls::begin(CallKind::Queue, "admission");
+        Ok(self.shedder.admit(class, caller.id).await?)
+    }
+
     /// Runs a load of the cache within the concurrency limit of its class.
     pub(crate) async fn load<T, E: Into<Problem>>(
         &self,
@@ -67,7 +78,7 @@ impl Guard {
         caller: &Caller,
         load: impl Future<Output = Result<Cached<T>, E>>,
     ) -> Result<Cached<T>, Problem> {
-        let slot = self.shedder.admit(class, caller.id).await?;
+        let slot = self.admit(class, caller).await?;
         let loaded = load.await.map_err(Into::into);
         match loaded.as_ref().map(|found| found.source) {
             Ok(Source::Loaded | Source::Bypassed) => slot.finish(true),

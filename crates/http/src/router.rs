@@ -11,8 +11,9 @@ use crate::auth::Scope::{
     LimitsCheck, Ops, StockRead, StockWrite,
 };
 use crate::endpoints::{
-    categories, changes, dead_letters, docs, healthz, images, jobs, keys, limits, media, metrics,
-    mitigations, openapi, problems, products, queues, readyz, reservations, stock, switches,
+    categories, changes, dead_letters, docs, drill, healthz, images, incidents, jobs, keys, limits,
+    media, metrics, mitigations, openapi, problems, products, queues, readyz, reservations, stock,
+    switches,
 };
 
 /// Access to the public part of the catalogue.
@@ -34,6 +35,10 @@ fn control(api: Api) -> Api {
         .route(Operator, routes!(mitigations::history::list_audit_trail))
         .route(Operator, routes!(switches::list_switches))
         .route(Operator, routes!(switches::update_switch))
+        .route(Operator, routes!(incidents::list_incidents))
+        .route(Operator, routes!(incidents::get_incident))
+        .route(Operator, routes!(incidents::get_incident_report))
+        .route(Operator, routes!(drill::start_drill))
         .route(Key(LimitsAdmin), routes!(limits::put::update_limit))
         .large(Key(Ops), routes!(keys::list::list_keys))
         .route(Key(Ops), routes!(keys::revoke::revoke_key))

@@ -9,7 +9,7 @@ use axum::http::header::{
 use axum::http::{HeaderName, HeaderValue, Method};
 use axum::middleware::from_fn_with_state;
 use metrics_exporter_prometheus::PrometheusHandle;
-use stanchion_app::{CatalogCache, Pictures, Sales};
+use stanchion_app::{CatalogCache, Incidents, Pictures, Sales};
 use stanchion_catalog::Catalog;
 use stanchion_jobs::Jobs;
 use stanchion_jobs::remote::RemoteWorkers;
@@ -18,6 +18,7 @@ use stanchion_limiter::registry::Registry;
 use stanchion_limiter::tower::{POLICY, STATE};
 use stanchion_stock::Stock;
 use stanchion_store::Store;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
@@ -26,6 +27,7 @@ use crate::app::{App, Draining};
 use crate::auth::{Access, Authenticator, Scope};
 use crate::cache_status::CACHE_STATUS;
 use crate::config::HttpConfig;
+use crate::endpoints::drill::DrillFault;
 use crate::envelope::{AdoptContext, Envelope, Shared, handle_preflight};
 use crate::guard::Guard;
 use crate::limits::RouteLimit;
@@ -57,6 +59,10 @@ pub struct Services {
     pub route_limits: Vec<RouteLimit>,
     /// Load shedding, switches and mitigations.
     pub guard: Guard,
+    /// Incidents, and the collector for requests.
+    pub incidents: Incidents,
+    /// Receives the faults of drills; `None` disables drills.
+    pub drill: Option<watch::Sender<DrillFault>>,
     /// Source of `/metrics`.
     pub prometheus: PrometheusHandle,
     /// Flag for a server that is stopping.
@@ -116,7 +122,7 @@ impl Surface {
             ),
             services.clock.clone(),
             &services.entropy,
-            services.adopt_context,
+            (services.incidents.tap().clone(), services.adopt_context),
         ));
         let (apart, _, _) = router::monitoring(Api::new(Some(Arc::clone(&shared)))).finish();
         let mut api = router::public(Api::new(Some(Arc::clone(&shared))));

@@ -52,6 +52,8 @@ pub enum Kind {
     Integer(RangeInclusive<u64>),
     /// One of these words.
     Choice(&'static [&'static str]),
+    /// A list of these words.
+    Choices(&'static [&'static str]),
     /// A list of IP networks, as in `10.0.0.0/8`.
     Networks,
     /// A list of web origins, as in `https://shop.example`.
@@ -76,6 +78,7 @@ impl fmt::Display for Kind {
             Self::Urls(schemes) => {
                 return write!(f, "a list of URLs that start with {}", schemes.join(" or "));
             }
+            Self::Choices(words) => return write!(f, "a list of the words {}", words.join(", ")),
             Self::Secret => "a text of at least 32 characters",
             Self::Boolean => "true or false",
             Self::Integer(range) => {

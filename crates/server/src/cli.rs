@@ -39,9 +39,11 @@ enum Command {
     Audit(commands::audit::Arguments),
     Backup(commands::backup::Arguments),
     Cache(commands::cache::Arguments),
+    Drill(commands::drill::Arguments),
     Export(commands::export::Arguments),
     Health(commands::health::Arguments),
     Import(commands::import::Arguments),
+    Investigate(commands::investigate::Arguments),
     Jobs(commands::jobs::Arguments),
     Key(commands::key::Arguments),
     Media(commands::media::Arguments),
@@ -135,11 +137,13 @@ async fn dispatch(
         Command::Audit(arguments) => commands::audit::run(arguments, session).await,
         Command::Backup(arguments) => commands::backup::run(arguments, session).await,
         Command::Cache(arguments) => commands::cache::run(arguments, session).await,
+        Command::Drill(arguments) => commands::drill::run(arguments, session).await,
         Command::Export(arguments) => commands::export::run(arguments, session).await,
         Command::Health(arguments) => {
             commands::health::run(&arguments, || Ok(session.config.clone())).await
         }
         Command::Import(arguments) => commands::import::run(arguments, session).await,
+        Command::Investigate(arguments) => commands::investigate::run(arguments, session).await,
         Command::Jobs(arguments) => commands::jobs::run(arguments, session).await,
         Command::Key(arguments) => commands::key::run(arguments, session).await,
         Command::Media(arguments) => commands::media::run(arguments, session).await,

@@ -13,6 +13,7 @@ mod error;
 mod feed;
 mod file;
 mod guard;
+mod incident;
 mod jobs;
 mod limiter;
 mod media;
@@ -33,6 +34,7 @@ pub use draft::Draft;
 pub use error::{ConfigError, Finding};
 pub use feed::FeedSection;
 pub use guard::GuardSection;
+pub use incident::IncidentSection;
 pub use jobs::JobsSection;
 pub use limiter::{BackendWord, Callers, FallbackWord, LimitEntry, LimiterSection, Per, RateText};
 pub use media::MediaSection;
@@ -55,6 +57,8 @@ pub struct Config {
     pub limiter: LimiterSection,
     /// Load shedding and mitigations.
     pub guard: GuardSection,
+    /// Detection, investigation and mitigation of latency shifts.
+    pub incident: IncidentSection,
     /// The change feed.
     pub feed: FeedSection,
     /// The cache of products and lists.
@@ -90,6 +94,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         AuthConfig::KEYS,
         LimiterSection::KEYS,
         GuardSection::KEYS,
+        IncidentSection::KEYS,
         FeedSection::KEYS,
         CacheSection::KEYS,
         StockSection::KEYS,

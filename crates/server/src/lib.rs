@@ -5,6 +5,7 @@ pub mod cli;
 mod commands;
 pub mod config;
 pub mod demo;
+mod drill;
 mod permissions;
 pub mod telemetry;
 mod wiring;

@@ -9,11 +9,13 @@ mod line;
 mod panics;
 mod queue;
 mod recorder;
+mod saturation;
 
 use std::time::Duration;
 
 use metrics_exporter_prometheus::PrometheusHandle;
 use stanchion_http::AdoptContext;
+use stanchion_incident::ingest::Tap;
 use stanchion_jobs::LinkTrace as AdoptJob;
 use stanchion_kernel::Clock;
 use tracing::Level;
@@ -26,12 +28,14 @@ use crate::config::TelemetrySection;
 use layer::LogLayer;
 pub use line::Line;
 use queue::LogQueue;
+pub(crate) use saturation::Saturation;
 
 /// Installed telemetry. It writes logs, records metrics and exports spans until [`Telemetry::stop`].
 #[derive(Debug)]
 pub struct Telemetry {
     metrics: PrometheusHandle,
     queue: LogQueue,
+    tap: Tap,
     #[cfg(feature = "otlp")]
     exporter: Option<export::Exporter>,
 }
@@ -74,7 +78,9 @@ impl Telemetry {
         let filter = filter.or(filter_fn(|event| {
             event.is_span() && *event.level() <= Level::INFO
         }));
-        let log = LogLayer::new(section.log, clock, queue.sender()).with_filter(filter);
+        let tap = Tap::default();
+        let log =
+            LogLayer::new(section.log, clock, queue.sender(), tap.clone()).with_filter(filter);
         let registry = tracing_subscriber::registry();
         #[cfg(feature = "otlp")]
         let (registry, exporter) = {
@@ -91,6 +97,7 @@ impl Telemetry {
         Ok(Self {
             metrics,
             queue,
+            tap,
             #[cfg(feature = "otlp")]
             exporter,
         })
@@ -100,6 +107,11 @@ impl Telemetry {
     #[must_use]
     pub fn metrics(&self) -> &PrometheusHandle {
         &self.metrics
+    }
+
+    /// Collector for the telemetry window. It receives all log messages.
+    pub(crate) fn tap(&self) -> &Tap {
+        &self.tap
     }
 
     /// Hook for each request that continues the trace of the client in the exported span.

@@ -9,6 +9,7 @@ pub(crate) mod demo_pictures;
 mod disks;
 pub(crate) mod fleet;
 pub(crate) mod guard;
+pub(crate) mod incidents;
 pub(crate) mod jobs;
 pub(crate) mod limits;
 pub(crate) mod peers;

@@ -31,6 +31,8 @@ pub enum Scope {
     ChangesRead,
     /// Read `/metrics`.
     MetricsRead,
+    /// Send telemetry over OTLP.
+    TelemetryWrite,
     /// Operate the service, for example manage API keys and mitigations.
     Ops,
 }
@@ -42,7 +44,7 @@ pub struct UnknownScope(pub String);
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::CatalogRead,
         Self::CatalogWrite,
         Self::StockRead,
@@ -54,6 +56,7 @@ impl Scope {
         Self::LimitsAdmin,
         Self::ChangesRead,
         Self::MetricsRead,
+        Self::TelemetryWrite,
         Self::Ops,
     ];
 
@@ -72,6 +75,7 @@ impl Scope {
             Self::LimitsAdmin => "limits:admin",
             Self::ChangesRead => "changes:read",
             Self::MetricsRead => "metrics:read",
+            Self::TelemetryWrite => "telemetry:write",
             Self::Ops => stanchion_store::keys::OPERATOR_SCOPE,
         }
     }

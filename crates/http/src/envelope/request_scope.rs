@@ -4,8 +4,11 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::{CONTENT_TYPE, USER_AGENT};
-use axum::http::{HeaderName, HeaderValue, Version};
+use axum::http::{HeaderName, HeaderValue, StatusCode, Version};
 use axum::response::Response;
+use stanchion_incident::Outcome;
+use stanchion_incident::ingest::SampledRequest;
+use stanchion_store::calls::Calls;
 use tracing::Span;
 use tracing::field::Empty;
 
@@ -25,6 +28,9 @@ pub(super) struct RequestScope<'a> {
     started: Duration,
     id: RequestId,
     pub(super) trace: TraceText,
+    context: TraceContext,
+    client: IpAddr,
+    pub(super) calls: Calls,
     finished: bool,
     pub(super) span: Span,
 }
@@ -58,8 +64,12 @@ impl<'a> RequestScope<'a> {
         if let Some(adopt) = shared.adopt {
             adopt(&span, &context);
         }
+        let started = shared.clock.monotonic();
         Self {
-            started: shared.clock.monotonic(),
+            started,
+            context,
+            client,
+            calls: Calls::new(shared.clock.clone(), started),
             shared,
             route,
             id,
@@ -82,6 +92,12 @@ impl<'a> RequestScope<'a> {
             true => self.route.metrics.count(response.status()),
             false => self.route.metrics.record(response.status(), took),
         }
+        match response.status() {
+            StatusCode::TOO_MANY_REQUESTS => {}
+            _ if is_rejection(problem.as_ref()) => self.sample(took, Outcome::Rejection),
+            status if status.is_server_error() => self.sample(took, Outcome::Failure),
+            _ => self.sample(took, Outcome::Success),
+        }
         self.span
             .record("http.response.status_code", response.status().as_u16());
         if let Some(problem) = &problem {
@@ -96,6 +112,20 @@ impl<'a> RequestScope<'a> {
         }
         self.shared.security.add(headers);
         response
+    }
+
+    /// Passes the request to the telemetry window.
+    fn sample(&self, took: Duration, outcome: Outcome) {
+        let Some(tap) = &self.route.tap else { return };
+        let span = u64::from_be_bytes(self.context.span_id);
+        tap.record(took, outcome, span as u32, || SampledRequest {
+            trace: u128::from_be_bytes(self.context.trace_id),
+            span,
+            parent: self.context.parent_id.map_or(0, u64::from_be_bytes),
+            end: self.shared.clock.now(),
+            client: self.client,
+            calls: Some(self.calls.clone()),
+        });
     }
 
     fn log(&self, response: &Response, problem: Option<&Problem>, took: Duration) {
@@ -120,6 +150,11 @@ impl Drop for RequestScope<'_> {
     fn drop(&mut self) {
         if !self.finished {
             self.shared.metrics.abandoned.increment(1);
+            // The timeout of a client must not hide the slowest requests.
+            self.sample(
+                self.shared.clock.monotonic().saturating_sub(self.started),
+                Outcome::Failure,
+            );
         }
     }
 }

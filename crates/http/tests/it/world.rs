@@ -7,7 +7,9 @@ use std::time::Duration;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde_json::{Value, json};
-use stanchion_app::{CatalogCache, CatalogCacheConfig, PictureSettings, Pictures, Sales};
+use stanchion_app::{
+    CatalogCache, CatalogCacheConfig, Incidents, PictureSettings, Pictures, Sales,
+};
 use stanchion_catalog::Catalog;
 use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
 use stanchion_http::auth::{ApiKey, Authenticator, Scope};
@@ -97,8 +99,7 @@ impl World {
     }
 
     async fn at(url: &str, home: Home, options: Options) -> Self {
-        let prometheus = recorder();
-        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let (prometheus, clock, entropy) = (recorder(), Clock::system(), Entropy::system());
         let store = open_with(url, options.database).await;
         let ids = Ids::new(clock.clone(), entropy.clone());
         let keys = Keys::new(&store, ids.clone()).valid_in_outage(options.cache.stale_if_error);
@@ -114,6 +115,8 @@ impl World {
         let pictures = pictures(&store, &catalog, &jobs, &media, options.rendition_bytes);
         let guard = guard(&store, &options.http, &stop).await;
         let services = Services {
+            incidents: incidents(&store, &guard),
+            drill: None,
             guard: guard.clone(),
             cache: cache(&store, &catalog, &options.cache, &stop),
             sales: Sales::new(store.clone(), catalog.clone(), stock.clone(), clock.clone()),
@@ -136,8 +139,8 @@ impl World {
         let scheme = if options.http.tls() { "https" } else { "http" };
         let (listener, address) = listen(&options.http, &draining).await;
         let surface = Surface::new(options.http, services, options.metrics_apart).unwrap();
-        let served = tokio::spawn(listener.serve(surface.router, stop.clone()));
         Self {
+            served: Some(tokio::spawn(listener.serve(surface.router, stop.clone()))),
             address,
             client: client().build().unwrap(),
             store,
@@ -150,7 +153,6 @@ impl World {
             routes: surface.routes,
             draining,
             stop,
-            served: Some(served),
             scheme,
             _home: home,
             _media: media,
@@ -304,6 +306,19 @@ fn remote_workers(
     RemoteWorkers::new(ledger, config, clock.clone(), entropy.clone(), stop)
 }
 
+fn incidents(store: &Store, guard: &Guard) -> Incidents {
+    let ids = Ids::new(Clock::system(), Entropy::system());
+    let config = stanchion_incident::InvestigatorConfig::new("stanchion");
+    Incidents::new(
+        store,
+        guard.mitigations.clone(),
+        ids,
+        Default::default(),
+        Default::default(),
+        config,
+    )
+}
+
 /// Guard that follows the mitigations until `stop`.
 async fn guard(store: &Store, http: &HttpConfig, stop: &CancellationToken) -> Guard {
     let ids = Ids::new(Clock::system(), Entropy::system());
@@ -400,6 +415,7 @@ pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -
             stanchion_jobs::MIGRATIONS,
             registry::MIGRATIONS,
             stanchion_guard::MIGRATIONS,
+            stanchion_incident::MIGRATIONS,
         ])
         .await
         .unwrap();

@@ -1,5 +1,4 @@
 mod output;
-mod servers;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,7 +10,7 @@ use stanchion_guard::{Name, Scope, Switch};
 
 use super::Session;
 use super::key::parse_lifetime;
-use servers::{Answer, Servers};
+use super::servers::{self, Answer, Servers};
 
 /// Start, end and list time-limited mitigations on running servers
 ///

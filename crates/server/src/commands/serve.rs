@@ -18,7 +18,8 @@ use crate::config::Config;
 use crate::telemetry::Telemetry;
 use crate::wiring::surface::{Listening, authenticator, surface};
 use crate::wiring::{
-    buckets, cache, database, demo_data, demo_pictures, guard, jobs, limits, stock, upkeep,
+    buckets, cache, database, demo_data, demo_pictures, guard, incidents, jobs, limits, stock,
+    upkeep,
 };
 
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM
@@ -27,7 +28,7 @@ use crate::wiring::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion serve --demo")]
 pub(crate) struct Arguments {
-    /// Create demo products in an empty catalogue and print an admin key
+    /// Create demo products in an empty catalogue, print an admin key and allow drills
     #[arg(long)]
     demo: bool,
     /// Address of the API; port 0 takes a free one
@@ -43,9 +44,17 @@ pub(crate) async fn run(
     session: &Session,
     telemetry: &Telemetry,
 ) -> anyhow::Result<ExitCode> {
-    if arguments.check {
-        return check::run(session).await;
+    match arguments.check {
+        true => check::run(session).await,
+        false => serve(arguments.demo, session, telemetry).await,
     }
+}
+
+async fn serve(
+    is_demo: bool,
+    session: &Session,
+    telemetry: &Telemetry,
+) -> anyhow::Result<ExitCode> {
     // Installed first, so that a signal also stops a server that is still starting.
     let http = &session.config.server;
     let draining = Draining::default();
@@ -53,7 +62,7 @@ pub(crate) async fn run(
     let stop = stop_on_signals(SecondSignal::Exits, draining.clone(), delay)?;
     survive_hangup()?;
     open_files::raise_limit(http.max_connections);
-    let listening = Listening::bind(http, &session.config.limiter, &draining).await?;
+    let listening = Listening::bind(&session.config, &draining).await?;
     // Created early, because local buckets fill up during the rest of the start.
     let local_buckets = buckets::local(session);
     let store = database::create(session).await?;
@@ -69,10 +78,9 @@ pub(crate) async fn run(
     let auth = authenticator(session, &store).await?;
     let limits = limits::open(session, &store, buckets).await?;
     let limiter = limits.registry.limiter().clone();
-    let key = if arguments.demo {
-        Some(fill_demo(&catalog, &stock, &pictures, (auth.keys(), &stop)).await?)
-    } else {
-        None
+    let key = match is_demo {
+        true => Some(fill_demo(&catalog, &stock, &pictures, (auth.keys(), &stop)).await?),
+        false => None,
     };
     let cache = cache::start(&background, session, &store, &catalog).await?;
     upkeep::start(
@@ -83,12 +91,14 @@ pub(crate) async fn run(
         telemetry.metrics(),
     );
     listening.follow_certificate(&background);
+    let incidents = incidents::start(&background, session, telemetry, &store, &mitigations)?;
     let surface = surface(
         session,
         telemetry,
         (&store, stock, &queues, cache),
         (auth, limits, guard::guard(session, &mitigations)),
         (&draining, &stop),
+        (&incidents, is_demo),
     )?;
     let worker = queues.start_inside(session, telemetry, stop.child_token())?;
     print(greeting(&listening, session, key))?;
@@ -99,6 +109,7 @@ pub(crate) async fn run(
     if worker.await.is_err() {
         tracing::error!("the worker panicked; its jobs are retried when their leases expire");
     }
+    incidents::save(&incidents).await;
     tokio::join!(shared_buckets.end(), mitigations.leave());
     report(drained);
     Ok(ExitCode::SUCCESS)
@@ -159,6 +170,12 @@ fn greeting(listening: &Listening, session: &Session, key: Option<ApiKey>) -> St
     );
     if let Some(address) = listening.envoy_address {
         text.push_str(&format!("\n  Envoy      {}", reachable(address)));
+    }
+    for address in &listening.otlp_addresses {
+        text.push_str(&format!(
+            "\n  OTLP       {scheme}://{}",
+            reachable(*address)
+        ));
     }
     if let Some(key) = key {
         text.push_str(&format!(

@@ -1,3 +1,5 @@
+use std::net::SocketAddr;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::section;
 use stanchion_kernel::settings::ServerUrl;
@@ -16,7 +18,13 @@ section! {
         otlp_export: Option<ServerUrl> = None, Url(&["https://", "http://"]);
         /// Percentage of traces that are exported. The sampling decision of a caller takes precedence.
         otlp_sample_percent: u8 = 100, Integer(0..=100);
-        /// `service.name` of exported spans.
+        /// Address that receives OTLP over gRPC for the investigation of incidents, usually with port 4317; unset: disabled.
+        otlp_listen_grpc: Option<SocketAddr> = None, Address;
+        /// Address that receives OTLP over HTTP, usually with port 4318; unset: disabled.
+        otlp_listen_http: Option<SocketAddr> = None, Address;
+        /// Largest rate of received OTLP from all senders, after decompression.
+        otlp_bytes_per_second: u64 = 32 << 20, Integer(1_024..=1 << 30);
+        /// `service.name` of this server in exported spans and in incidents.
         service_name: String = "stanchion".to_owned(), Text;
     }
 }

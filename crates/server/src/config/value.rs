@@ -11,7 +11,12 @@ pub(super) fn parse(text: &str, kind: &Kind) -> Value {
     let parsed = match kind {
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
         Kind::Integer(_) => text.replace('_', "").parse().ok().map(Value::Integer),
-        Kind::Networks | Kind::Origins | Kind::Urls(_) | Kind::Hosts | Kind::Tables(_) => {
+        Kind::Choices(_)
+        | Kind::Networks
+        | Kind::Origins
+        | Kind::Urls(_)
+        | Kind::Hosts
+        | Kind::Tables(_) => {
             if text.starts_with('[') {
                 text.parse().ok()
             } else {
@@ -33,11 +38,16 @@ pub(super) fn is_valid(value: &Value, kind: &Kind) -> bool {
             u64::try_from(*number).is_ok_and(|number| range.contains(&number))
         }
         (Kind::Tables(_), Value::Array(items)) => items.iter().all(Value::is_table),
-        (Kind::Networks | Kind::Origins | Kind::Urls(_) | Kind::Hosts, Value::Array(items)) => {
+        (
+            Kind::Choices(_) | Kind::Networks | Kind::Origins | Kind::Urls(_) | Kind::Hosts,
+            Value::Array(items),
+        ) => {
             let mut texts = items.iter().map(Value::as_str);
             texts.all(|text| text.is_some_and(|text| is_valid_text(text, kind)))
         }
-        (Kind::Networks | Kind::Origins | Kind::Urls(_) | Kind::Hosts, _) => false,
+        (Kind::Choices(_) | Kind::Networks | Kind::Origins | Kind::Urls(_) | Kind::Hosts, _) => {
+            false
+        }
         (_, Value::String(text)) => is_valid_text(text, kind),
         _ => false,
     }
@@ -53,7 +63,7 @@ fn is_valid_text(text: &str, kind: &Kind) -> bool {
             Kind::Url(schemes) | Kind::Urls(schemes) => without_scheme(text, schemes).is_some(),
             Kind::PathOrUrl => !text.contains("://") || without_scheme(text, HTTP).is_some(),
             Kind::Secret => text.len() >= 32,
-            Kind::Choice(words) => words.contains(&text),
+            Kind::Choice(words) | Kind::Choices(words) => words.contains(&text),
             Kind::Networks => text.parse::<ipnet::IpNet>().is_ok(),
             Kind::Origins => text == "*" || without_scheme(text, HTTP).is_some_and(is_host),
             Kind::Hosts => text.rsplit_once(':').is_some_and(|(host, port)| {

@@ -1,6 +1,7 @@
 use std::fmt;
 
 use serde_json::Value;
+use stanchion_incident::ingest::Tap;
 use stanchion_kernel::Clock;
 use stanchion_kernel::settings::redact;
 use tracing::field::{Field, Visit};
@@ -28,11 +29,17 @@ pub(super) struct LogLayer {
     format: LogFormat,
     clock: Clock,
     out: LogSender,
+    tap: Tap,
 }
 
 impl LogLayer {
-    pub(super) fn new(format: LogFormat, clock: Clock, out: LogSender) -> Self {
-        Self { format, clock, out }
+    pub(super) fn new(format: LogFormat, clock: Clock, out: LogSender, tap: Tap) -> Self {
+        Self {
+            format,
+            clock,
+            out,
+            tap,
+        }
     }
 }
 
@@ -79,6 +86,14 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for LogLayer {
             fields: &fields.others,
             context: &inside,
         };
+        let trace = inside.iter().find(|(name, _)| *name == "trace_id");
+        let trace = trace.and_then(|(_, id)| u128::from_str_radix(id, 16).ok());
+        self.tap.log(
+            line.at,
+            trace.unwrap_or_default(),
+            line.level <= tracing::Level::WARN,
+            line.message,
+        );
         self.out.send(line.format(self.format));
     }
 }

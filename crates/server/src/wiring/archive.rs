@@ -14,6 +14,8 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_store_feed_pruned",
         // State of running processes.
         "stanchion_guard_servers",
+        "stanchion_incident_incidents",
+        "stanchion_incident_lease",
         "stanchion_limiter_buckets",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",

@@ -10,13 +10,14 @@ use crate::config::{Config, PoolerWord};
 use crate::permissions;
 
 /// Migrations of all crates. Later ones depend on earlier ones.
-pub(crate) const MIGRATIONS: [Migrations; 6] = [
+pub(crate) const MIGRATIONS: [Migrations; 7] = [
     stanchion_store::MIGRATIONS,
     stanchion_catalog::MIGRATIONS,
     stanchion_stock::MIGRATIONS,
     stanchion_jobs::MIGRATIONS,
     stanchion_limiter::registry::MIGRATIONS,
     stanchion_guard::MIGRATIONS,
+    stanchion_incident::MIGRATIONS,
 ];
 
 /// Effect of a missing SQLite database.

@@ -4,12 +4,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_app::{CatalogCache, Sales};
+use axum::Router;
+use futures_util::future::join_all;
+use stanchion_app::{CatalogCache, Incidents, Sales};
 use stanchion_catalog::Catalog;
 use stanchion_http::auth::Authenticator;
 use stanchion_http::grpc::{RateLimit, RateLimitConfig, Rules};
 use stanchion_http::{
-    Certificate, Drained, Draining, Guard, HttpConfig, Listener, Services, Surface,
+    Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver,
+    Services, Surface,
 };
 use stanchion_limiter::Limiter;
 use stanchion_stock::Stock;
@@ -22,7 +25,8 @@ use super::jobs::Queues;
 use super::limits::Limits;
 use crate::background::Background;
 use crate::commands::Session;
-use crate::config::LimiterSection;
+use crate::config::Config;
+use crate::drill::Drills;
 use crate::telemetry::Telemetry;
 
 /// Interval at which the files of the certificate are checked for changes.
@@ -33,6 +37,9 @@ pub(crate) struct Listening {
     api: Listener,
     metrics: Option<Listener>,
     envoy: Option<(Listener, Rules)>,
+    otlp: Vec<Listener>,
+    /// Addresses of the OTLP receiver.
+    pub(crate) otlp_addresses: Vec<SocketAddr>,
     /// Address of the API, with the actual port.
     pub(crate) address: SocketAddr,
     /// Address of the separate listener for `/metrics`.
@@ -45,11 +52,8 @@ pub(crate) struct Listening {
 
 impl Listening {
     /// Binds all listeners. This happens first, so that an address in use is reported before the database is opened.
-    pub(crate) async fn bind(
-        http: &HttpConfig,
-        limiter: &LimiterSection,
-        draining: &Draining,
-    ) -> anyhow::Result<Self> {
+    pub(crate) async fn bind(config: &Config, draining: &Draining) -> anyhow::Result<Self> {
+        let (http, limiter, telemetry) = (&config.server, &config.limiter, &config.telemetry);
         let api = Listener::bind(http.listen, http).await?;
         let api = api.announce(draining.clone());
         let plain = HttpConfig {
@@ -70,7 +74,19 @@ impl Listening {
             None => None,
         };
         let envoy_listener = envoy.as_ref().map(|(listener, _)| listener);
+        let mut otlp = Vec::new();
+        for address in [telemetry.otlp_listen_grpc, telemetry.otlp_listen_http]
+            .into_iter()
+            .flatten()
+        {
+            otlp.push(Listener::bind(address, http).await?);
+        }
         Ok(Self {
+            otlp_addresses: otlp
+                .iter()
+                .map(Listener::local_addr)
+                .collect::<Result<_, _>>()?,
+            otlp,
             envoy_address: envoy_listener.map(Listener::local_addr).transpose()?,
             envoy,
             address: api.local_addr()?,
@@ -81,9 +97,14 @@ impl Listening {
         })
     }
 
-    /// Starts the task that replaces the certificate of the API, if it has one.
+    /// Starts the tasks that replace the certificates of the listeners.
     pub(crate) fn follow_certificate(&self, background: &Background) {
-        if let Some(certificate) = self.api.certificate() {
+        for certificate in self
+            .otlp
+            .iter()
+            .chain([&self.api])
+            .filter_map(Listener::certificate)
+        {
             background.run("certificate", certificate.clone(), follow_certificate);
         }
     }
@@ -91,7 +112,7 @@ impl Listening {
     /// Serves requests until `stop`, then waits for open requests.
     pub(crate) async fn serve(
         self,
-        surface: Surface,
+        (surface, otlp): (Surface, Router),
         limiter: Limiter,
         draining: &Draining,
         stop: CancellationToken,
@@ -117,7 +138,12 @@ impl Listening {
             drained.cancel();
             how
         };
-        tokio::join!(api, metrics, envoy).0
+        let otlp = join_all(
+            self.otlp
+                .into_iter()
+                .map(|listener| listener.serve(otlp.clone(), stop.clone())),
+        );
+        tokio::join!(api, metrics, envoy, otlp).0
     }
 }
 
@@ -141,14 +167,18 @@ async fn follow_certificate(certificate: Certificate) {
     }
 }
 
-/// Creates the routes of the API.
+/// Creates the routes of the API and of the OTLP receiver. A demo server also accepts drills.
 pub(crate) fn surface(
     session: &Session,
     telemetry: &Telemetry,
     (store, stock, jobs, cache): (&Store, Stock, &Queues, CatalogCache),
     (auth, limits, guard): (Authenticator, Limits, Guard),
     (draining, stop): (&Draining, &CancellationToken),
-) -> anyhow::Result<Surface> {
+    (incidents, is_demo): (&Incidents, bool),
+) -> anyhow::Result<(Surface, Router)> {
+    let rate = session.config.telemetry.otlp_bytes_per_second;
+    let otlp = OtlpReceiver::router(incidents.clone(), auth.clone(), session.clock.clone(), rate);
+    let (drill, faults) = tokio::sync::watch::channel(DrillFault::NoFault);
     let catalog = Catalog::new(store, session.ids.clone());
     let sales = Sales::new(
         store.clone(),
@@ -160,15 +190,17 @@ pub(crate) fn surface(
         store: store.clone(),
         catalog,
         cache,
-        stock,
+        stock: stock.clone(),
         jobs: jobs.jobs.clone(),
         remote_workers: jobs.remote_workers.clone(),
         sales,
         pictures: jobs.pictures.clone(),
-        auth,
+        auth: auth.clone(),
         limits: limits.registry,
         route_limits: limits.in_front,
         guard,
+        incidents: incidents.clone(),
+        drill: is_demo.then_some(drill),
         prometheus: telemetry.metrics().clone(),
         draining: draining.clone(),
         stop: stop.clone(),
@@ -178,7 +210,20 @@ pub(crate) fn surface(
     };
     let http = session.config.server.clone();
     let apart = http.metrics_listen.is_some();
-    Surface::new(http, services, apart).map_err(anyhow::Error::msg)
+    let surface = Surface::new(http, services, apart)?;
+    if is_demo {
+        let drills = Drills {
+            router: surface.router.clone(),
+            store: store.clone(),
+            stock,
+            keys: auth.keys().clone(),
+        };
+        tokio::spawn(
+            stop.clone()
+                .run_until_cancelled_owned(drills.follow(faults)),
+        );
+    }
+    Ok((surface, otlp))
 }
 
 /// Creates the check of credentials.

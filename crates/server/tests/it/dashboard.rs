@@ -87,11 +87,11 @@ fn dashboard_rows_follow_the_steps_of_an_investigation() {
             "Traffic and latency",
             "Saturation",
             "Database",
-            "Cache",
-            "Limits",
             "Stock",
+            "Cache",
             "Queues",
             "Dependencies",
+            "Limits",
             "Overload"
         ]
     );

@@ -17,6 +17,7 @@ mod faults;
 mod files;
 mod guard;
 mod import_export;
+mod incidents;
 mod jobs;
 mod limits;
 mod observed;

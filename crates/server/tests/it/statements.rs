@@ -111,6 +111,7 @@ async fn sqlite_prepares_no_statement_again_for_other_values() {
         stanchion_jobs::MIGRATIONS,
         stanchion_limiter::registry::MIGRATIONS,
         stanchion_guard::MIGRATIONS,
+        stanchion_incident::MIGRATIONS,
     ];
     store.migrate(&migrations).await.expect("tables");
     let Backend::Sqlite(sqlite) = store.backend() else {

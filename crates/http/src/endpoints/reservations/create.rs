@@ -57,6 +57,9 @@ pub(crate) async fn create_reservation(
     )?;
     let lines = Lines::new(input.value.lines)
         .map_err(|error| StockError::Invalid(Invalid::Lines(error)))?;
+    for sku in lines.skus() {
+        stanchion_store::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
+    }
     let reserve = Reserve {
         lines,
         ttl: input.value.ttl_seconds.map(Duration::from_secs),

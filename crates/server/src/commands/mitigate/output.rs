@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use serde_json::Value;
 
-use super::servers::Answer;
+use crate::commands::servers::Answer;
 use crate::commands::{print, print_json, printable};
 
 /// Prints all answers with `lines`, or as JSON without it. The exit code is 1 if any server has failed.

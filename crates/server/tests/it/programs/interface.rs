@@ -23,13 +23,19 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
     generate(
         &server,
         folder.path(),
-        ["--exclude-path-regex", "^/v1/(keys|mitigations|switches)/"],
+        [
+            "--exclude-path-regex",
+            "^/v1/(keys/|mitigations/|switches/|drill)",
+        ],
     )
     .await;
     generate(
         &server,
         folder.path(),
-        ["--include-path-regex", "^/v1/(mitigations|switches)/"],
+        [
+            "--include-path-regex",
+            "^/v1/(mitigations/|switches/|drill)",
+        ],
     )
     .await;
 }

@@ -58,3 +58,28 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
         assert!(!test_rules(file, &slow).0, "an alert that fires too late");
     }
 }
+
+#[test]
+fn the_queries_of_the_runbook_are_valid_and_documented() {
+    let (chapter, folder) = (read("docs/incidents.md"), TempDir::new().expect("a folder"));
+    let rules = stanchion_incident::ingest::Scraper::queries()
+        .enumerate()
+        .map(|(number, query)| {
+            assert!(chapter.contains(&query), "{query} is not in the chapter");
+            serde_json::json!({"record": format!("query_{number}"), "expr": query})
+        });
+    let file =
+        serde_json::json!({"groups": [{"name": "runbook", "rules": rules.collect::<Vec<_>>()}]});
+    let path = folder.path().join("rules.yml");
+    std::fs::write(&path, file.to_string()).expect("written");
+    let run = Command::new("promtool")
+        .args(["check", "rules"])
+        .arg(path)
+        .output()
+        .expect("promtool");
+    assert!(
+        run.status.success(),
+        "{}",
+        String::from_utf8_lossy(&run.stderr)
+    );
+}

@@ -8,9 +8,30 @@ use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
 use stanchion_http::HttpConfig;
 
-use crate::commands::serve::own_url;
+use super::serve::own_url;
+use super::{Session, printable};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ServerArguments {
+    /// URL of the server. Without it, the server with this configuration
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
+    server: Option<Url>,
+    /// API key with the scope ops
+    #[arg(long, env = "STANCHION_KEY", hide_env_values = true)]
+    key: Option<String>,
+}
+
+impl ServerArguments {
+    pub(super) fn connect(self, session: &Session) -> anyhow::Result<Servers> {
+        Servers::new(
+            Vec::from_iter(self.server),
+            self.key,
+            &session.config.server,
+        )
+    }
+}
 
 pub(super) struct Servers {
     client: Client,
@@ -61,6 +82,30 @@ impl Servers {
         })
     }
 
+    /// Sends a request to a single server, and returns the body of a successful response.
+    pub(super) async fn call(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> anyhow::Result<Value> {
+        let answer = self
+            .send(method, path, &[], body)
+            .await
+            .pop()
+            .context("no server")?;
+        let reason = answer.body["detail"]
+            .as_str()
+            .or(answer.body["title"].as_str());
+        anyhow::ensure!(
+            answer.is_success(),
+            "{}: {}",
+            answer.url,
+            printable(reason.unwrap_or("the request failed"))
+        );
+        Ok(answer.body)
+    }
+
     /// Sends a request for `/v1/PATH` to all servers.
     pub(super) async fn send(
         &self,
@@ -103,6 +148,9 @@ impl Servers {
 async fn fetch(request: RequestBuilder) -> anyhow::Result<(StatusCode, Value)> {
     let response = request.send().await.context("no response")?;
     let status = response.status();
+    if status == StatusCode::NO_CONTENT {
+        return Ok((status, Value::Null));
+    }
     let body = response.json().await.map(Value::Object);
     Ok((
         status,

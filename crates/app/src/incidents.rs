@@ -1,0 +1,250 @@
+//! Incidents of a server: the telemetry window, the investigator and the stored reports.
+
+mod actions;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use metrics::{counter, gauge};
+use stanchion_guard::Mitigations;
+use stanchion_incident::ingest::Tap;
+use stanchion_incident::{
+    Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator, InvestigatorConfig, Window,
+    WindowConfig, port, report,
+};
+use stanchion_kernel::{Ids, Uuid};
+use stanchion_store::{Store, StoreError};
+
+use actions::Actions;
+
+/// Timeout for the database, which can be the cause of the incident.
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// Time without an update after which the server of a stored incident counts as stopped.
+const ABANDONED: Duration = Duration::from_secs(120);
+
+/// Incidents of a server. Cheap to clone.
+///
+/// Detection, investigation and reports work without the database.
+#[derive(Clone, Debug)]
+pub struct Incidents(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    store: Store,
+    tap: Tap,
+    actions: Actions,
+    /// Only blocking threads lock it, because an investigation can take 100 ms.
+    analysis: Mutex<(Window, Investigator)>,
+    published: Mutex<Published>,
+}
+
+/// Results of the last step.
+#[derive(Debug, Default)]
+struct Published {
+    /// Incidents, and whether the database has their present state.
+    incidents: BTreeMap<Uuid, (Incident, bool)>,
+    burn_rates: Vec<BurnRate>,
+    /// Failures of commands, for the timelines.
+    failures: Vec<(Uuid, String)>,
+}
+
+/// A page of incidents.
+#[derive(Debug)]
+pub struct IncidentList {
+    /// Incidents, newest first.
+    pub items: Vec<Incident>,
+    /// First id of the next page.
+    pub next: Option<Uuid>,
+    /// Error of the database. The page then contains only recent incidents of this server.
+    pub error: Option<StoreError>,
+}
+
+impl Incidents {
+    /// Creates the service. The schema of [`stanchion_incident::MIGRATIONS`] must exist.
+    #[must_use]
+    pub fn new(
+        store: &Store,
+        mitigations: Mitigations,
+        ids: Ids,
+        tap: Tap,
+        window: WindowConfig,
+        config: InvestigatorConfig,
+    ) -> Self {
+        let mut window = Window::new(window);
+        window.advance(store.clock().now().as_micros());
+        gauge!("stanchion_incidents_open").set(0.0);
+        count(&BTreeMap::from([(Defect::OverLimit, 0)]));
+        Self(Arc::new(Inner {
+            store: store.clone(),
+            tap,
+            actions: Actions::new(store.clone(), mitigations, config.ttl_seconds),
+            analysis: Mutex::new((window, Investigator::new(config, ids))),
+            published: Mutex::default(),
+        }))
+    }
+
+    /// Returns the collector for the requests of this server.
+    #[must_use]
+    pub fn tap(&self) -> &Tap {
+        &self.0.tap
+    }
+
+    /// Adds telemetry of another process. Returns the numbers of dropped items; `None` if the window is full. The call blocks.
+    #[must_use]
+    pub fn receive(&self, batch: Batch) -> Option<BTreeMap<Defect, u64>> {
+        let (window, _) = &mut *lock(&self.0.analysis);
+        (batch.spans.is_empty() || !window.is_full())
+            .then(|| window.add(batch))
+            .inspect(count)
+    }
+
+    /// Adds the telemetry of this process, updates the incidents, and performs automatic actions. Call it every two seconds.
+    pub async fn step(&self, own: Batch) {
+        let inner = Arc::clone(&self.0);
+        let analyse = move || {
+            let (window, investigator) = &mut *lock(&inner.analysis);
+            let now = inner.store.clock().now().as_micros();
+            window.advance(now);
+            count(&window.add_own(own));
+            gauge!("stanchion_incident_trace_bytes").set(window.trace_bytes() as f64);
+            let commands = investigator.tick(window, now, &inner.actions.active());
+            lock(&inner.published).update(investigator, now);
+            commands
+        };
+        for command in tokio::task::spawn_blocking(analyse)
+            .await
+            .unwrap_or_default()
+        {
+            let failure = self.0.actions.perform(command).await.err();
+            lock(&self.0.published).failures.extend(failure);
+        }
+    }
+
+    /// Stores the changed incidents. Call it every few seconds.
+    ///
+    /// # Errors
+    /// Errors of the database. The next call repeats the write.
+    pub async fn save(&self) -> Result<(), StoreError> {
+        let unsaved =
+            |(incident, is_saved): &(Incident, bool)| (!is_saved).then(|| incident.clone());
+        let changed: Vec<_> = lock(&self.0.published)
+            .incidents
+            .values()
+            .filter_map(unsaved)
+            .collect();
+        for saved in changed {
+            in_time(port::save(&self.0.store, &saved)).await?;
+            if let Some((incident, is_saved)) = lock(&self.0.published).incidents.get_mut(&saved.id)
+            {
+                *is_saved = incident.updated_at == saved.updated_at;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists up to `limit` incidents of all servers, from the id `newest`.
+    pub async fn list(&self, newest: Uuid, limit: u32) -> IncidentList {
+        let (mut all, error): (BTreeMap<_, _>, _) =
+            match in_time(port::list(&self.0.store, newest, limit + 1)).await {
+                Ok(stored) => (stored.into_iter().collect(), None),
+                Err(error) => (BTreeMap::new(), Some(error)),
+            };
+        for stored in all.values_mut().flatten() {
+            if !stored.status.is_final()
+                && self.0.store.clock().now().since(stored.updated_at) > ABANDONED
+            {
+                stored.status = IncidentStatus::Unverified;
+            }
+        }
+        let published = lock(&self.0.published);
+        all.extend(
+            published
+                .incidents
+                .range(..=newest)
+                .map(|(id, (incident, _))| (*id, Some(incident.clone()))),
+        );
+        let next = all.keys().nth_back(limit as usize).copied();
+        IncidentList {
+            items: all
+                .into_values()
+                .rev()
+                .take(limit as usize)
+                .flatten()
+                .collect(),
+            next,
+            error,
+        }
+    }
+
+    /// Reads an incident of any server.
+    ///
+    /// # Errors
+    /// Errors of the database, unless it is a recent incident of this server.
+    pub async fn get(&self, id: Uuid) -> Result<Option<Incident>, StoreError> {
+        if let Some((incident, _)) = lock(&self.0.published).incidents.get(&id) {
+            return Ok(Some(incident.clone()));
+        }
+        let list = self.list(id, 1).await;
+        list.error.map_or_else(
+            || Ok(list.items.into_iter().find(|incident| incident.id == id)),
+            Err,
+        )
+    }
+
+    /// Returns the burn rates of the error budget; none before the first step.
+    #[must_use]
+    pub fn burn_rates(&self) -> Vec<BurnRate> {
+        lock(&self.0.published).burn_rates.clone()
+    }
+}
+
+impl Published {
+    /// Copies the changed incidents, and logs their new states.
+    fn update(&mut self, investigator: &mut Investigator, now: i64) {
+        for (incident, text) in self.failures.drain(..) {
+            investigator.note(incident, now, text);
+        }
+        self.burn_rates = investigator.burn_rates(now);
+        self.incidents
+            .retain(|id, _| investigator.incidents().any(|incident| incident.id == *id));
+        for new in investigator.incidents() {
+            match self.incidents.get(&new.id) {
+                Some((old, _)) if old.updated_at == new.updated_at => continue,
+                Some((old, _)) if old.status == new.status => {}
+                Some(_) => {
+                    tracing::info!(id = %new.id, status = new.status.as_str(), "the status of an incident has changed");
+                }
+                None => {
+                    let suggestion = new
+                        .suggestion
+                        .as_ref()
+                        .map(|suggestion| &suggestion.command);
+                    tracing::warn!(id = %new.id, title = new.title, cause = report::verdict(new), suggestion, "an incident was detected");
+                }
+            }
+            self.incidents.insert(new.id, (new.clone(), false));
+        }
+        let open = investigator
+            .incidents()
+            .filter(|incident| !incident.status.is_final());
+        gauge!("stanchion_incidents_open").set(open.count() as f64);
+    }
+}
+
+fn count(defects: &BTreeMap<Defect, u64>) {
+    for (defect, items) in defects {
+        counter!("stanchion_incident_dropped_total", "reason" => defect.as_str()).increment(*items);
+    }
+}
+
+async fn in_time<T>(call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+    let result = tokio::time::timeout(TIMEOUT, call).await;
+    result.unwrap_or(Err(StoreError::Busy(
+        "the database has not responded within two seconds",
+    )))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,99 @@
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use clap::Args;
+use clap::builder::PossibleValue;
+use indicatif::ProgressBar;
+use reqwest::Method;
+use serde_json::json;
+use stanchion_incident::Incident;
+use stanchion_kernel::Timestamp;
+
+use super::investigate::{Output, fetch, newest_id};
+use super::servers::{ServerArguments, Servers};
+use super::{Session, print};
+use crate::drill::BASELINE;
+
+const NO_FAULT: &str = "no-fault";
+const FAULTS: [(&str, &str); 6] = [
+    (
+        "slow-statement",
+        "Each search statement takes 300 ms longer",
+    ),
+    (
+        "lock-pile-up",
+        "A transaction repeatedly locks the stock of popular products",
+    ),
+    ("hot-sku", "Hundreds of buyers reserve one SKU"),
+    (
+        "queue-backlog",
+        "A producer enqueues more jobs than the worker finishes",
+    ),
+    (
+        "greedy-client",
+        "One API key sends hundreds of concurrent searches",
+    ),
+    (NO_FAULT, "End the fault, and continue the ordinary traffic"),
+];
+/// Longest wait for the incident.
+const TIMEOUT: Duration = Duration::from_mins(3);
+
+/// Inject a fault into a server that runs with --demo, and print the incident
+///
+/// The server sends ordinary traffic to itself for 12 minutes. The fault starts after 40 seconds and ends after five minutes.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: stanchion drill slow-statement")]
+pub(crate) struct Arguments {
+    /// Fault
+    #[arg(value_parser = FAULTS.map(|(name, help)| PossibleValue::new(name).help(help)))]
+    fault: String,
+    /// Do not wait for the incident
+    #[arg(long, conflicts_with = "report")]
+    no_wait: bool,
+    #[command(flatten)]
+    server: ServerArguments,
+    #[command(flatten)]
+    output: Output,
+}
+
+pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
+    let server = arguments.server.connect(session)?;
+    let (start, request) = (session.clock.now(), json!({"fault": arguments.fault}));
+    server.call(Method::PUT, "drill", Some(&request)).await?;
+    let started = match arguments.fault.as_str() {
+        NO_FAULT => "The server has ordinary traffic without a fault.".to_owned(),
+        _ => format!(
+            "The fault starts after {} seconds of ordinary traffic. The detection needs about 30 more.",
+            BASELINE.as_secs()
+        ),
+    };
+    if arguments.no_wait || arguments.fault == NO_FAULT {
+        print(if arguments.output.json {
+            request.to_string()
+        } else {
+            started
+        })?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    eprintln!("{started}");
+    let incident = tokio::time::timeout(TIMEOUT, next_incident(&server, start))
+        .await
+        .ok();
+    let missing = "no new incident within three minutes: an earlier one is still open, or the p95 rose by less than `incident.min_shift_ms`";
+    arguments.output.write(&incident.context(missing)??)
+}
+
+async fn next_incident(server: &Servers, start: Timestamp) -> anyhow::Result<Incident> {
+    let progress = ProgressBar::new(BASELINE.as_secs() + 30);
+    loop {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        progress.inc(1);
+        if let Some(id) = newest_id(server).await?
+            && let incident = fetch(server, &id).await?
+            && incident.onset.since(start) >= BASELINE / 2
+        {
+            return Ok(incident);
+        }
+    }
+}

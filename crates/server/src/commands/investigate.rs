@@ -1,0 +1,184 @@
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use clap::Args;
+use indicatif::ProgressBar;
+use reqwest::Method;
+use serde_json::json;
+use stanchion_incident::ingest::files::{Recording, Sources};
+use stanchion_incident::{Incident, IncidentStatus, Micros, SECOND, investigate, report};
+use stanchion_kernel::{Timestamp, Uuid};
+
+use super::servers::{ServerArguments, Servers};
+use super::{Session, print, print_json, printable};
+use crate::config::IncidentSection;
+
+/// Explain the newest incident of a running server, or recorded telemetry
+///
+/// The exit code is also 0 if there is no incident or no cause.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: stanchion investigate --report incident.html")]
+pub(crate) struct Arguments {
+    /// Files or folders: OTLP as JSON, normal.csv with anomalous.csv, or a case of PetShop or Nezha
+    #[arg(value_name = "FILE", conflicts_with_all = ["server", "id", "wait"])]
+    files: Vec<PathBuf>,
+    /// Start of the fault in the files, in RFC 3339 or Unix seconds. Without it, the onset is detected
+    #[arg(long, value_name = "TIME", requires = "files", value_parser = parse_time)]
+    onset: Option<Micros>,
+    /// File or folder with additional telemetry without a fault; can be repeated
+    #[arg(long, value_name = "FILE", requires = "files")]
+    baseline: Vec<PathBuf>,
+    /// Id of an earlier incident
+    #[arg(long)]
+    id: Option<Uuid>,
+    /// Wait until the mitigation or the recovery is verified, for at most two hours
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    server: ServerArguments,
+    #[command(flatten)]
+    output: Output,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Output {
+    /// Also write the report to a file: HTML for the ending .html, otherwise Markdown
+    #[arg(long, value_name = "FILE")]
+    report: Option<PathBuf>,
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+}
+
+impl Output {
+    pub(super) fn write(&self, incident: &Incident) -> anyhow::Result<ExitCode> {
+        if let Some(path) = &self.report {
+            let render = if path.extension().is_some_and(|end| end == "html") {
+                report::html
+            } else {
+                report::markdown
+            };
+            std::fs::write(path, render(incident))
+                .with_context(|| format!("cannot write {}", path.display()))?;
+        }
+        match self.json {
+            true => print_json(incident)?,
+            false => print(
+                report::plain(incident)
+                    .lines()
+                    .map(printable)
+                    .collect::<Vec<_>>()
+                    .join("\n"),
+            )?,
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn parse_time(text: &str) -> Result<Micros, &'static str> {
+    let unix = text
+        .parse::<u32>()
+        .map(|seconds| Micros::from(seconds) * SECOND);
+    unix.or_else(|_| text.parse().map(Timestamp::as_micros))
+        .map_err(|_| "must be a time such as 2023-01-29T08:43:04Z, or Unix seconds")
+}
+
+pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
+    let (output, progress) = (arguments.output, ProgressBar::new_spinner());
+    let incident = if arguments.files.is_empty() {
+        from_server(
+            &arguments.server.connect(session)?,
+            arguments.id,
+            arguments.wait,
+        )
+        .await?
+    } else {
+        progress.enable_steady_tick(Duration::from_millis(200));
+        let sources = Sources {
+            paths: arguments.files,
+            baseline: arguments.baseline,
+            onset: arguments.onset,
+        };
+        let config = session.config.incident.clone();
+        Some(tokio::task::spawn_blocking(move || from_files(&sources, &config)).await??)
+    };
+    progress.finish_and_clear();
+    match incident {
+        Some(incident) => return output.write(&incident),
+        None if output.json => print_json(&json!({"id": null, "cause": null}))?,
+        None => print("The server has detected no incident.")?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn from_files(sources: &Sources, config: &IncidentSection) -> anyhow::Result<Incident> {
+    let recording = Recording::load(sources)?;
+    let question = recording.question(config.detector());
+    let mut incident = investigate(&recording.window, &question, config.slo());
+    if recording.onset.is_none() && question.endpoint.is_none() {
+        incident.limitations.push(
+            "No latency shift was detected. The onset is the time with the strongest evidence."
+                .to_owned(),
+        );
+    }
+    Ok(incident)
+}
+
+async fn from_server(
+    server: &Servers,
+    id: Option<Uuid>,
+    wait: bool,
+) -> anyhow::Result<Option<Incident>> {
+    let Some(id) = (match id {
+        Some(id) => Some(id.to_string()),
+        None => newest_id(server).await?,
+    }) else {
+        return Ok(None);
+    };
+    let mut seconds = 0;
+    loop {
+        let incident = fetch(server, &id).await?;
+        let is_pending = match incident.status {
+            IncidentStatus::Mitigated if wait => !has_mitigation(server, &incident).await?,
+            status => wait && status == IncidentStatus::Open,
+        };
+        if !is_pending {
+            return Ok(Some(incident));
+        }
+        if seconds % 15 == 0
+            && let Some(check) = incident.checks.iter().find(|check| !check.passed)
+        {
+            eprintln!("Waiting. {}", printable(&check.text));
+        }
+        seconds += 1;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Whether a mitigation from after the onset is in effect.
+async fn has_mitigation(server: &Servers, incident: &Incident) -> anyhow::Result<bool> {
+    let list = server.call(Method::GET, "mitigations", None).await?;
+    let items = list["items"].as_array().into_iter().flatten();
+    let mut starts = items.filter_map(|item| item["at"].as_str()?.parse::<Timestamp>().ok());
+    Ok(starts.any(|start| start >= incident.onset))
+}
+
+pub(super) async fn newest_id(server: &Servers) -> anyhow::Result<Option<String>> {
+    let page = server.call(Method::GET, "incidents", None).await?;
+    let id = page["items"][0]["id"].as_str().map(str::to_owned);
+    anyhow::ensure!(
+        id.is_some() || page["complete"] == true,
+        "this server has detected no incident, and its database is unavailable"
+    );
+    Ok(id)
+}
+
+pub(super) async fn fetch(server: &Servers, id: &str) -> anyhow::Result<Incident> {
+    let incident = server
+        .call(Method::GET, &format!("incidents/{id}"), None)
+        .await?;
+    serde_json::from_value(incident)
+        .context("cannot read the incident: use the same version as the server")
+}

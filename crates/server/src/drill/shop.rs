@@ -1,0 +1,217 @@
+//! Ordinary traffic. The requests pass the whole router without a network connection.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::{ConnectInfo, Request};
+use axum::http::StatusCode;
+use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use bytes::Bytes;
+use serde_json::{Value, json};
+use stanchion_http::auth::{ApiKey, Scope};
+use stanchion_store::keys::NewKey;
+use tokio::task::JoinSet;
+use tokio::time::{MissedTickBehavior, interval};
+use tower::ServiceExt as _;
+
+use super::{Drills, TRAFFIC};
+
+/// Number of products that visitors read, and number of products that they buy.
+const PRODUCTS: usize = 20;
+pub(super) const BESTSELLERS: usize = 4;
+const MAX_OPEN_REQUESTS: usize = 500;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
+const WORDS: [&str; 7] = ["steel", "cotton", "oak", "black", "set", "light", "large"];
+
+/// Sender of a request.
+#[derive(Clone, Copy)]
+pub(super) enum Sender<'a> {
+    /// One of 200 anonymous visitors.
+    Visitor(usize),
+    Key(&'a str),
+}
+
+pub(super) struct Shop {
+    router: Router,
+    /// Key of the shop's backend.
+    pub(super) key: String,
+    ids: Vec<String>,
+    pub(super) skus: Vec<String>,
+    /// Number of the first search. It differs between drills, so that no search is cached.
+    first_search: usize,
+}
+
+/// Creates a key that expires with the drill.
+pub(super) async fn new_key(drills: &Drills, name: &str) -> anyhow::Result<String> {
+    let scopes = [Scope::CatalogRead, Scope::StockWrite, Scope::JobsWork]
+        .map(|scope| scope.to_string())
+        .into();
+    let made = drills
+        .keys
+        .create(NewKey {
+            name: name.to_owned(),
+            scopes,
+            expires_in: Some(TRAFFIC),
+            created_by: None,
+        })
+        .await?;
+    Ok(ApiKey {
+        id: made.record.id,
+        secret: made.secret,
+    }
+    .to_string())
+}
+
+pub(super) fn job() -> Value {
+    json!({"kind": "receipt", "queue": "drill"})
+}
+
+impl Shop {
+    pub(super) async fn open(drills: &Drills) -> anyhow::Result<Arc<Self>> {
+        let (router, key) = (drills.router.clone(), new_key(drills, "drill shop").await?);
+        let first_search = drills.store.clock().monotonic().as_millis() as usize;
+        let mut shop = Self {
+            router,
+            key,
+            ids: Vec::new(),
+            skus: Vec::new(),
+            first_search,
+        };
+        let page = shop
+            .json(&format!("/v1/products?limit={PRODUCTS}&sort=name"), None)
+            .await;
+        let column = |name| {
+            page["items"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(|item| item[name].as_str().map(str::to_owned))
+                .collect()
+        };
+        (shop.ids, shop.skus) = (column("id"), column("sku"));
+        anyhow::ensure!(
+            shop.ids.len() == PRODUCTS,
+            "cannot list {PRODUCTS} active products"
+        );
+        Ok(Arc::new(shop))
+    }
+
+    /// Sends 100 requests per second, and works on their jobs.
+    pub(super) async fn traffic(self: &Arc<Self>) {
+        let mut tasks = JoinSet::new();
+        tasks.spawn(Arc::clone(self).work());
+        let mut ticks = interval(Duration::from_millis(10));
+        for number in 0.. {
+            ticks.tick().await;
+            while tasks.try_join_next().is_some() {}
+            if tasks.len() < MAX_OPEN_REQUESTS {
+                tasks.spawn(Arc::clone(self).visit(number));
+            }
+        }
+    }
+
+    async fn visit(self: Arc<Self>, number: usize) {
+        let visitor = Sender::Visitor(number / 3);
+        match number % 100 {
+            1 | 34 | 67 => self.search(visitor, number).await,
+            2 | 52 => {
+                self.send(Sender::Key(&self.key), "/v1/jobs", Some(job()))
+                    .await
+            }
+            place if place % 20 == 3 => self.reserve(number / 20 % BESTSELLERS).await,
+            place if place % 5 == 0 => self.send(visitor, "/v1/products?sort=price", None).await,
+            _ => {
+                self.send(
+                    visitor,
+                    &format!("/v1/products/{}", self.ids[number % PRODUCTS]),
+                    None,
+                )
+                .await
+            }
+        };
+    }
+
+    /// Completes up to 25 jobs per second.
+    async fn work(self: Arc<Self>) {
+        let mut ticks = interval(Duration::from_millis(400));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            let claimed = self
+                .json(
+                    "/v1/queues/drill/claim",
+                    Some(json!({"worker": "drill", "max": 10, "wait_seconds": 0})),
+                )
+                .await;
+            let jobs = claimed["jobs"].as_array().map_or(&[][..], Vec::as_slice);
+            futures_util::future::join_all(jobs.iter().map(|job| self.complete(job))).await;
+        }
+    }
+
+    async fn complete(&self, job: &Value) {
+        let path = format!(
+            "/v1/jobs/{}/complete",
+            job["id"].as_str().unwrap_or_default()
+        );
+        self.json(
+            &path,
+            Some(json!({"attempt": job["attempt"], "lease": job["lease"]})),
+        )
+        .await;
+    }
+
+    /// Searches for a word. Punctuation that encodes the number makes each search a miss of the cache.
+    pub(super) async fn search(&self, sender: Sender<'_>, number: usize) -> Option<Bytes> {
+        let word = WORDS[number % WORDS.len()];
+        let marks = format!("{:b}", self.first_search + number)
+            .replace('0', ".")
+            .replace('1', ",");
+        self.send(
+            sender,
+            &format!("/v1/products?q={word}+{marks}&limit=10"),
+            None,
+        )
+        .await
+    }
+
+    pub(super) async fn reserve(&self, product: usize) -> Option<Bytes> {
+        let order =
+            json!({"lines": [{"sku": self.skus[product], "quantity": 1}], "ttl_seconds": 2});
+        self.send(Sender::Key(&self.key), "/v1/reservations", Some(order))
+            .await
+    }
+
+    /// Sends a request of the backend, and returns the body of the response.
+    pub(super) async fn json(&self, path: &str, body: Option<Value>) -> Value {
+        let response = self.send(Sender::Key(&self.key), path, body).await;
+        serde_json::from_slice(&response.unwrap_or_default()).unwrap_or_default()
+    }
+
+    /// Sends a `POST` with a body, or a `GET`. Returns `None` after an error other than insufficient stock.
+    async fn send(&self, sender: Sender<'_>, path: &str, body: Option<Value>) -> Option<Bytes> {
+        let request = if body.is_some() {
+            Request::post(path)
+        } else {
+            Request::get(path)
+        };
+        let (request, host) = match sender {
+            Sender::Visitor(number) => (request, (number % 200) as u8),
+            Sender::Key(key) => (request.header(AUTHORIZATION, format!("Bearer {key}")), 250),
+        };
+        let request = request
+            .header(CONTENT_TYPE, "application/json")
+            .extension(ConnectInfo(SocketAddr::from(([203, 0, 113, host], 0))));
+        let request = request
+            .body(body.map_or_else(Body::empty, |body| body.to_string().into()))
+            .ok()?;
+        let Ok(response) = self.router.clone().oneshot(request).await;
+        let is_served = response.status().is_success() || response.status() == StatusCode::CONFLICT;
+        to_bytes(response.into_body(), MAX_RESPONSE_BYTES)
+            .await
+            .ok()
+            .filter(|_| is_served)
+    }
+}

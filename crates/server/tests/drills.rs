@@ -1,0 +1,141 @@
+//! Drills with the whole program. They have a test program of their own, because other tests would disturb their latencies.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use stanchion_testkit::{Program, Running, TempDir, free_port};
+
+const DEADLINE: Duration = Duration::from_mins(4);
+
+struct Demo {
+    folder: TempDir,
+    listen: String,
+    key: String,
+}
+
+impl Demo {
+    async fn start(variables: &[(&str, &str)]) -> (Self, Running) {
+        let mut demo = Self {
+            folder: TempDir::new().expect("a folder"),
+            listen: format!("127.0.0.1:{}", free_port()),
+            key: String::new(),
+        };
+        let server = demo.serve(variables).await;
+        (demo, server)
+    }
+
+    async fn serve(&mut self, variables: &[(&str, &str)]) -> Running {
+        let server = self
+            .command("stanchion serve --demo")
+            .envs(variables.iter().copied())
+            .start();
+        let line = server.wait_for_line("admin key", DEADLINE).await;
+        self.key = line.split_whitespace().nth(2).expect("a key").to_owned();
+        server
+    }
+
+    /// Creates a shell command, so that the suggested command runs as it is printed.
+    fn command(&self, line: &str) -> Program {
+        Program::new("sh")
+            .args([
+                "-c",
+                &line.replacen("stanchion", "exec \"$0\"", 1),
+                env!("CARGO_BIN_EXE_stanchion"),
+            ])
+            .cwd(self.folder.path())
+            .envs([
+                ("STANCHION_SERVER__LISTEN", &self.listen),
+                ("STANCHION_KEY", &self.key),
+            ])
+            // The server rejects the demo pictures, whose rendering would disturb the baseline.
+            .env("STANCHION_MEDIA__MAX_PIXELS", "1")
+            // The program is not optimised, and shares the machine.
+            .envs([
+                ("STANCHION_INCIDENT__MIN_SHIFT_MS", "100"),
+                ("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0"),
+            ])
+    }
+
+    async fn run(&self, line: &str) -> Value {
+        let running = self.command(&format!("{line} --json")).start();
+        assert!(
+            running.wait(DEADLINE).await.success(),
+            "{line}: {}",
+            running.stderr()
+        );
+        serde_json::from_str(&running.stdout()).expect("JSON")
+    }
+
+    /// Injects a fault, and returns the incident.
+    async fn find(&self, fault: &str) -> Value {
+        let incident = self.run(&format!("stanchion drill {fault}")).await;
+        assert_eq!(incident["cause"]["kind"], fault, "{incident}");
+        incident
+    }
+
+    /// Verifies the mitigation while the fault lasts, and the recovery after the end of both.
+    async fn verify(&self, incident: &Value, mitigation: &str) {
+        let wait = format!(
+            "stanchion investigate --id {} --wait --report report.html",
+            incident["id"]
+        );
+        let mitigated = self.run(&wait).await;
+        assert_eq!(mitigated["status"], "mitigated", "{mitigated}");
+        self.run("stanchion drill no-fault").await;
+        self.run(&format!("stanchion mitigate end {mitigation}"))
+            .await;
+        assert_eq!(self.run(&wait).await["status"], "recovered");
+        let report =
+            std::fs::read_to_string(self.folder.path().join("report.html")).expect("a report");
+        for part in [
+            "<polyline",
+            "class=\"waterfall\"",
+            &format!("The mitigation {mitigation} started"),
+            "The recovery is verified",
+        ] {
+            assert!(report.contains(part), "{part} is missing: {report}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn programs_find_mitigate_and_report_three_faults() {
+    let auto = [("STANCHION_INCIDENT__AUTO", "shed,limit")];
+    let ((mut slow, server), (backlog, _backlog), (greedy, _greedy)) =
+        tokio::join!(Demo::start(&[]), Demo::start(&auto), Demo::start(&auto));
+    let (found, is_found) = tokio::sync::oneshot::channel();
+    let by_hand = async {
+        let incident = slow.find("slow-statement").await;
+        assert_eq!(incident["cause"]["subject"], "product_search");
+        slow.run(
+            incident["suggestion"]["command"]
+                .as_str()
+                .expect("a suggestion"),
+        )
+        .await;
+        found.send(()).expect("a receiver");
+        slow.verify(&incident, "slow-statement").await;
+        incident
+    };
+    let shed = async {
+        backlog
+            .verify(&backlog.find("queue-backlog").await, "automatic")
+            .await;
+    };
+    // This fault loads the processors, so that it starts after the others.
+    let limited = async {
+        is_found.await.expect("a sender");
+        greedy
+            .verify(&greedy.find("greedy-client").await, "automatic")
+            .await;
+    };
+    let (incident, (), ()) = tokio::join!(by_hand, shed, limited);
+
+    server.interrupt();
+    server.wait(DEADLINE).await;
+    let _server = slow.serve(&[]).await;
+    let stored = slow
+        .run(&format!("stanchion investigate --id {}", incident["id"]))
+        .await;
+    assert_eq!(stored["status"], "recovered");
+}

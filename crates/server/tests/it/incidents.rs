@@ -1,0 +1,326 @@
+//! The OTLP receiver, the routes and the commands for incidents.
+
+use std::io::Write as _;
+
+use reqwest::{Client, Method, RequestBuilder};
+use serde_json::Value;
+use stanchion_incident::ingest::otlp::{Signal, encode};
+use stanchion_incident::{Batch, Operation, SECOND, Span};
+use stanchion_kernel::Clock;
+use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
+
+use crate::program::{DEADLINE, fail, new_key, stanchion, succeed};
+use crate::server::{Server, serve, status};
+
+const PROTOBUF: &str = "application/x-protobuf";
+
+struct Receiver {
+    server: Server,
+    url: String,
+    key: String,
+    folder: TempDir,
+}
+
+impl Receiver {
+    async fn start(variables: &[(&str, &str)]) -> Self {
+        let folder = TempDir::new().expect("a folder");
+        let program =
+            serve(folder.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
+        let server = Server::start(program.envs(variables.iter().copied())).await;
+        let line = server.running.wait_for_line("  OTLP ", DEADLINE).await;
+        let key = new_key(
+            stanchion(folder.path()).envs(variables.iter().copied()),
+            "ops,telemetry:write",
+        )
+        .await;
+        Self {
+            server,
+            url: line.rsplit(' ').next().expect("a URL").to_owned(),
+            key,
+            folder,
+        }
+    }
+
+    fn export(
+        &self,
+        key: &str,
+        media_type: &str,
+        body: impl Into<reqwest::Body>,
+    ) -> RequestBuilder {
+        Client::new()
+            .post(format!("{}/v1/traces", self.url))
+            .bearer_auth(key)
+            .header("content-type", media_type)
+            .body(body)
+    }
+
+    async fn text(&self, path: &str) -> String {
+        let response = self.server.with(&self.key, Method::GET, path).send().await;
+        response.expect("a response").text().await.expect("a body")
+    }
+
+    fn command(&self, arguments: &[&str]) -> stanchion_testkit::Program {
+        stanchion(self.folder.path()).args(arguments).args([
+            "--server",
+            &self.server.base,
+            "--key",
+            &self.key,
+        ])
+    }
+
+    async fn wait_for(&self, path: &str, text: &str) {
+        eventually(text, DEADLINE, async || {
+            self.text(path).await.contains(text)
+        })
+        .await;
+    }
+}
+
+/// Returns requests that became slow `seconds` ago. They continue into the future, so that the shift lasts on a slow machine.
+fn shift(seconds: i64) -> Vec<u8> {
+    let (now, operation) = (
+        Clock::system().now().as_micros(),
+        Operation {
+            service: "web".into(),
+            name: "GET /cart".into(),
+        },
+    );
+    let span = |n: i64| {
+        Span::request(
+            (n + 1_000) as u128,
+            operation.clone(),
+            now + n * SECOND / 10,
+            if n < -10 * seconds { 2_000 } else { 90_000 },
+        )
+    };
+    encode(
+        Signal::Traces,
+        &Batch {
+            spans: (-900..500).map(span).collect(),
+            ..Batch::default()
+        },
+    )
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    encoder.write_all(bytes).expect("written");
+    encoder.finish().expect("compressed")
+}
+
+#[tokio::test]
+async fn spans_over_grpc_become_an_incident_with_reports() {
+    let receiver = Receiver::start(&[]).await;
+    assert!(
+        succeed(receiver.command(&["investigate"]))
+            .await
+            .contains("no incident")
+    );
+    let message = gzip(&shift(30));
+    let frame = [&[1][..], &(message.len() as u32).to_be_bytes(), &message].concat();
+    let client = Client::builder().http2_prior_knowledge().build().unwrap();
+    let call = |key: &str| {
+        let request = client
+            .post(format!("{}{}", receiver.url, Signal::Traces.grpc_path()))
+            .bearer_auth(key);
+        request
+            .header("content-type", "application/grpc")
+            .header("grpc-encoding", "gzip")
+            .body(frame.clone())
+            .send()
+    };
+    assert_eq!(call("wrong").await.unwrap().headers()["grpc-status"], "16");
+    assert_eq!(
+        call(&receiver.key).await.unwrap().bytes().await.unwrap()[..],
+        [0; 5]
+    );
+
+    receiver.wait_for("/v1/incidents", "GET /cart").await;
+    let incident: Value =
+        serde_json::from_str(&succeed(receiver.command(&["investigate", "--json"])).await).unwrap();
+    assert_eq!(incident["cause"]["service"], "web");
+    let report = format!("/v1/incidents/{}/report", incident["id"].as_str().unwrap());
+    assert!(
+        receiver
+            .text(&report)
+            .await
+            .starts_with("# The p95 of GET /cart in web rose")
+    );
+    assert!(
+        receiver
+            .text(&format!("{report}?format=html"))
+            .await
+            .contains("<svg")
+    );
+    assert_eq!(receiver.server.status(&report).await, 401);
+}
+
+#[tokio::test]
+async fn the_receiver_checks_key_type_size_and_rate() {
+    let receiver =
+        Receiver::start(&[("STANCHION_TELEMETRY__OTLP_BYTES_PER_SECOND", "10000")]).await;
+    let (key, other) = (
+        &receiver.key,
+        new_key(stanchion(receiver.folder.path()), "ops").await,
+    );
+    let without_ids = receiver.export(
+        key,
+        "application/json",
+        r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{}]}]}]}"#,
+    );
+    assert_eq!(
+        without_ids
+            .send()
+            .await
+            .unwrap()
+            .json::<Value>()
+            .await
+            .unwrap()["partialSuccess"]["rejectedSpans"],
+        "1"
+    );
+    for (request, expected) in [
+        (receiver.export("wrong", PROTOBUF, ""), 401),
+        (receiver.export(&other, PROTOBUF, ""), 403),
+        (receiver.export(key, "text/plain", ""), 415),
+        (receiver.export(key, PROTOBUF, "damaged"), 400),
+        (
+            receiver
+                .export(key, PROTOBUF, gzip(&vec![0; 5 << 20]))
+                .header("content-encoding", "gzip"),
+            413,
+        ),
+    ] {
+        assert_eq!(status(request).await, expected);
+    }
+    let limited = receiver.export(key, PROTOBUF, "").send().await.unwrap();
+    assert!(limited.status() == 503 && limited.headers().contains_key("retry-after"));
+    assert!(
+        receiver
+            .text("/metrics")
+            .await
+            .contains("stanchion_incident_dropped_total{reason=\"invalid\"} 1")
+    );
+}
+
+#[tokio::test]
+async fn a_server_forwards_its_requests_to_another() {
+    // Every request of the sender is rejected, so that it appears in the burn rate of the receiver.
+    let receiver = Receiver::start(&[]).await;
+    let sender = Receiver::start(&[
+        ("STANCHION_INCIDENT__FORWARD_TO", &receiver.url),
+        ("STANCHION_INCIDENT__FORWARD_KEY", &receiver.key),
+    ])
+    .await;
+    succeed(sender.command(&[
+        "mitigate",
+        "start",
+        "test",
+        "--disable",
+        "search",
+        "--ttl",
+        "5m",
+        "--reason",
+        "test",
+    ]))
+    .await;
+    eventually("an alert", DEADLINE, async || {
+        assert_eq!(sender.server.status("/v1/products?q=lamp").await, 503);
+        receiver
+            .text("/v1/incidents")
+            .await
+            .contains("\"alerting\":true")
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards() {
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let database = postgres.empty_database().await;
+    let receiver = Receiver::start(&[
+        ("STANCHION_DATABASE__URL", database.url()),
+        ("STANCHION_DATABASE__AUTO_MIGRATE", "true"),
+    ])
+    .await;
+    receiver
+        .wait_for("/metrics", "stanchion_db_lock_waiters 0")
+        .await;
+    assert_eq!(
+        status(receiver.export(&receiver.key, PROTOBUF, shift(18))).await,
+        200
+    );
+    postgres.stop().await;
+    receiver.wait_for("/v1/incidents", "GET /cart").await;
+    assert!(
+        receiver
+            .text("/v1/incidents")
+            .await
+            .contains("\"complete\":false")
+    );
+    assert!(
+        succeed(receiver.command(&["investigate"]))
+            .await
+            .contains("Cause: Slow code in web")
+    );
+    postgres.start_again().await;
+    let count = "SELECT count(*) FROM stanchion_incident.incidents";
+    eventually("a stored incident", DEADLINE, async || {
+        database.psql(count).await.trim() == "1"
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn drills_need_a_demo_server() {
+    assert!(
+        fail(Receiver::start(&[]).await.command(&["drill", "hot-sku"]))
+            .await
+            .contains("`--demo`")
+    );
+}
+
+#[tokio::test]
+async fn files_are_investigated_without_a_database() {
+    let folder = TempDir::new().unwrap();
+    let investigate = || stanchion(folder.path()).args(["investigate", "--json", "."]);
+    assert!(fail(investigate()).await.contains("no telemetry"));
+    std::fs::write(
+        folder.path().join("normal.csv"),
+        "time,carts_cpu\n1,5\n2,6\n3,5\n",
+    )
+    .unwrap();
+    for (cpu, cause) in [
+        (5, r#""cause":null"#),
+        (90, r#""cause":{"kind":"cpu-load","service":"carts""#),
+    ] {
+        std::fs::write(
+            folder.path().join("anomalous.csv"),
+            format!("time,carts_cpu\n4,{cpu}\n5,{cpu}\n"),
+        )
+        .unwrap();
+        assert!(succeed(investigate()).await.contains(cause));
+    }
+    assert!(!folder.path().join("shop.db").exists());
+}
+
+#[cfg(feature = "otlp")]
+#[tokio::test]
+async fn programs_with_the_rust_sdk_can_export_their_spans() {
+    let receiver = Receiver::start(&[]).await;
+    let header = format!("authorization=Bearer%20{}", receiver.key);
+    let variables = [
+        ("STANCHION_TELEMETRY__OTLP_EXPORT", &*receiver.url),
+        ("OTEL_EXPORTER_OTLP_HEADERS", &header),
+    ];
+    let sender = Receiver::start(&variables).await;
+    sender.text("/v1/products").await;
+    sender.server.stop().await;
+    eventually("a trace", DEADLINE, async || {
+        let metrics = receiver.text("/metrics").await;
+        let bytes = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix("stanchion_incident_trace_bytes "));
+        bytes.is_some_and(|bytes| bytes != "0")
+    })
+    .await;
+}
