@@ -52,6 +52,8 @@ enum Study {
     Cache(studies::cache::Options),
     /// Measure the server under overload and with hanging dependencies.
     Guard(studies::guard::Options),
+    /// Measure the accuracy, speed and cost of the investigation of incidents.
+    Incident(studies::incident::Options),
     /// Run a minimal HTTP server for the studies `catalog` and `cache`.
     #[command(hide = true)]
     Bare(peers::bare::Options),
@@ -69,6 +71,7 @@ async fn main() -> anyhow::Result<()> {
         Study::LimiterWorker(options) => studies::limiter::worker::serve(&options).await,
         Study::Peers(options) => studies::peers::run(&options).await,
         Study::Cache(options) => studies::cache::run(&options).await,
+        Study::Incident(options) => studies::incident::run(&options).await,
         Study::Guard(options) => studies::guard::run(&options).await,
         Study::Bare(options) => peers::bare::serve(&options).await,
     }

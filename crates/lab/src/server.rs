@@ -146,6 +146,12 @@ impl Server {
         Ok(names.map(value))
     }
 
+    /// Returns the admin key of a demo server.
+    pub(crate) async fn demo_key(&self) -> anyhow::Result<String> {
+        let line = self.running.wait_for_line("admin key", START).await;
+        Ok(line.split_whitespace().nth(2).context("no key")?.to_owned())
+    }
+
     /// Host and port.
     pub(crate) fn address(&self) -> &str {
         self.base.trim_start_matches("http://")
@@ -201,7 +207,8 @@ pub(crate) async fn post(
     ask(address, &request).await
 }
 
-async fn ask(address: &str, request: &str) -> anyhow::Result<String> {
+/// Sends a request on a new connection, and reads the response until the connection closes.
+pub(crate) async fn ask(address: &str, request: &str) -> anyhow::Result<String> {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let mut stream = tokio::net::TcpStream::connect(address).await?;
     stream.write_all(request.as_bytes()).await?;

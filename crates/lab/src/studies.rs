@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 pub(crate) mod catalog;
 pub(crate) mod guard;
+pub(crate) mod incident;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
 pub(crate) mod media;
