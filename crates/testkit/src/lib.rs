@@ -12,6 +12,7 @@ mod postgres;
 mod program;
 mod proxy;
 mod redis;
+pub mod relevance;
 mod waiting;
 
 pub use certificate::Certificate;
