@@ -15,6 +15,7 @@ use crate::port::sqlite::SqliteCatalog;
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
 use crate::row::Prepared;
+use crate::terms::Language;
 
 /// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
@@ -43,16 +44,26 @@ impl Deref for Catalog {
 
 impl Catalog {
     /// Opens the catalogue in `store`, which must be [ready](Store::ready) and have the schema of
-    /// [`MIGRATIONS`](crate::MIGRATIONS).
+    /// [`MIGRATIONS`](crate::MIGRATIONS). Its language is English.
     #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
+        Self::with_language(store, ids, Language::default())
+    }
+
+    /// Opens the catalogue like [`Catalog::new`], with the stemmer of `language`. Call [`Catalog::reindex`] after a change of the language.
+    #[must_use]
+    pub fn with_language(store: &Store, ids: Ids, language: Language) -> Self {
         let port: Arc<dyn Port> = match store.backend() {
-            Backend::Sqlite(sqlite) => {
-                Arc::new(SqliteCatalog::new(sqlite.clone(), store.clock().clone()))
-            }
-            Backend::Postgres(postgres) => {
-                Arc::new(PostgresCatalog::new(store.clone(), postgres.clone()))
-            }
+            Backend::Sqlite(sqlite) => Arc::new(SqliteCatalog::new(
+                sqlite.clone(),
+                store.clock().clone(),
+                language,
+            )),
+            Backend::Postgres(postgres) => Arc::new(PostgresCatalog::new(
+                store.clone(),
+                postgres.clone(),
+                language,
+            )),
         };
         let cursor_key = store.instance().derive_key(CURSOR_CONTEXT);
         Self::with_port(port, ids, store.clock().clone(), cursor_key)
@@ -93,7 +104,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::InvalidQuery`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
     pub async fn list(&self, query: &ListQuery) -> Result<Page, CatalogError> {
-        let checked = query.check()?;
+        let checked = query.check(self.language())?;
         let fingerprint = query.fingerprint(checked.sort);
         let after = match &query.cursor {
             Some(text) => {
@@ -135,6 +146,6 @@ impl Catalog {
     }
 
     pub(crate) fn prepare(&self, new: NewProduct) -> Prepared {
-        Prepared::new(self.ids.next(), new)
+        Prepared::new(self.ids.next(), new, self.language())
     }
 }

@@ -1,3 +1,4 @@
+use stanchion_kernel::Uuid;
 use stanchion_kernel::json::JsonError;
 use stanchion_store::StoreError;
 
@@ -21,6 +22,8 @@ pub enum CatalogError {
     SkuTaken {
         /// The SKU.
         sku: String,
+        /// Id of the other product; `None` if it has lost the SKU in the meantime.
+        id: Option<Uuid>,
     },
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]

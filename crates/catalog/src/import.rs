@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 use batch::Batch;
 use line::SkuLine;
-pub use line::{BadLine, Reason, parse_line};
+pub use line::{BadLine, EarlierLine, Reason, parse_line};
 use lines::{Line, Lines};
 pub(crate) use seen::MAX_SKUS;
 use seen::SeenSkus;

@@ -22,8 +22,8 @@ mod upsert;
 pub use catalog::Catalog;
 pub use error::CatalogError;
 pub use import::{
-    BadLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportSummary, Reason,
-    parse_line,
+    BadLine, EarlierLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportSummary,
+    Reason, parse_line,
 };
 pub use migrations::MIGRATIONS;
 pub use model::{
@@ -33,3 +33,4 @@ pub use model::{
 };
 pub use port::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort};
+pub use terms::Language;

@@ -19,6 +19,8 @@ macro_rules! steps {
             step!($database, 3, "weight_grams", "0003_weight_grams.sql"),
             step!($database, 4, "views", "0004_views.sql"),
             step!($database, 5, "popularity", "0005_popularity.sql"),
+            step!($database, 6, "terms_version", "0006_terms_version.sql"),
+            step!($database, 7, "outdated_terms", "0007_outdated_terms.sql"),
         ]
     };
 }

@@ -1,8 +1,7 @@
 use serde_json::{Map, Value};
-use stanchion_kernel::json;
 
 use crate::CatalogError;
-use crate::model::{NewProduct, Product, ProductInput};
+use crate::model::{NewProduct, Product};
 
 /// Applies a JSON Merge Patch (RFC 7396) to a product, or to an empty object.
 ///
@@ -19,6 +18,5 @@ pub(crate) fn apply(current: Option<&Product>, patch: &Value) -> Result<NewProdu
         None => Value::Object(Map::new()),
     };
     json_patch::merge(&mut document, patch);
-    let input: ProductInput = json::from_value(document)?;
-    input.check().map_err(CatalogError::Invalid)
+    NewProduct::from_json(document)
 }

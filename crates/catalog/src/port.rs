@@ -6,6 +6,7 @@ pub(crate) mod postgres;
 pub(crate) mod sqlite;
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use async_trait::async_trait;
 use stanchion_kernel::Uuid;
@@ -21,7 +22,8 @@ use crate::model::{
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
 pub use crate::row::Prepared;
-pub use crate::terms::{Search, Terms};
+use crate::terms::Language;
+pub use crate::terms::{Condition, Field, Search, Terms};
 
 /// Topic of products in the change feed.
 pub const TOPIC: &str = "product";
@@ -106,7 +108,7 @@ pub struct Listed {
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait Port: PicturePort + ViewPort + Send + Sync + fmt::Debug {
+pub trait Port: IndexPort + PicturePort + ViewPort + Send + Sync + fmt::Debug {
     /// Reads products by id, in any order, without those that are missing or deleted.
     async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError>;
 
@@ -194,6 +196,26 @@ pub trait Port: PicturePort + ViewPort + Send + Sync + fmt::Debug {
 
     /// Updates the statistics of the query planner and compacts the search index after a large import.
     async fn refresh_statistics(&self) -> Result<(), CatalogError>;
+}
+
+/// Versions of the search terms of products. Terms from a release without such versions have the version 0.
+///
+/// All methods return [`CatalogError::Store`] if the database fails.
+#[async_trait]
+pub trait IndexPort {
+    /// Language of the terms that this backend writes.
+    fn language(&self) -> Language;
+
+    /// Counts the products whose terms have one of these versions.
+    async fn count_terms(&self, versions: RangeInclusive<i64>) -> Result<u64, CatalogError>;
+
+    /// Writes the terms of up to `limit` products whose terms have one of these versions, and returns their number. Skips products
+    /// that another client is changing. Changes neither their revisions nor the change feed.
+    async fn rewrite_terms(
+        &self,
+        versions: RangeInclusive<i64>,
+        limit: u32,
+    ) -> Result<u64, CatalogError>;
 }
 
 /// Records of pictures in a database. Each belongs to a product, and a change of it increases the product's version.
@@ -295,6 +317,7 @@ pub(crate) fn edited(
     current: &Product,
     precondition: &Precondition,
     edit: &Edit,
+    language: Language,
 ) -> Result<Option<Prepared>, CatalogError> {
     precondition.check(current)?;
     let product = match edit {
@@ -302,7 +325,7 @@ pub(crate) fn edited(
         Edit::Patch(patch) => crate::patch::apply(Some(current), patch)?,
     };
     let has_effect = *product != current.to_input()?;
-    Ok(has_effect.then(|| Prepared::next(current, product)))
+    Ok(has_effect.then(|| Prepared::next(current, product, language)))
 }
 
 /// The entry of the change feed for a product that was written. New products have version 1.
@@ -338,16 +361,6 @@ fn change(topic: &'static str, id: Uuid, version: i64, kind: Kind) -> Change {
         key: id.to_string(),
         version,
         kind,
-    }
-}
-
-/// Names the SKU that caused a unique violation.
-fn sku_taken(error: CatalogError, new: &Prepared) -> CatalogError {
-    match error {
-        CatalogError::Store(StoreError::Duplicate(_)) => CatalogError::SkuTaken {
-            sku: new.product.sku.clone(),
-        },
-        other => other,
     }
 }
 

@@ -3,8 +3,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::CatalogError;
-use crate::model::{Product, Scalar, Status, is_attribute_name};
-use crate::terms::Search;
+use crate::model::{ATTRIBUTE_NAME_RULE, Product, Scalar, Status, is_attribute_name};
+use crate::terms::{Language, RULES, Search};
 
 /// Largest number of products on a page.
 pub const MAX_LIMIT: u32 = 200;
@@ -14,8 +14,6 @@ pub const MAX_PAGE_BYTES: usize = 1_000_000;
 pub const DEFAULT_LIMIT: u32 = 50;
 /// Largest number of attribute filters in a query.
 const MAX_FILTERS: usize = 8;
-/// Largest length of a search text, in bytes.
-const MAX_SEARCH: usize = 500;
 
 /// Sort order of a list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -36,7 +34,7 @@ pub enum Sort {
     #[default]
     #[serde(rename = "newest")]
     Newest,
-    /// Products with all words in their name, SKU or barcode first, then other matches; each group by age, newest first.
+    /// Matches in name, SKU or barcode before other matches, and whole words before prefixes. Equal matches by age, newest first.
     #[serde(rename = "relevance")]
     Relevance,
     /// Most viewed products of the last 30 days first.
@@ -81,6 +79,8 @@ impl Sort {
 pub struct ListQuery {
     /// Words that products must contain.
     pub search: Option<String>,
+    /// Exact SKU of the product.
+    pub sku: Option<String>,
     /// Category of the products.
     pub category: Option<String>,
     /// Accepted statuses; empty for all.
@@ -145,6 +145,8 @@ impl SizeLimit {
 pub struct CheckedQuery {
     /// Words that products must contain.
     pub search: Option<Search>,
+    /// Exact SKU of the product.
+    pub sku: Option<String>,
     /// Category of the products.
     pub category: Option<String>,
     /// Accepted statuses, at least one, without duplicates.
@@ -157,15 +159,16 @@ pub struct CheckedQuery {
     pub limit: u32,
 }
 
-impl CheckedQuery {
-    /// Whether it has a search text without words.
-    pub(crate) fn matches_nothing(&self) -> bool {
-        self.search.as_ref().is_some_and(Search::is_empty)
-    }
-}
-
 impl ListQuery {
-    pub(crate) fn check(&self) -> Result<CheckedQuery, CatalogError> {
+    /// Returns the search text, unless it is blank.
+    #[must_use]
+    pub fn search_text(&self) -> Option<&str> {
+        self.search
+            .as_deref()
+            .filter(|text| !text.trim().is_empty())
+    }
+
+    pub(crate) fn check(&self, language: Language) -> Result<CheckedQuery, CatalogError> {
         let invalid = |reason: &str| CatalogError::InvalidQuery(reason.to_owned());
         let limit = self.limit.unwrap_or(DEFAULT_LIMIT);
         if !(1..=MAX_LIMIT).contains(&limit) {
@@ -175,18 +178,11 @@ impl ListQuery {
             return Err(invalid("at most 8 attribute filters are allowed"));
         }
         if !self.attributes.keys().all(|name| is_attribute_name(name)) {
-            return Err(invalid(
-                "the name of an attribute has 1 to 64 letters, digits, `_`, `-` and `.`",
-            ));
+            return Err(invalid(&format!("an attribute {ATTRIBUTE_NAME_RULE}")));
         }
-        let search = self.search.as_deref();
-        if search.is_some_and(|text| text.len() > MAX_SEARCH) {
-            return Err(invalid("q must have at most 500 bytes"));
-        }
-        let parse =
-            |text| Search::parse(text).ok_or_else(|| invalid("q must have at most 16 words"));
-        let search = search.map(parse).transpose()?;
+        let search = self.search_text().map(|text| Search::parse(text, language));
         let sort = match (self.sort, &search) {
+            (Some(Sort::Relevance), None) if self.search.is_some() => Sort::Newest,
             (Some(Sort::Relevance), None) => return Err(invalid("sort=relevance needs q")),
             (Some(sort), _) => sort,
             (None, Some(_)) => Sort::Relevance,
@@ -196,6 +192,7 @@ impl ListQuery {
         let attributes = self.attributes.iter();
         Ok(CheckedQuery {
             search,
+            sku: self.sku.clone(),
             category: self.category.clone(),
             statuses: Status::ALL.into_iter().filter(accepts).collect(),
             attributes: attributes
@@ -210,6 +207,7 @@ impl ListQuery {
     pub(crate) fn fingerprint(&self, sort: Sort) -> [u8; 16] {
         let Self {
             search,
+            sku,
             category,
             statuses,
             attributes,
@@ -218,7 +216,12 @@ impl ListQuery {
             cursor: _,
         } = self;
         let filters = serde_json::to_vec(&(search, category, statuses, attributes, sort));
-        let filters = filters.expect("texts and names can be written as JSON");
+        let mut filters = filters.expect("texts and names can be written as JSON");
+        if sort == Sort::Relevance {
+            // A tier has another meaning with other rules.
+            filters.extend(RULES.to_le_bytes());
+        }
+        filters.extend(sku.iter().flat_map(|sku| sku.bytes().chain([0])));
         let mut fingerprint = [0; 16];
         fingerprint.copy_from_slice(&blake3::hash(&filters).as_bytes()[..16]);
         fingerprint

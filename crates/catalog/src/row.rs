@@ -11,7 +11,7 @@ use stanchion_store::StoreError;
 
 use crate::CatalogError;
 use crate::model::{AttributesJson, NewProduct, Price, PriceInput, Product, ProductInput};
-use crate::terms::{self, Terms};
+use crate::terms::{self, Language, Terms};
 
 /// A product that is ready to be written. Everything that needs no database has been computed.
 #[derive(Clone, Debug)]
@@ -54,6 +54,8 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Text("barcode", |new| new.product.barcode.as_deref()),
     Column::Integer("weight_grams", |new| new.product.weight_grams),
     Column::Bytes("content_hash", |new| Some(&new.content_hash)),
+    Column::Integer("terms_version", |new| Some(new.terms.version)),
+    Column::Integer("indexed_version", |new| Some(new.version)),
 ];
 
 /// A row of a query for products. Columns are read by name.
@@ -128,7 +130,7 @@ impl Column {
 
 impl Prepared {
     /// Prepares a new product.
-    pub(crate) fn new(id: Uuid, product: NewProduct) -> Self {
+    pub(crate) fn new(id: Uuid, product: NewProduct, language: Language) -> Self {
         let attributes = serde_json::to_string(&product.attributes).unwrap_or_default();
         Self {
             id,
@@ -136,16 +138,29 @@ impl Prepared {
             content_hash: content_hash(&product, &attributes),
             attributes,
             name_key: terms::sort_key(&product.name),
-            terms: Terms::of(&product),
+            terms: Terms::of(&product, language),
             product,
         }
     }
 
+    /// Prepares a stored product for the search index. Without `language`, it keeps the language of its terms.
+    pub(crate) fn stored(
+        row: &impl ProductRow,
+        language: Option<Language>,
+    ) -> Result<Self, CatalogError> {
+        let product = read_product(row)?;
+        let language = language.unwrap_or(Language::of_terms_version(row.value("terms_version")?));
+        Ok(Self {
+            version: product.version,
+            ..Self::new(product.id, NewProduct::stored(&product)?, language)
+        })
+    }
+
     /// Prepares the next version of `current`.
-    pub(crate) fn next(current: &Product, product: NewProduct) -> Self {
+    pub(crate) fn next(current: &Product, product: NewProduct, language: Language) -> Self {
         Self {
             version: current.version + 1,
-            ..Self::new(current.id, product)
+            ..Self::new(current.id, product, language)
         }
     }
 }
@@ -204,7 +219,7 @@ mod tests {
         let input = r#"{"sku": "TENT-1", "name": "Tent", "description": "For two", "category": "camping",
             "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"colour": "moss"}, "status": "active"}"#;
         let input: ProductInput = serde_json::from_str(input).unwrap();
-        let prepared = Prepared::new(Uuid::nil(), input.check().unwrap());
+        let prepared = Prepared::new(Uuid::nil(), input.check().unwrap(), Language::English);
         let hash = u128::from_be_bytes(prepared.content_hash);
         assert_eq!(format!("{hash:032x}"), "535a17c5d8587b63d7b2220358da4eb9");
     }

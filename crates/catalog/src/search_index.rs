@@ -1,12 +1,35 @@
-//! Builds the search index of a restored database, because backups do not contain it.
+//! Updates of the search index: for outdated products, and for a restored database, because backups do not contain it.
 
 use futures_util::future::BoxFuture;
 use rusqlite::Connection;
 use sqlx::PgConnection;
 use stanchion_store::StoreError;
 
-use crate::CatalogError;
 use crate::port::{postgres, sqlite};
+use crate::{Catalog, CatalogError};
+
+impl Catalog {
+    /// Counts the products that were indexed by an older release or with another language.
+    ///
+    /// # Errors
+    /// [`CatalogError::Store`].
+    pub async fn count_outdated(&self) -> Result<u64, CatalogError> {
+        let [lower, higher] = self.language().outdated_versions();
+        Ok(self.count_terms(lower).await? + self.count_terms(higher).await?)
+    }
+
+    /// Indexes up to `limit` outdated products again, and returns their number. Their revisions stay the same.
+    ///
+    /// # Errors
+    /// [`CatalogError::Store`].
+    pub async fn reindex(&self, limit: u32) -> Result<u64, CatalogError> {
+        let [lower, higher] = self.language().outdated_versions();
+        match self.rewrite_terms(lower, limit).await? {
+            0 => self.rewrite_terms(higher, limit).await,
+            count => Ok(count),
+        }
+    }
+}
 
 /// Builds the search index of a SQLite file.
 ///

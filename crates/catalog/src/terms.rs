@@ -3,8 +3,12 @@
 //! The text analysers of SQLite and PostgreSQL differ in word boundaries, accents and stemming. This module splits texts
 //! into words instead, so that a search gives the same result on both databases.
 //!
-//! A word is a sequence of letters and digits in lower case, without accents (Unicode NFKD without marks). In scripts
-//! without spaces, such as Chinese, each character is a word.
+//! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
+
+mod html;
+mod language;
+mod search;
+mod words;
 
 use std::collections::BTreeSet;
 
@@ -12,16 +16,16 @@ use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
 use crate::model::{AttributeValue, NewProduct, Scalar, Status};
+pub use language::Language;
+pub(crate) use language::RULES;
+pub(crate) use search::TIERS;
+pub use search::{Condition, Field, Search};
+use words::{Gap, Word, join, split};
 
-/// Largest length of a word, in characters. Longer words are cut.
-const MAX_WORD: usize = 40;
-/// Largest number of different words of a product in the index.
-const MAX_WORDS: usize = 1_000;
+/// Largest number of different terms in the name or the body. A `tsvector` has at most 1 MB.
+const MAX_TERMS: usize = 4_000;
 /// Largest length of a sort key, in characters. Products with equal sort keys are ordered by age.
 const MAX_SORT_KEY: usize = 100;
-
-/// Number of relevance tiers: matches in name, SKU or barcode, then other matches.
-pub(crate) const TIERS: u8 = 2;
 
 /// Entry of a product in the full-text index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,34 +34,142 @@ pub struct Terms {
     pub name: BTreeSet<String>,
     /// Further words, of description, category and text attributes.
     pub body: BTreeSet<String>,
-    /// One tag for each attribute value.
+    /// One tag for each attribute value, and for the whole name, SKU and barcode.
     pub tags: BTreeSet<String>,
+    /// Version of the rules and the language that gave these terms.
+    pub version: i64,
 }
 
 impl Terms {
-    pub(crate) fn of(product: &NewProduct) -> Self {
-        let name: BTreeSet<String> = words(&product.name)
-            .chain(words(&product.sku))
-            .chain(product.barcode.iter().flat_map(|barcode| words(barcode)))
-            .take(MAX_WORDS)
+    pub(crate) fn of(product: &NewProduct, language: Language) -> Self {
+        let attributes = product.attributes.iter();
+        let mut tags: BTreeSet<String> = attributes
+            .flat_map(|(name, value)| tags_of(name, value))
             .collect();
-        let texts = product
+        let [mut name, mut body] = [true, false].map(|is_name| Collector {
+            terms: BTreeSet::new(),
+            language,
+            is_name,
+        });
+        for code in product.barcode.iter().chain([&product.sku]) {
+            let words = split(code);
+            tags.insert(whole_tag(code, &words));
+            name.add_code(words);
+        }
+        let words = split(&product.name);
+        tags.insert(whole_tag(&product.name, &words));
+        name.add_text(&words);
+        let values = product
             .attributes
             .iter()
             .flat_map(|(_, value)| value.scalars());
-        let body = words(&product.description)
-            .chain(words(&product.category))
-            .chain(texts.filter_map(text_of).flat_map(words))
-            .filter(|word| !name.contains(word))
-            .take(MAX_WORDS)
-            .collect();
-        let tags = product
-            .attributes
-            .iter()
-            .flat_map(|(name, value)| tags_of(name, value))
-            .collect();
-        Self { name, body, tags }
+        let texts = [product.category.as_str(), &product.description];
+        for text in texts.into_iter().chain(values.filter_map(text_of)) {
+            if body.terms.len() < MAX_TERMS {
+                body.add_text(&split(&html::without_markup(text)));
+            }
+        }
+        for term in &name.terms {
+            body.terms.remove(term);
+        }
+        Self {
+            name: name.terms,
+            body: body.terms,
+            tags,
+            version: language.terms_version(),
+        }
     }
+}
+
+/// Terms of the name or of the body.
+struct Collector {
+    terms: BTreeSet<String>,
+    language: Language,
+    is_name: bool,
+}
+
+impl Collector {
+    fn add(&mut self, term: String) {
+        if self.terms.len() < MAX_TERMS {
+            self.terms.insert(term);
+        }
+    }
+
+    fn add_stems(&mut self, word: &str) {
+        for stem in self.language.stems(word) {
+            self.add(derived(&stem));
+        }
+    }
+
+    /// Adds a SKU or a barcode. The parts of its words would match unrelated numbers.
+    fn add_code(&mut self, words: Vec<Word>) {
+        self.add(derived(&join(&words)));
+        for pair in words.windows(2).filter(|pair| are_characters(pair)) {
+            self.add(join(pair));
+        }
+        for word in words {
+            self.add(word.text);
+        }
+    }
+
+    fn add_text(&mut self, words: &[Word]) {
+        for (at, word) in words.iter().enumerate() {
+            self.add_word(word.text.clone());
+            for part in word.parts() {
+                self.add_word(part.to_owned());
+            }
+            if let Some(pair) = words.get(at..at + 2) {
+                self.add_pair(pair);
+            }
+        }
+        let compounds = words.chunk_by(|word, next| next.gap < Gap::Space && word.can_join(next));
+        for compound in compounds.filter(|words| words.len() > 2) {
+            self.add_word(join(compound));
+        }
+    }
+
+    fn add_word(&mut self, word: String) {
+        self.add_stems(&word);
+        self.add(word);
+    }
+
+    /// Adds the joined form of two neighbours. All pairs of the body would double the size of the index.
+    fn add_pair(&mut self, pair: &[Word]) {
+        let (word, next) = (&pair[0], &pair[1]);
+        if are_characters(pair) {
+            self.add(join(pair));
+        } else if word.can_join(next) && next.gap < Gap::Space {
+            self.add_word(join(pair));
+        } else if word.can_join(next) && (self.is_name || word.digits_towards(next) == 1) {
+            let joined = join(pair);
+            self.add_stems(&joined);
+            self.add(derived(&joined));
+        }
+    }
+}
+
+fn are_characters(words: &[Word]) -> bool {
+    words.iter().all(|word| word.script.is_some())
+}
+
+/// Marks a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains the mark.
+fn derived(form: &str) -> String {
+    ["·", form].concat()
+}
+
+/// Tag for a whole text with these words. Only separators between numbers count.
+fn whole_tag(text: &str, words: &[Word]) -> String {
+    let mut whole = words
+        .first()
+        .map_or(text.trim(), |first| &first.text)
+        .to_owned();
+    for pair in words.windows(2) {
+        if pair[0].digits_towards(&pair[1]) == 2 {
+            whole.push(' ');
+        }
+        whole.push_str(&pair[1].text);
+    }
+    tag('e', &whole)
 }
 
 fn text_of(scalar: &Scalar) -> Option<&str> {
@@ -101,29 +213,9 @@ fn tag(space: char, text: &str) -> String {
     format!("{space}{}", &hash[..32])
 }
 
-/// Splits a text into words, in order and with repetitions.
-pub(crate) fn words(text: &str) -> impl Iterator<Item = String> {
-    let folded = fold(text);
-    let mut words = Vec::new();
-    let mut word = String::new();
-    for c in folded.chars() {
-        let is_word = is_written_without_spaces(c);
-        if (is_word || !c.is_alphanumeric()) && !word.is_empty() {
-            words.push(std::mem::take(&mut word));
-        }
-        if is_word {
-            words.push(c.to_string());
-        } else if c.is_alphanumeric() && word.chars().count() < MAX_WORD {
-            word.push(c);
-        }
-    }
-    if !word.is_empty() {
-        words.push(word);
-    }
-    words.into_iter()
-}
-
 /// Key for sorting by name, without case and accents.
+///
+/// It must not follow the folding of words: servers of all releases compute it for cursors, and compare it with stored keys.
 pub(crate) fn sort_key(name: &str) -> String {
     fold(name).chars().take(MAX_SORT_KEY).collect()
 }
@@ -140,67 +232,9 @@ fn fold(text: &str) -> String {
         .collect()
 }
 
-/// Whether a character belongs to Han, kana or Thai.
-fn is_written_without_spaces(c: char) -> bool {
-    matches!(u32::from(c), 0x0E00..=0x0E7F | 0x3040..=0x30FF | 0x3400..=0x4DBF | 0x4E00..=0x9FFF | 0xF900..=0xFAFF | 0x20000..=0x323AF)
-}
-
-/// Words of a search. Products must contain all of them. A word of at least two characters is a prefix: it also matches
-/// longer words.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Search {
-    words: Vec<(String, bool)>,
-}
-
-/// Largest number of words in a search.
-const MAX_SEARCH_WORDS: usize = 16;
-
-impl Search {
-    /// Splits a search text into words; `None` if it has too many.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        let mut found = Vec::new();
-        for word in words(text) {
-            let is_prefix = word.chars().nth(1).is_some();
-            if !found.contains(&(word.clone(), is_prefix)) {
-                found.push((word, is_prefix));
-            }
-        }
-        (found.len() <= MAX_SEARCH_WORDS).then_some(Self { words: found })
-    }
-
-    /// Whether the search has no words. It then matches no product.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.words.is_empty()
-    }
-
-    /// Iterates over the words. The flag is set for a prefix.
-    pub fn words(&self) -> impl Iterator<Item = (&str, bool)> {
-        self.words
-            .iter()
-            .map(|(word, is_prefix)| (word.as_str(), *is_prefix))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proptest::prelude::*;
-
-    fn all(text: &str) -> Vec<String> {
-        words(text).collect()
-    }
-
-    #[test]
-    fn case_accents_and_punctuation_are_ignored() {
-        assert_eq!(all("Crème-BRÛLÉE, Nº 5"), ["creme", "brulee", "no", "5"]);
-        assert_eq!(all("İstanbul straße ﬁne"), ["istanbul", "straße", "fine"]);
-    }
-
-    #[test]
-    fn scripts_without_spaces_have_one_word_per_character() {
-        assert_eq!(all("東京 tower2"), ["東", "京", "tower2"]);
-    }
 
     #[test]
     fn texts_numbers_and_booleans_have_different_tags() {
@@ -217,36 +251,11 @@ mod tests {
     }
 
     #[test]
-    fn a_barcode_is_a_word_of_the_first_tier() {
+    fn a_barcode_is_a_word_of_the_name() {
         let input = r#"{"sku": "TENT-1", "name": "Tent", "category": "camping", "barcode": "96385074",
             "price": {"amount": 14900, "currency": "EUR"}}"#;
         let input: crate::ProductInput = serde_json::from_str(input).unwrap();
-        let terms = Terms::of(&input.check().unwrap());
+        let terms = Terms::of(&input.check().unwrap(), Language::English);
         assert!(terms.name.contains("96385074"));
-    }
-
-    #[test]
-    fn a_search_with_too_many_words_is_rejected() {
-        let text = (0..17).map(|n| format!("w{n} ")).collect::<String>();
-        assert!(Search::parse(&text).is_none());
-        assert!(Search::parse("a a a a a a a a a a a a a a a a a a a").is_some());
-    }
-
-    proptest! {
-        #[test]
-        fn words_are_short_and_contain_no_syntax_of_the_index(text in ".{0,200}") {
-            for word in words(&text) {
-                prop_assert!(!word.is_empty());
-                prop_assert!(word.chars().count() <= MAX_WORD);
-                prop_assert!(word.chars().all(char::is_alphanumeric) || word.chars().count() == 1);
-                prop_assert!(!word.contains(['"', '\'', '\0', '\\', ' ', ':', '*']));
-            }
-        }
-
-        #[test]
-        fn splitting_words_again_changes_nothing(text in ".{0,100}") {
-            let once = all(&text);
-            prop_assert_eq!(all(&once.join(" ")), once);
-        }
     }
 }

@@ -57,7 +57,7 @@ impl Catalog {
         edit: Edit,
     ) -> Result<Option<Prepared>, CatalogError> {
         match (current, edit) {
-            (Some(current), edit) => edited(current, &Precondition::Exists, &edit),
+            (Some(current), edit) => edited(current, &Precondition::Exists, &edit, self.language()),
             (None, Edit::Replace(new)) => Ok(Some(self.prepare(*new))),
             (None, Edit::Patch(patch)) => {
                 let new = patch::apply(None, &patch).map_err(incomplete)?;

@@ -11,6 +11,8 @@ use crate::problem::{Problem, ProblemKind};
 
 /// Maximum number of tags in a header.
 const MAX_TAGS: usize = 64;
+/// Suffixes that Apache and Caddy add to the tag of a response that they compress.
+const CODINGS: [&str; 3] = ["-gzip", "-br", "-zstd"];
 /// Memory that is enough for the tag of a product.
 const USUAL_BYTES: usize = 48;
 
@@ -23,17 +25,8 @@ pub struct ETag(String);
 pub enum Tags {
     /// `*`, which matches any version.
     Any,
-    /// List of tags.
-    List(Vec<ListedTag>),
-}
-
-/// Tag in a list.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListedTag {
-    /// Whether the tag has the prefix `W/`.
-    pub weak: bool,
-    /// Text between the quotes.
-    pub opaque: String,
+    /// Texts between the quotes of the tags.
+    List(Vec<String>),
 }
 
 impl ETag {
@@ -95,20 +88,18 @@ impl Tags {
     pub fn has(&self, current: &ETag) -> bool {
         match self {
             Self::Any => true,
-            Self::List(tags) => tags.iter().any(|tag| tag.opaque == current.opaque()),
+            Self::List(tags) => tags.iter().any(|tag| tag == current.opaque()),
         }
     }
 
-    /// Tags for the strong comparison of `If-Match`; `None` for `*`. Weak tags never match.
+    /// Tags for `If-Match`; `None` for `*`.
+    ///
+    /// Weak tags count too, although RFC 9110 excludes them. A tag names a version and not bytes, and proxies weaken it when they compress.
     #[must_use]
-    pub fn strong(&self) -> Option<impl Iterator<Item = &str>> {
+    pub fn listed(&self) -> Option<impl Iterator<Item = &str>> {
         match self {
             Self::Any => None,
-            Self::List(tags) => Some(
-                tags.iter()
-                    .filter(|tag| !tag.weak)
-                    .map(|tag| tag.opaque.as_str()),
-            ),
+            Self::List(tags) => Some(tags.iter().map(String::as_str)),
         }
     }
 }
@@ -140,16 +131,13 @@ fn malformed(name: &HeaderName) -> Problem {
         .detail(format!("`{name}` must be `*` or a list of entity tags"))
 }
 
-fn parse_list(mut text: &str, tags: &mut Vec<ListedTag>) -> Option<()> {
+fn parse_list(mut text: &str, tags: &mut Vec<String>) -> Option<()> {
     loop {
         text = text.trim_start_matches([' ', '\t', ',']);
         if text.is_empty() {
             return Some(());
         }
-        let (weak, rest) = match text.strip_prefix("W/") {
-            Some(rest) => (true, rest),
-            None => (false, text),
-        };
+        let rest = text.strip_prefix("W/").unwrap_or(text);
         let (opaque, rest) = rest.strip_prefix('"')?.split_once('"')?;
         let valid = opaque
             .bytes()
@@ -158,10 +146,10 @@ fn parse_list(mut text: &str, tags: &mut Vec<ListedTag>) -> Option<()> {
         if !valid || !(rest.is_empty() || rest.starts_with(',')) || tags.len() == MAX_TAGS {
             return None;
         }
-        tags.push(ListedTag {
-            weak,
-            opaque: opaque.to_owned(),
-        });
+        let original = CODINGS
+            .iter()
+            .find_map(|coding| opaque.strip_suffix(coding));
+        tags.push(original.unwrap_or(opaque).to_owned());
         text = rest;
     }
 }
@@ -191,17 +179,16 @@ mod tests {
         let Ok(Some(Tags::List(tags))) = read(&["\"x\", W/\"y,z\" ", ",\"a1\""]) else {
             panic!()
         };
-        assert_eq!(
-            tags.iter().map(|tag| &*tag.opaque).collect::<Vec<_>>(),
-            ["x", "y,z", "a1"]
-        );
+        assert_eq!(tags, ["x", "y,z", "a1"]);
     }
 
     #[test]
-    fn a_weak_tag_matches_weakly_and_never_strongly() {
-        let tags = read(&["W/\"a1\""]).unwrap().unwrap();
-        assert!(tags.has(&tag()));
-        assert_eq!(tags.strong().unwrap().count(), 0);
+    fn a_tag_matches_after_a_proxy_has_compressed_the_response() {
+        for field in ["W/\"a1\"", "\"a1-gzip\"", "W/\"a1-br\""] {
+            let tags = read(&[field]).unwrap().unwrap();
+            assert!(tags.has(&tag()));
+            assert!(tags.listed().unwrap().eq(["a1"]));
+        }
     }
 
     #[test]

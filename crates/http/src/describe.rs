@@ -1,5 +1,6 @@
 //! Common parts of the OpenAPI document.
 
+mod generators;
 mod headers;
 mod problems;
 
@@ -7,12 +8,14 @@ use utoipa::OpenApi as _;
 use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{Components, InfoBuilder, License, OpenApi};
+use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, Server};
 
 use crate::auth::Access;
+use crate::endpoints::products::import::ImportLine;
 use crate::envelope::RouteKind;
 use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
 
+pub(crate) use generators::adapt_to_generators;
 pub(crate) use headers::{IdempotencyKey, IfMatch};
 pub(crate) use problems::{
     CancelProblems, ChangeFeedProblems, ChangeProblems, CheckProblems, ClaimProblems,
@@ -27,17 +30,20 @@ const DESCRIPTION: &str = "A product catalogue. Errors have the media type `appl
      an explanation. All responses have the header `X-Request-Id`.";
 
 #[derive(utoipa::OpenApi)]
-#[openapi(components(schemas(ProblemSchema, FieldProblem)))]
+#[openapi(components(schemas(ProblemSchema, FieldProblem, ImportLine)))]
 struct Base;
 
 /// Creates the document without operations.
 pub(crate) fn document() -> OpenApi {
     let mut document = Base::openapi();
+    let mut license = License::new("Apache-2.0");
+    license.identifier = Some(license.name.clone());
+    document.servers = Some(vec![Server::new("/")]);
     document.info = InfoBuilder::new()
         .title("Stanchion")
         .version(env!("CARGO_PKG_VERSION"))
         .description(Some(DESCRIPTION))
-        .license(Some(License::new("Apache-2.0")))
+        .license(Some(license))
         .build();
     let scheme = Http::builder()
         .scheme(HttpAuthScheme::Bearer)

@@ -186,10 +186,10 @@ impl<S: Send + Sync> FromRequestParts<S> for Parameters {
         let bad = |why: &str| Problem::new(ProblemKind::BadRequest).detail(why);
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
             .map_err(|_| bad("the query string is invalid"))?;
-        // PostgreSQL cannot store NUL characters.
+        // PostgreSQL cannot store NUL characters. It gets only the words of a search text.
         if pairs
             .iter()
-            .any(|(name, value)| name.contains('\0') || value.contains('\0'))
+            .any(|(name, value)| name.contains('\0') || (name != "q" && value.contains('\0')))
         {
             return Err(bad("the query contains a NUL character"));
         }

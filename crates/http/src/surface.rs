@@ -146,7 +146,8 @@ const METRICS_ACCESS: Access = Access::Key(Scope::MetricsRead);
 /// Returns the OpenAPI 3.1 document of all routes as JSON.
 #[must_use]
 pub fn openapi() -> String {
-    let (_, document, _) = all_routes().finish();
+    let (_, mut document, _) = all_routes().finish();
+    crate::describe::adapt_to_generators(&mut document);
     document.to_pretty_json().unwrap_or_default() + "\n"
 }
 

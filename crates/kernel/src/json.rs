@@ -1,13 +1,16 @@
 //! Errors of JSON documents in the terms of JSON.
 
+mod strict;
+
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::error::Category;
 use serde_path_to_error::{Path, Segment};
+
+use strict::Strict;
 
 /// Message for a missing member.
 pub const REQUIRED: &str = "is required";
@@ -33,32 +36,40 @@ pub enum JsonError {
     },
 }
 
-/// Parses a document.
+/// Parses a document. A struct must be an object, and an enum without a tag attribute must be a string.
 ///
 /// # Errors
 /// [`JsonError`] if the text is not a JSON document, or does not match `T`.
 pub fn from_slice<T: DeserializeOwned>(text: &[u8]) -> Result<T, JsonError> {
-    serde_json::from_slice(text).map_err(|error| {
-        // Only errors need the path, which takes time.
-        let mut deserializer = serde_json::Deserializer::from_slice(text);
-        if error.is_data()
-            && let Err(error) = serde_path_to_error::deserialize::<_, T>(&mut deserializer)
-        {
-            return JsonError::new(error.inner(), error.path());
-        }
-        // A number instead of an enum is reported like a syntax error.
-        let document = serde_json::from_slice(text).ok();
-        let converted = document.and_then(|document| from_value::<T>(document).err());
-        converted.unwrap_or_else(|| JsonError::syntax(&error))
-    })
+    let mut parser = serde_json::Deserializer::from_slice(text);
+    let parsed = T::deserialize(Strict(&mut parser));
+    parsed
+        .and_then(|value| parser.end().map(|()| value))
+        .map_err(|error| {
+            // Only errors need the path, which takes time.
+            let mut parser = serde_json::Deserializer::from_slice(text);
+            match serde_path_to_error::deserialize::<_, T>(Strict(&mut parser)) {
+                Err(error) => JsonError::new(error.inner(), error.path()),
+                Ok(_) => JsonError::syntax(&error),
+            }
+        })
+}
+
+/// Removes members from a document, if it is an object.
+#[must_use]
+pub fn without(mut document: Value, names: &[&str]) -> Value {
+    if let Some(members) = document.as_object_mut() {
+        members.retain(|name, _| !names.contains(&name.as_str()));
+    }
+    document
 }
 
 /// Converts a document to `T`.
 ///
 /// # Errors
 /// [`JsonError::Value`] if the document does not match `T`.
-pub fn from_value<T: for<'de> Deserialize<'de>>(document: Value) -> Result<T, JsonError> {
-    serde_path_to_error::deserialize(document)
+pub fn from_value<T: DeserializeOwned>(document: &Value) -> Result<T, JsonError> {
+    serde_path_to_error::deserialize(Strict(document))
         .map_err(|error| JsonError::new(error.inner(), error.path()))
 }
 
@@ -88,6 +99,7 @@ impl JsonError {
             Some((found, expected)) if found.starts_with("unknown field ") => {
                 format!("is unknown, expected {expected}")
             }
+            _ if text.starts_with("unknown field ") => "is unknown".to_owned(),
             _ => {
                 let (problem, name) = text.split_once(" field `").unwrap_or_default();
                 let message = match problem {
@@ -157,7 +169,8 @@ fn json_type(name: &str) -> Cow<'static, str> {
         "a sequence" => "an array".into(),
         "a map" => "an object".into(),
         _ if name.starts_with("struct ") => "an object".into(),
-        "string or map" => "a string".into(),
+        _ if name.starts_with("a nonzero ") => "an integer other than 0".into(),
+        _ if name.starts_with("a tuple ") || name.starts_with("tuple struct ") => "an array".into(),
         _ => name.to_owned().into(),
     }
 }
@@ -165,6 +178,8 @@ fn json_type(name: &str) -> Cow<'static, str> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+
+    use serde::Deserialize;
 
     use super::*;
 
@@ -176,6 +191,7 @@ mod tests {
         size: Option<Size>,
         #[serde(default)]
         labels: BTreeMap<String, Vec<f64>>,
+        inner: Option<Vec<Parcel>>,
     }
 
     #[derive(Debug, PartialEq, Deserialize)]
@@ -185,44 +201,58 @@ mod tests {
         Large,
     }
 
+    /// Documents with the pointers and messages of their errors.
+    const INVALID: &[(&str, &str, &str)] = &[
+        (
+            r#"{"weight":"x"}"#,
+            "/weight",
+            "must be an integer from 0 to 255",
+        ),
+        (
+            r#"{"weight":-1}"#,
+            "/weight",
+            "must be an integer from 0 to 255",
+        ),
+        (
+            r#"{"weight":1,"size":"huge"}"#,
+            "/size",
+            "must be `small` or `large`",
+        ),
+        (r#"{"weight":1,"size":7}"#, "/size", "must be a string"),
+        (
+            r#"{"weight":1,"labels":{"a/b":[0,"1"]}}"#,
+            "/labels/a~1b/1",
+            "must be a number",
+        ),
+        (
+            r#"{"weight":1,"labels":{"a":1}}"#,
+            "/labels/a",
+            "must be an array",
+        ),
+        (r#"{"weight":1,"labels":1}"#, "/labels", "must be an object"),
+        ("{}", "/weight", "is required"),
+        (
+            r#"{"weight":1,"colour":7}"#,
+            "/colour",
+            "is unknown, expected one of `weight`, `size`, `labels`, `inner`",
+        ),
+        ("[1]", "", "must be an object"),
+        (
+            r#"{"weight":1,"inner":[[1]]}"#,
+            "/inner/0",
+            "must be an object",
+        ),
+        (
+            r#"{"weight":1,"size":{"small":null}}"#,
+            "/size",
+            "must be a string",
+        ),
+        ("7", "", "must be an object"),
+    ];
+
     #[test]
     fn errors_name_members_and_json_types() {
-        for (text, pointer, message) in [
-            (
-                r#"{"weight":"x"}"#,
-                "/weight",
-                "must be an integer from 0 to 255",
-            ),
-            (
-                r#"{"weight":-1}"#,
-                "/weight",
-                "must be an integer from 0 to 255",
-            ),
-            (
-                r#"{"weight":1,"size":"huge"}"#,
-                "/size",
-                "must be `small` or `large`",
-            ),
-            (r#"{"weight":1,"size":7}"#, "/size", "must be a string"),
-            (
-                r#"{"weight":1,"labels":{"a/b":[0,"1"]}}"#,
-                "/labels/a~1b/1",
-                "must be a number",
-            ),
-            (
-                r#"{"weight":1,"labels":{"a":1}}"#,
-                "/labels/a",
-                "must be an array",
-            ),
-            (r#"{"weight":1,"labels":1}"#, "/labels", "must be an object"),
-            ("{}", "/weight", "is required"),
-            (
-                r#"{"weight":1,"colour":7}"#,
-                "/colour",
-                "is unknown, expected one of `weight`, `size`, `labels`",
-            ),
-            ("7", "", "must be an object"),
-        ] {
+        for &(text, pointer, message) in INVALID {
             let expected = JsonError::Value {
                 pointer: pointer.to_owned(),
                 message: message.to_owned(),
@@ -230,7 +260,7 @@ mod tests {
             let parsed = from_slice::<Parcel>(text.as_bytes());
             assert_eq!(parsed.as_ref(), Err(&expected), "{text}");
             let document = serde_json::from_str(text).unwrap();
-            assert_eq!(from_value::<Parcel>(document), parsed, "{text}");
+            assert_eq!(from_value::<Parcel>(&document), parsed, "{text}");
         }
         let duplicate = from_slice::<Parcel>(br#"{"weight":1,"weight":1}"#).unwrap_err();
         let expected = JsonError::Value {

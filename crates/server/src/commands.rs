@@ -25,6 +25,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use serde::Serialize;
+use stanchion_catalog::Catalog;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::Store;
 
@@ -58,6 +59,11 @@ impl Session {
             ids,
             stores: Mutex::default(),
         }
+    }
+
+    /// Opens the catalogue with the configured language.
+    pub(crate) fn catalog(&self, store: &Store) -> Catalog {
+        Catalog::with_language(store, self.ids.clone(), self.config.catalog.language)
     }
 
     /// Closes a database at the end of the command, also after an error.

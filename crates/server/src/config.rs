@@ -5,6 +5,7 @@
 //! generated from these definitions.
 
 mod cache;
+mod catalog;
 mod conflicts;
 mod database;
 mod draft;
@@ -28,6 +29,7 @@ use stanchion_http::{AuthConfig, HttpConfig};
 use stanchion_kernel::settings::{Key, redact};
 
 pub use cache::{CacheSection, PolicyWord};
+pub use catalog::CatalogSection;
 pub use database::{DatabaseSection, PoolerWord};
 pub use draft::Draft;
 pub use error::{ConfigError, Finding};
@@ -57,6 +59,8 @@ pub struct Config {
     pub guard: GuardSection,
     /// The change feed.
     pub feed: FeedSection,
+    /// Products and their search.
+    pub catalog: CatalogSection,
     /// The cache of products and lists.
     pub cache: CacheSection,
     /// Stock and reservations.
@@ -91,6 +95,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         LimiterSection::KEYS,
         GuardSection::KEYS,
         FeedSection::KEYS,
+        CatalogSection::KEYS,
         CacheSection::KEYS,
         StockSection::KEYS,
         JobsSection::KEYS,

@@ -14,6 +14,7 @@ pub(crate) mod limits;
 pub(crate) mod peers;
 pub(crate) mod pictures;
 pub(crate) mod popularity;
+mod search_index;
 pub(crate) mod stock;
 pub(crate) mod surface;
 pub(crate) mod upkeep;

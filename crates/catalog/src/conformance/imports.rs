@@ -3,6 +3,7 @@ use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::{Subject, active, product, product_with};
+use crate::EarlierLine;
 use crate::import::{ImportEvent, ImportOptions, ImportSummary, Reason};
 use crate::model::{Product, Status};
 use crate::port::{Edit, Precondition};
@@ -155,7 +156,7 @@ pub(super) async fn a_line_with_a_new_sku_must_be_complete(subject: Subject) {
     assert_eq!((summary.created, summary.failed), (0, 1));
     assert_eq!(
         bad[0].1.to_string(),
-        "/name is required, because no product has this SKU"
+        "/name is required, because no product has this SKU; /category is required, because no product has this SKU"
     );
     assert!(subject.skus(&active()).await.is_empty());
 }
@@ -179,7 +180,10 @@ pub(super) async fn a_second_line_with_a_sku_is_reported(subject: Subject) {
     let text = [line("A", "First"), line("B", "Other"), line("A", "Second")].join("\n");
     let (summary, bad) = import(&subject, text).await;
     assert_eq!((summary.created, summary.failed), (2, 1));
-    assert_eq!(bad, [(3, Reason::DuplicateSku { first_line: 1 })]);
+    assert_eq!(
+        bad,
+        [(3, Reason::DuplicateSku(EarlierLine { first_line: 1 }))]
+    );
     assert_eq!(bad[0].1.to_string(), "has the same SKU as line 1");
     assert_eq!(stored(&subject, "A").await.name, "First");
 }
@@ -196,7 +200,7 @@ pub(super) async fn a_valid_line_replaces_earlier_ones_with_errors(subject: Subj
     .join("\n");
     let (summary, bad) = import(&subject, text).await;
     assert_eq!((summary.lines, summary.created, summary.failed), (6, 2, 4));
-    let duplicate = |first_line| Reason::DuplicateSku { first_line };
+    let duplicate = |first_line| Reason::DuplicateSku(EarlierLine { first_line });
     assert_eq!(bad[2..], [(5, duplicate(4)), (6, duplicate(3))]);
     assert_eq!(stored(&subject, "A").await.name, "Good");
 }
@@ -206,7 +210,7 @@ pub(super) async fn errors_name_members_and_types_of_json(subject: Subject) {
         "sku;name;price",
         "{\"sku\":\"A\",}",
         r#"{"sku":7}"#,
-        r#"{"sku":"A","price":{"amount":"5"}}"#,
+        r#"{"sku":"A","name":"A","category":"a","price":{"amount":"5","currency":"EUR"}}"#,
         r#"{"sku":"B","name":"B","name":"C"}"#,
     ]
     .join("\n");
@@ -222,6 +226,41 @@ pub(super) async fn errors_name_members_and_types_of_json(subject: Subject) {
             "/name is a duplicate",
         ]
     );
+}
+
+pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
+    let members = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"colour":1,"barcode":"1""#;
+    let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /colour /name /price";
+    for (replace, sku, more) in [
+        (false, "\"A\"", ""),
+        (true, "\"A\"", ""),
+        (false, "7", " /sku"),
+    ] {
+        let options = ImportOptions {
+            replace,
+            ..ImportOptions::default()
+        };
+        let (_, bad) = import_with(&subject, format!("{{\"sku\":{sku},{members}}}"), options).await;
+        let [(1, Reason::Invalid(errors))] = &bad[..] else {
+            panic!("{bad:?}")
+        };
+        let mut pointers: Vec<&str> = errors.iter().map(|error| &*error.pointer).collect();
+        pointers.sort_unstable();
+        assert_eq!(pointers.join(" "), [all, more].concat());
+    }
+}
+
+pub(super) async fn a_complete_product_can_be_imported(subject: Subject) {
+    tent(&subject).await;
+    let line = serde_json::to_string(&stored(&subject, "TENT").await).expect("JSON");
+    for replace in [false, true] {
+        let options = ImportOptions {
+            replace,
+            ..ImportOptions::default()
+        };
+        let (summary, bad) = import_with(&subject, line.clone(), options).await;
+        assert_eq!(summary.unchanged, 1, "{bad:?}");
+    }
 }
 
 pub(super) async fn the_last_of_several_allowed_lines_with_a_sku_wins(subject: Subject) {
@@ -258,7 +297,7 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     deleted.expect("deleted");
     subject.create(product("CREATED", "Edited")).await;
 
-    let next = |old: &Product| Prepared::next(old, product(&old.sku, "New"));
+    let next = |old: &Product| Prepared::next(old, product(&old.sku, "New"), catalog.language());
     let new = catalog.prepare(product("CREATED", "New"));
     // The databases detect these cases in different ways, so that each one is written alone.
     for stale in read[..3].iter().map(next).chain([new]) {

@@ -67,14 +67,16 @@ pub(super) async fn a_sku_belongs_to_one_live_product(subject: Subject) {
     let first = subject.create(product("A-1", "First")).await;
     let second = subject.create(product("A-2", "Second")).await;
     let again = subject.catalog.create(None, product("A-1", "Again")).await;
-    assert!(matches!(again, Err(CatalogError::SkuTaken { sku }) if sku == "A-1"));
+    assert!(
+        matches!(again, Err(CatalogError::SkuTaken { sku, id }) if sku == "A-1" && id == Some(first.id))
+    );
     let edit = Edit::Replace(Box::new(product("A-1", "Second")));
     let moved = subject
         .catalog
         .update(None, second.id, &Precondition::Exists, edit)
         .await;
     assert!(
-        matches!(moved, Err(CatalogError::SkuTaken { .. })),
+        matches!(moved, Err(CatalogError::SkuTaken { id, .. }) if id == Some(first.id)),
         "{moved:?}"
     );
     assert_eq!(

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use super::seen::MAX_SKUS;
 use super::unique::UniqueMembers;
 use crate::CatalogError;
-use crate::model::{FieldError, ProductInput, check_sku};
+use crate::model::{FieldError, NewProduct, Product, check_sku};
 use crate::port::Edit;
 
 /// A line with errors.
@@ -32,12 +32,16 @@ pub enum Reason {
     /// The product has invalid fields.
     Invalid(Vec<FieldError>),
     /// An earlier line has the same SKU.
-    DuplicateSku {
-        /// Number of the earlier line.
-        first_line: u64,
-    },
+    DuplicateSku(EarlierLine),
     /// The imports of this server have too many SKUs to find duplicates.
     TooManySkus,
+}
+
+/// An earlier line of an import.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct EarlierLine {
+    /// Line number, from 1.
+    pub first_line: u64,
 }
 
 impl fmt::Display for Reason {
@@ -53,7 +57,9 @@ impl fmt::Display for Reason {
                 }
                 Ok(())
             }
-            Self::DuplicateSku { first_line } => write!(f, "has the same SKU as line {first_line}"),
+            Self::DuplicateSku(EarlierLine { first_line }) => {
+                write!(f, "has the same SKU as line {first_line}")
+            }
             Self::TooManySkus => write!(
                 f,
                 "cannot be compared with the other lines, because the imports of this server have {MAX_SKUS} SKUs: split the \
@@ -92,9 +98,23 @@ impl SkuLine {
             let reason = "each line must be a JSON object (NDJSON)";
             return Err(Reason::NotAProduct(reason.to_owned()));
         }
-        let Named { sku } = json::from_slice(text.as_bytes()).map_err(CatalogError::from)?;
-        check_sku(&sku).map_err(Reason::Invalid)?;
-        Ok(Self { number, sku, text })
+        let named = json::from_slice(text.as_bytes()).map_err(CatalogError::from);
+        let mut errors = match named {
+            Ok(Named { sku }) => match check_sku(&sku) {
+                Ok(()) => return Ok(Self { number, sku, text }),
+                Err(errors) => errors,
+            },
+            Err(CatalogError::Invalid(errors)) => errors,
+            Err(error) => return Err(error.into()),
+        };
+        if let Ok(patch) = members(&text)
+            && let Err(CatalogError::Invalid(mut others)) = crate::patch::apply(None, &patch)
+        {
+            // Without a SKU it is unknown whether the line must be complete.
+            others.retain(|error| error.pointer != "/sku" && error.message != json::REQUIRED);
+            errors.extend(others);
+        }
+        Err(Reason::Invalid(errors))
     }
 
     /// Reports an error of this line.
@@ -107,14 +127,19 @@ impl SkuLine {
 
     /// The edit of the product with this SKU: a merge patch, or with `replace` the complete product.
     pub(super) fn edit(&self, replace: bool) -> Result<Edit, CatalogError> {
+        let document = members(&self.text)?;
         if replace {
-            let product: ProductInput = json::from_slice(self.text.as_bytes())?;
-            let product = product.check().map_err(CatalogError::Invalid)?;
+            let product = NewProduct::from_json(document)?;
             return Ok(Edit::Replace(Box::new(product)));
         }
-        let UniqueMembers(patch) = json::from_slice(self.text.as_bytes())?;
-        Ok(Edit::Patch(patch))
+        Ok(Edit::Patch(document))
     }
+}
+
+/// Parses the members that clients set.
+fn members(line: &str) -> Result<serde_json::Value, CatalogError> {
+    let UniqueMembers(document) = json::from_slice(line.as_bytes())?;
+    Ok(json::without(document, Product::READ_ONLY))
 }
 
 /// Parses one line of an import: a merge patch, or with `replace` a complete product.

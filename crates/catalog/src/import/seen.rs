@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::line::Reason;
+use crate::EarlierLine;
 
 /// Largest number of SKUs that all imports of a process compare at the same time. They take up to 450 MB of memory.
 pub(crate) const MAX_SKUS: usize = 10_000_000;
@@ -63,9 +64,9 @@ impl SeenSkus {
         let mut skus = self.lock();
         let hash = skus.hash(sku);
         match skus.first_lines.get(&hash) {
-            Some(first @ 1..) => Err(Reason::DuplicateSku {
+            Some(first @ 1..) => Err(Reason::DuplicateSku(EarlierLine {
                 first_line: u64::from(*first),
-            }),
+            })),
             _ => {
                 skus.first_lines.insert(hash, number(line));
                 Ok(())

@@ -6,9 +6,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-/// Properties of a product, sorted by name.
+/// Properties of a product, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
-#[schema(value_type = BTreeMap<String, AttributeValue>, example = json!({"colour": "moss", "weight_g": 420}))]
+// The values have no schema, because generated clients for Java and Python fail on unions with arrays.
+#[schema(value_type = BTreeMap<String, Value>, example = json!({"colour": "moss", "weight_g": 420}))]
 pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 
 /// Attributes of a stored product as JSON text. Responses contain this text, so that most reads do not parse it.
@@ -17,7 +18,7 @@ pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 pub struct AttributesJson(Box<RawValue>);
 
 /// Value of an attribute.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum AttributeValue {
     /// A single value.
@@ -27,7 +28,7 @@ pub enum AttributeValue {
 }
 
 /// A text, a number or a boolean. Numbers without a fraction are integers, so that each number has one text form.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Scalar {
     /// A boolean.
@@ -182,7 +183,7 @@ impl<'de> Deserialize<'de> for Scalar {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match deserializer.deserialize_any(ValueVisitor)? {
             Parsed::One(scalar) => Ok(scalar),
-            Parsed::Many(_) => Err(de::Error::custom("a list cannot contain a list")),
+            Parsed::Many(_) => Err(de::Error::custom("must be a string, a number or a boolean")),
         }
     }
 }
@@ -198,7 +199,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
     type Value = Parsed;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a text, a number, a boolean or a list of these")
+        f.write_str("a string, a number, a boolean or an array of these")
     }
 
     fn visit_bool<E: de::Error>(self, value: bool) -> Result<Parsed, E> {
@@ -222,7 +223,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
         let exact = (value as f64 as u64 == value).then_some(value as f64);
         exact
             .map(|value| Parsed::One(Scalar::Decimal(value)))
-            .ok_or_else(|| E::custom("an integer that does not fit into 64 bits with a sign"))
+            .ok_or_else(|| E::custom("must be a 64-bit integer"))
     }
 
     fn visit_f64<E: de::Error>(self, value: f64) -> Result<Parsed, E> {
@@ -243,7 +244,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
         let mut scalars = Vec::new();
         while let Some(scalar) = seq.next_element()? {
             if scalars.len() == super::input::MAX_LIST {
-                return Err(de::Error::custom("a list must have at most 64 values"));
+                return Err(de::Error::custom("must have at most 64 values"));
             }
             scalars.push(scalar);
         }

@@ -20,13 +20,16 @@ const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// Largest weight in grams: 1,000 tonnes.
 const MAX_WEIGHT: i64 = 1_000_000_000;
 /// Largest number of attributes.
-const MAX_ATTRIBUTES: usize = 64;
+pub(super) const MAX_ATTRIBUTES: usize = 64;
 /// Largest length of an attribute name, in characters.
 const MAX_ATTRIBUTE_NAME: usize = 64;
 /// Largest length of a text in an attribute, in characters.
 const MAX_ATTRIBUTE_TEXT: usize = 1_000;
 /// Largest number of values in a list.
 pub(super) const MAX_LIST: usize = 64;
+
+pub(super) const TOO_MANY_ATTRIBUTES: &str = "must have at most 64 members";
+pub(crate) const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
 
 /// Fields that clients set: the body of a request or a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -47,7 +50,7 @@ pub struct ProductInput<A = Attributes> {
     pub category: String,
     /// Price.
     pub price: PriceInput,
-    /// At most 64 further properties. Names have letters, digits, `_`, `-` and `.`. Values are texts, numbers, booleans or lists.
+    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are texts, numbers, booleans or lists.
     #[serde(default)]
     #[schema(value_type = Attributes)]
     pub attributes: A,
@@ -207,14 +210,13 @@ fn longer_than(text: &str, most: usize) -> bool {
 
 fn check_attributes(errors: &mut Vec<FieldError>, attributes: &Attributes) {
     if attributes.len() > MAX_ATTRIBUTES {
-        reject(errors, "/attributes", "must have at most 64 members");
+        reject(errors, "/attributes", TOO_MANY_ATTRIBUTES);
         return;
     }
     for (name, value) in attributes.iter() {
         let pointer = || format!("/attributes/{}", name.replace('~', "~0").replace('/', "~1"));
         if !is_attribute_name(name) {
-            let message = "must have a name of 1 to 64 ASCII letters, digits, `_`, `-` and `.`";
-            reject(errors, &pointer(), message);
+            reject(errors, &pointer(), ATTRIBUTE_NAME_RULE);
             continue;
         }
         for scalar in value.scalars() {
@@ -225,12 +227,12 @@ fn check_attributes(errors: &mut Vec<FieldError>, attributes: &Attributes) {
     }
 }
 
-/// Whether `name` is a valid name for an attribute.
+/// Whether `name` is a valid name for an attribute. A colon separates it from the value in a filter.
 pub(crate) fn is_attribute_name(name: &str) -> bool {
-    (1..=MAX_ATTRIBUTE_NAME).contains(&name.len())
-        && name
-            .bytes()
-            .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'.'))
+    !name.is_empty()
+        && !longer_than(name, MAX_ATTRIBUTE_NAME)
+        && name.trim() == name
+        && !name.contains(|c: char| c == ':' || c.is_control())
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::model::{ProductInput, Status};
 use crate::port::View;
 use crate::query::{CheckedQuery, ListQuery, Sort};
 use crate::row::Prepared;
-use crate::{Catalog, MIGRATIONS};
+use crate::{Catalog, Language, MIGRATIONS};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Store, StoreConfig};
 
@@ -85,7 +85,7 @@ pub(crate) fn ordered() -> Vec<(CheckedQuery, &'static str)> {
             "products_by_popularity_in_category",
         ),
     ]
-    .map(|(query, index)| (query.check().unwrap(), index))
+    .map(|(query, index)| (query.check(Language::English).unwrap(), index))
     .into()
 }
 
@@ -106,6 +106,6 @@ pub(crate) fn matched() -> Vec<CheckedQuery> {
         search("word777", Sort::Popular),
         search("thing 7919", Sort::Relevance),
     ]
-    .map(|query| query.check().unwrap())
+    .map(|query| query.check(Language::English).unwrap())
     .into()
 }

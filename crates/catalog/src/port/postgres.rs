@@ -16,10 +16,10 @@ use sqlx::{Decode, PgConnection, Row as _, Type};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Postgres, Statement, Store, StoreError, Tx, TxKind};
 
-use crate::CatalogError;
 use crate::model::Product;
 use crate::query::SizeLimit;
 use crate::row::{Column, ProductRow, read_product};
+use crate::{CatalogError, Language};
 use common_searches::CommonSearches;
 pub(crate) use search_index::build as build_search_index;
 
@@ -28,6 +28,7 @@ pub(crate) use search_index::build as build_search_index;
 pub(crate) struct PostgresCatalog {
     store: Store,
     postgres: Postgres,
+    language: Language,
     common_searches: CommonSearches,
 }
 
@@ -42,10 +43,11 @@ const ATTEMPTS: u32 = 5;
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
 impl PostgresCatalog {
-    pub(crate) fn new(store: Store, postgres: Postgres) -> Self {
+    pub(crate) fn new(store: Store, postgres: Postgres, language: Language) -> Self {
         Self {
             store,
             postgres,
+            language,
             common_searches: CommonSearches::default(),
         }
     }

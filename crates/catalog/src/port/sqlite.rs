@@ -11,8 +11,8 @@ use sqlx::{Decode, Type};
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Sqlite, Statement, Tx, TxKind};
 
-use crate::CatalogError;
 use crate::row::{Column, ProductRow};
+use crate::{CatalogError, Language};
 pub(crate) use search_index::build as build_search_index;
 
 /// The catalogue in a SQLite file.
@@ -20,11 +20,16 @@ pub(crate) use search_index::build as build_search_index;
 pub(crate) struct SqliteCatalog {
     sqlite: Sqlite,
     clock: Clock,
+    language: Language,
 }
 
 impl SqliteCatalog {
-    pub(crate) fn new(sqlite: Sqlite, clock: Clock) -> Self {
-        Self { sqlite, clock }
+    pub(crate) fn new(sqlite: Sqlite, clock: Clock, language: Language) -> Self {
+        Self {
+            sqlite,
+            clock,
+            language,
+        }
     }
 
     /// Runs a write in the caller's transaction, or in the next transaction of the writer thread.

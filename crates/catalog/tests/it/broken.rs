@@ -1,5 +1,6 @@
 //! Faulty backends. The conformance suite must reject each fault with the named case.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -7,11 +8,11 @@ use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::port::{
-    CheckedQuery, Listed, PicturePort, Port, Position, Prepared, RowKey, View, ViewPort,
+    CheckedQuery, IndexPort, Listed, PicturePort, Port, Position, Prepared, RowKey, View, ViewPort,
 };
 use stanchion_catalog::{
-    AddedPicture, Catalog, CatalogError, Category, Edit, ImportOptions, NewPicture, Picture,
-    PictureState, Precondition, Product, Rendition, Revision, RowState, Status,
+    AddedPicture, Catalog, CatalogError, Category, Edit, ImportOptions, Language, NewPicture,
+    Picture, PictureState, Precondition, Product, Rendition, Revision, RowState, Status,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{StoreError, Tx};
@@ -295,6 +296,25 @@ impl PicturePort for Faulty {
 
     async fn forget_picture(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError> {
         self.inner.forget_picture(tx, id).await
+    }
+}
+
+#[async_trait]
+impl IndexPort for Faulty {
+    fn language(&self) -> Language {
+        self.inner.language()
+    }
+
+    async fn count_terms(&self, versions: RangeInclusive<i64>) -> Result<u64, CatalogError> {
+        self.inner.count_terms(versions).await
+    }
+
+    async fn rewrite_terms(
+        &self,
+        versions: RangeInclusive<i64>,
+        limit: u32,
+    ) -> Result<u64, CatalogError> {
+        self.inner.rewrite_terms(versions, limit).await
     }
 }
 

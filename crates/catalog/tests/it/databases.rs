@@ -50,3 +50,10 @@ async fn subject(store: Store) -> Subject {
     let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
     Subject { store, catalog }
 }
+
+/// Opens the same catalogue with a language.
+pub(crate) fn in_language(subject: &Subject, language: &str) -> Catalog {
+    let ids = Ids::new(Clock::system(), Entropy::system());
+    let language = serde_json::from_value(language.into()).unwrap();
+    Catalog::with_language(&subject.store, ids, language)
+}

@@ -16,4 +16,6 @@ mod broken;
 mod databases;
 mod postgres;
 mod real_products;
+mod reindex;
+mod relevance;
 mod sqlite;

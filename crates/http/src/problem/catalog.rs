@@ -26,9 +26,9 @@ impl Problem {
                     .detail(format!("the current version is {}", current.version))
                     .with("current_version", current.version)
             }
-            CatalogError::SkuTaken { sku } => {
-                Self::new(ProblemKind::SkuTaken).with("sku", sku.clone())
-            }
+            CatalogError::SkuTaken { sku, id } => Self::new(ProblemKind::SkuTaken)
+                .with("sku", sku.clone())
+                .with("id", id.map(|id| id.to_string())),
             CatalogError::Invalid(errors) => {
                 let named = |error: &FieldError| (error.pointer.clone(), error.message.clone());
                 Self::new(ProblemKind::Validation).errors(errors.iter().map(named))

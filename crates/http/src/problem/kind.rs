@@ -51,7 +51,7 @@ kinds! {
     MethodNotAllowed = "method-not-allowed", METHOD_NOT_ALLOWED, "Method not allowed";
     /// The client sent its body too slowly.
     RequestTimeout = "request-timeout", REQUEST_TIMEOUT, "Request timeout";
-    /// Another product has the SKU.
+    /// Another product has the SKU; `id` names it.
     SkuTaken = "sku-taken", CONFLICT, "SKU already in use";
     /// Fewer pieces are available than requested; `lines` lists them.
     InsufficientStock = "insufficient-stock", CONFLICT, "Insufficient stock";

@@ -165,7 +165,7 @@ async fn a_compressed_body_is_rejected_by_every_route() {
 }
 
 /// Invalid queries.
-const REFUSED: [&str; 17] = [
+const REFUSED: [&str; 18] = [
     "limit=0",
     "limit=201",
     "limit=-1",
@@ -175,14 +175,15 @@ const REFUSED: [&str; 17] = [
     "sort=id",
     "status=deleted",
     "page=2",
-    "q=%00",
+    "sku=%00",
     "category=a%00b",
     "attr.a%00=1",
     "sort=relevance",
     "attr.=1",
-    "attr.a%20b=1",
+    "attr.a:b=1",
     "attr.a=1&attr.a=2",
-    "attr.a'--=1",
+    "attribute=colour",
+    "attribute=a:1&attr.a=2",
 ];
 
 /// Texts for injection attacks.
@@ -222,7 +223,7 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
         problem(response.unwrap(), "invalid-cursor").await;
     }
     for text in HOSTILE {
-        for parameter in ["q", "category", "attr.colour"] {
+        for parameter in ["q", "sku", "category", "attr.colour", "attr.a'--"] {
             let response = ask(&world, parameter, text).await;
             let response = response.unwrap();
             assert_eq!(response.status(), StatusCode::OK, "{parameter}={text}");

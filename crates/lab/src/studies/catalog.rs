@@ -1,6 +1,7 @@
 pub(crate) mod bulk;
 mod footprint;
 pub(crate) mod reads;
+mod relevance;
 mod writes;
 
 use std::path::{Path, PathBuf};
@@ -26,6 +27,9 @@ pub(crate) struct Options {
     /// Import and export 10^6 lines.
     #[arg(long)]
     soak: bool,
+    /// Print only the relevance of the search, and write no files.
+    #[arg(long)]
+    only_relevance: bool,
     /// Folder for the results.
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
@@ -67,6 +71,11 @@ impl Bench {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let mut report = Report::new("Catalogue performance");
+    relevance::measure(&mut report).await?;
+    if options.only_relevance {
+        return Ok(());
+    }
     let durable = PostgresOptions {
         fsync: true,
         ..PostgresOptions::default()
@@ -76,7 +85,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         folder: tempfile::tempdir()?,
         postgres: Postgres::start(durable).await,
         seconds: options.seconds,
-        report: Report::new("Catalogue performance"),
+        report,
     };
     footprint::measure(&mut bench).await?;
     let lines = if options.soak {

@@ -26,7 +26,7 @@ const STATUSES: [Status; 3] = [Status::Draft, Status::Active, Status::Archived];
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
-    let catalog = Catalog::new(&store, session.ids.clone());
+    let catalog = session.catalog(&store);
     let Some(path) = &arguments.output else {
         write(&catalog, &mut std::io::stdout(), session).await?;
         return Ok(ExitCode::SUCCESS);

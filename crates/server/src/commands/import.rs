@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::Context as _;
 use clap::Args;
 use serde_json::json;
-use stanchion_catalog::{Catalog, ImportEvent, ImportOptions, ImportSummary};
+use stanchion_catalog::{ImportEvent, ImportOptions, ImportSummary};
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 
@@ -47,7 +47,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     } else {
         database::open(session).await?
     };
-    let catalog = Catalog::new(&store, session.ids.clone());
+    let catalog = session.catalog(&store);
     let (input, read) = Counted::new(input);
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size);

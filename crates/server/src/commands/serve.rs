@@ -64,7 +64,7 @@ pub(crate) async fn run(
     let role = listening.address.to_string();
     let mitigations = guard::mitigations(&background, session, &store, &role).await?;
     let queues = jobs::open(session, &store, &mitigations, &stop).await?;
-    let catalog = Catalog::new(&store, session.ids.clone());
+    let catalog = session.catalog(&store);
     let pictures = queues.pictures.clone();
     let auth = authenticator(session, &store).await?;
     let limits = limits::open(session, &store, buckets).await?;

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use stanchion_app::{AppError, PictureSettings, Pictures};
-use stanchion_catalog::Catalog;
 use stanchion_jobs::Jobs;
 use stanchion_media::{Encoding, PictureLimits, Pipeline, Recipe};
 use stanchion_store::Store;
@@ -44,7 +43,7 @@ pub(crate) async fn open(
     let section = &session.config.media;
     let objects = objects(session, store)?;
     let folder = working_folder(section)?;
-    let catalog = Catalog::new(store, session.ids.clone());
+    let catalog = session.catalog(store);
     let settings = settings(section, folder)?;
     let pictures = Pictures::new(store.clone(), catalog, jobs.clone(), objects, settings);
     check_store(&pictures).await?;

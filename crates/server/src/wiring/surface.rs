@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use stanchion_app::{CatalogCache, Sales};
-use stanchion_catalog::Catalog;
 use stanchion_http::auth::Authenticator;
 use stanchion_http::grpc::{RateLimit, RateLimitConfig, Rules};
 use stanchion_http::{
@@ -149,7 +148,7 @@ pub(crate) fn surface(
     (auth, limits, guard): (Authenticator, Limits, Guard),
     (draining, stop): (&Draining, &CancellationToken),
 ) -> anyhow::Result<Surface> {
-    let catalog = Catalog::new(store, session.ids.clone());
+    let catalog = session.catalog(store);
     let sales = Sales::new(
         store.clone(),
         catalog.clone(),

@@ -5,7 +5,6 @@ use std::time::Duration;
 use metrics::gauge;
 use metrics_exporter_prometheus::PrometheusHandle;
 use stanchion_app::Pictures;
-use stanchion_catalog::Catalog;
 use stanchion_http::auth::Authenticator;
 use stanchion_limiter::registry::Registry;
 use stanchion_stock::Stock;
@@ -13,7 +12,7 @@ use stanchion_store::observe::Dependency;
 use stanchion_store::{Backend, Store};
 
 use super::buckets::SharedBuckets;
-use super::{disks, popularity, stock};
+use super::{disks, popularity, search_index, stock};
 use crate::background::Background;
 use crate::commands::Session;
 
@@ -60,8 +59,9 @@ pub(crate) fn start(
         );
     }
     background.run("prune", store.clone(), prune);
-    let catalog = Catalog::new(store, session.ids.clone());
-    background.run("popularity", (store.clone(), catalog), popularity::maintain);
+    let catalog = (store.clone(), session.catalog(store));
+    background.run("search-index", catalog.clone(), search_index::maintain);
+    background.run("popularity", catalog, popularity::maintain);
     let interval = Duration::from_millis(session.config.stock.sweep_ms);
     background.run("stock-sweep", stock.clone(), move |stock| {
         stock::sweep(stock, interval)

@@ -32,6 +32,7 @@ mod redaction;
 mod restarts;
 mod revocation;
 mod runbook;
+mod search;
 mod server;
 mod shared_limits;
 #[cfg(feature = "otlp")]

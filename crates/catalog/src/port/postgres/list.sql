@@ -4,6 +4,7 @@ SELECT
     {product}
 FROM stanchion_catalog.products AS p
 WHERE p.deleted_at IS NULL AND p.status = :status
+  AND p.sku = :sku --? sku
   AND p.category = :category --? category
   AND p.terms @@ :terms::tsquery --? terms
   AND p.id < :row --? newest after

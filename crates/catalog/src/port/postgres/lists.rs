@@ -27,9 +27,6 @@ impl PostgresCatalog {
         query: &CheckedQuery,
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError> {
-        if query.matches_nothing() {
-            return Ok(Vec::new());
-        }
         if query.sort != Sort::Relevance {
             let terms = matching::expression(query, None);
             return self.list_tier(query, terms.as_deref(), after, 0).await;
@@ -81,13 +78,16 @@ impl PostgresCatalog {
         let is_first_page = parameters.after.is_none();
         // Later pages can have few matches although the term is common.
         let is_common = || is_first_page && self.common_searches.contains(&search);
-        if parameters.terms.is_some() && !is_common() {
+        if parameters.terms.is_some() && parameters.query.sku.is_none() && !is_common() {
             let statement = MATCHES.postgres(&features);
             let matches = parameters.bind_all(statement);
             let matches = matches.fetch_one(self.postgres.pool());
             let matches = self.postgres.timed(statement.name, matches).await?;
             if matches.try_get("complete")? {
                 let ids: Vec<Uuid> = matches.try_get("ids")?;
+                if ids.is_empty() {
+                    return Ok(Vec::new());
+                }
                 let statement = PRODUCTS.postgres(&["ordered"]);
                 return self
                     .page(statement.name, sqlx::query(statement.sql).bind(ids))
@@ -126,6 +126,7 @@ impl Parameters<'_> {
     fn features(&self) -> Vec<&'static str> {
         let mut features = vec![self.query.sort.feature()];
         features.extend(self.query.category.as_ref().map(|_| "category"));
+        features.extend(self.query.sku.as_ref().map(|_| "sku"));
         features.extend(self.terms.map(|_| "terms"));
         features.extend(self.after.map(|_| "after"));
         features
@@ -142,6 +143,7 @@ impl Parameters<'_> {
         match (name, self.after.map(|after| (&after.key, after.row))) {
             ("status", _) => query.bind(self.status.as_str()),
             ("category", _) => query.bind(self.query.category.clone()),
+            ("sku", _) => query.bind(self.query.sku.clone()),
             ("terms", _) => query.bind(self.terms.map(str::to_owned)),
             ("row", Some((_, RowKey::Id(id)))) => query.bind(id),
             ("name_key", Some((SortKey::Name(key), _))) => query.bind(key.clone()),
@@ -160,7 +162,7 @@ impl Parameters<'_> {
 mod tests {
     use super::*;
     use crate::port::plans;
-    use crate::port::postgres::views;
+    use crate::port::postgres::{search_index, views};
     use stanchion_store::{Backend, Postgres};
     use stanchion_testkit::Postgres as Server;
 
@@ -208,6 +210,22 @@ mod tests {
         for query in plans::matched() {
             let plan = plan(postgres, &query).await;
             assert!(plan.contains("products_by_terms"), "{query:?}\n{plan}");
+        }
+        for (mut query, _) in plans::ordered() {
+            query.sku = Some("S-5".to_owned());
+            let plan = plan(postgres, &query).await;
+            assert!(plan.contains("products_by_sku"), "{query:?}\n{plan}");
+        }
+        for sql in [
+            search_index::COUNT,
+            search_index::OUTDATED.postgres(&[]).sql,
+        ] {
+            let sql = sql
+                .replace("$1", "0")
+                .replace("$2", "99")
+                .replace("$3", "100");
+            let plan = database.psql(&format!("EXPLAIN {sql}")).await;
+            assert!(plan.contains("products_by_terms_version"), "{plan}");
         }
         let known = statement("product_known", include_str!("known.sql")).postgres(&[]);
         let explain: &str = format!("EXPLAIN {}", known.sql).leak();

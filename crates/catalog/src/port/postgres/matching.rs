@@ -1,21 +1,17 @@
 //! Search expressions for `tsquery`.
 //!
 //! Words and tags contain no special characters, so that quotes are enough. The index contains each word with the
-//! prefix `w`, and the words of the first relevance tier a second time with the prefix `n`.
+//! prefix `w`, and the words of name, SKU and barcode a second time with the prefix `n`.
 
 use crate::query::CheckedQuery;
 use crate::row::Prepared;
-use crate::terms::{Search, attribute_tag, category_tag};
+use crate::terms::{Condition, Field, attribute_tag, category_tag};
 
 /// Expression for a query, or for one relevance tier of it. `None` if the query has neither words nor attributes.
 pub(super) fn expression(query: &CheckedQuery, tier: Option<u8>) -> Option<String> {
     let mut conditions: Vec<String> = Vec::new();
     if let Some(search) = &query.search {
-        conditions.push(match tier {
-            Some(0) => words('n', search),
-            Some(_) => format!("{} & !{}", words('w', search), words('n', search)),
-            None => words('w', search),
-        });
+        conditions.push(render(&search.condition(tier)));
     }
     for (name, meanings) in &query.attributes {
         let tags: Vec<String> = meanings
@@ -33,12 +29,23 @@ pub(super) fn expression(query: &CheckedQuery, tier: Option<u8>) -> Option<Strin
     Some(conditions.join(" & "))
 }
 
-fn words(space: char, search: &Search) -> String {
-    let terms: Vec<String> = search
-        .words()
-        .map(|(word, is_prefix)| format!("'{space}{word}'{}", if is_prefix { ":*" } else { "" }))
-        .collect();
-    format!("({})", terms.join(" & "))
+fn render(condition: &Condition) -> String {
+    let list = |conditions: &[Condition], operator: &str| {
+        let texts: Vec<String> = conditions.iter().map(render).collect();
+        format!("({})", texts.join(operator))
+    };
+    let term = |field: &Field, text: &str| match field {
+        Field::Name => format!("'n{text}'"),
+        Field::Text => format!("'w{text}'"),
+        Field::Tags => format!("'{text}'"),
+    };
+    match condition {
+        Condition::Term(field, text) => term(field, text),
+        Condition::Prefix(field, text) => term(field, text) + ":*",
+        Condition::All(conditions) => list(conditions, " & "),
+        Condition::Any(conditions) => list(conditions, " | "),
+        Condition::Except(conditions) => list(conditions, " & !"),
+    }
 }
 
 /// Text form of the `tsvector` of a product.

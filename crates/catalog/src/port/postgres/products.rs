@@ -11,9 +11,7 @@ use super::{PostgresCatalog, matching, pictures, statement};
 use crate::CatalogError;
 use crate::cursor::Position;
 use crate::model::{Category, Product, Revision, Status};
-use crate::port::{
-    Edit, Listed, Port, Precondition, RowState, deleted, edited, sku_taken, written,
-};
+use crate::port::{Edit, Listed, Port, Precondition, RowState, deleted, edited, written};
 use crate::query::CheckedQuery;
 use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
 
@@ -26,6 +24,7 @@ static WRITE: LazyLock<Statement> =
 pub(super) static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 const STATUSES: &str = include_str!("statuses.sql");
+const BY_SKU: &str = include_str!("by_sku.sql");
 const LOCK_SKU: &str = include_str!("lock_sku.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
 const CATEGORIES: &str = include_str!("categories.sql");
@@ -122,8 +121,7 @@ impl Port for PostgresCatalog {
         let create = self.write(tx, "product_create", [new], |connection, new| {
             Box::pin(async move {
                 if write(connection, "create", new).await?.is_empty() {
-                    let sku = new[0].product.sku.clone();
-                    return Err(CatalogError::SkuTaken { sku });
+                    return Err(sku_taken(connection, &new[0].product.sku).await);
                 }
                 product(connection, new[0].id).await
             })
@@ -138,12 +136,12 @@ impl Port for PostgresCatalog {
         precondition: &Precondition,
         edit: Edit,
     ) -> Result<Product, CatalogError> {
-        let arguments = (id, precondition, edit);
+        let arguments = (id, precondition, edit, self.language);
         let update = self.write(tx, "product_update", arguments, |connection, arguments| {
             Box::pin(async move {
-                let (id, precondition, edit) = arguments;
+                let (id, precondition, edit, language) = arguments;
                 let current = lock_product(connection, *id).await?;
-                let Some(new) = edited(&current, precondition, edit)? else {
+                let Some(new) = edited(&current, precondition, edit, *language)? else {
                     return Ok(current);
                 };
                 let new = [new];
@@ -153,7 +151,10 @@ impl Port for PostgresCatalog {
                     Ok(_) => savepoint.commit().await?,
                     Err(error) => {
                         savepoint.rollback().await?;
-                        return Err(sku_taken(error, &new[0]));
+                        if matches!(error, CatalogError::Store(StoreError::Duplicate(_))) {
+                            return Err(sku_taken(connection, &new[0].product.sku).await);
+                        }
+                        return Err(error);
                     }
                 }
                 product(connection, *id).await
@@ -232,6 +233,18 @@ impl Port for PostgresCatalog {
         let clean = sqlx::query(CLEAN_PENDING_LIST).execute(self.postgres.pool());
         self.postgres.timed("product_clean_index", clean).await?;
         Ok(())
+    }
+}
+
+/// Names the product that has a SKU.
+async fn sku_taken(connection: &mut PgConnection, sku: &str) -> CatalogError {
+    let find = sqlx::query_scalar(BY_SKU).bind(sku);
+    match find.fetch_optional(connection).await {
+        Ok(id) => CatalogError::SkuTaken {
+            sku: sku.to_owned(),
+            id,
+        },
+        Err(error) => error.into(),
     }
 }
 

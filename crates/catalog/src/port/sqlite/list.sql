@@ -3,6 +3,7 @@ SELECT
     {product}
 FROM stanchion_catalog_products AS p
 WHERE p.deleted_at_us IS NULL AND p.status = :status
+  AND p.sku = :sku --? sku
   AND p.category = :category --? category
   AND p.number < :row --? newest after
   AND (p.name_key, p.number) > (:name_key, :row) --? name after

@@ -54,17 +54,14 @@ type Values = Vec<(&'static str, Value)>;
 
 impl Page<'_> {
     fn list(&self) -> Result<Vec<Listed>, CatalogError> {
-        if self.query.matches_nothing() {
-            return Ok(Vec::new());
-        }
         if self.query.search.is_none() && self.query.attributes.is_empty() {
             return self.in_sort_order();
         }
         match self.query.sort {
             Sort::Relevance => self.by_relevance(),
             Sort::Newest => self.newest_matches(None, self.after),
-            sort => {
-                let statement = SORTED_MATCHES.sqlite(&self.features(sort.feature()));
+            _ => {
+                let statement = SORTED_MATCHES.sqlite(&self.features(self.after));
                 self.run(statement, self.after, vec![self.expression(None)], 0)
             }
         }
@@ -72,7 +69,7 @@ impl Page<'_> {
 
     /// Reads the index of the sort order. It begins with the status, so that each status is read on its own.
     fn in_sort_order(&self) -> Result<Vec<Listed>, CatalogError> {
-        let mut features = self.features(self.query.sort.feature());
+        let mut features = self.features(self.after);
         features.extend(self.query.category.as_ref().map(|_| "category"));
         let statement = LIST.sqlite(&features);
         let mut lists = Vec::new();
@@ -104,9 +101,9 @@ impl Page<'_> {
         tier: Option<u8>,
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError> {
-        let features: &[&str] = if after.is_some() { &["after"] } else { &[] };
+        let features = self.features(after);
         let values = vec![self.expression(tier)];
-        self.run(MATCHES.sqlite(features), after, values, tier.unwrap_or(0))
+        self.run(MATCHES.sqlite(&features), after, values, tier.unwrap_or(0))
     }
 
     fn expression(&self, tier: Option<u8>) -> (&'static str, Value) {
@@ -114,9 +111,13 @@ impl Page<'_> {
         (":match", Value::from(expression))
     }
 
-    fn features(&self, sort: &'static str) -> Vec<&'static str> {
-        let after = self.after.map(|_| "after");
-        [sort].into_iter().chain(after).collect()
+    fn features(&self, after: Option<&Position>) -> Vec<&'static str> {
+        let after = after.map(|_| "after");
+        let sku = self.query.sku.as_ref().map(|_| "sku");
+        [Some(self.query.sort.feature()), after, sku]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Lists up to one product more than the limits, in order.
@@ -128,6 +129,7 @@ impl Page<'_> {
         tier: u8,
     ) -> Result<Vec<Listed>, CatalogError> {
         values.extend(after.into_iter().flat_map(position_values));
+        values.extend(self.query.sku.clone().map(|sku| (":sku", Value::from(sku))));
         values.push((":limit", Value::from(self.query.limit + 1)));
         let parameters: Vec<(&str, &dyn ToSql)> = values
             .iter()
@@ -163,7 +165,7 @@ fn position_values(after: &Position) -> Values {
 mod tests {
     use super::*;
     use crate::port::plans;
-    use crate::port::sqlite::views;
+    use crate::port::sqlite::{search_index, views};
     use stanchion_store::{Backend, Store, StoreError};
 
     /// The plan of a statement. Parameters without values do not change it.
@@ -220,6 +222,18 @@ mod tests {
         let by_sku = plan(&store, known.sqlite(&[]).sql).await;
         let used = "SEARCH p USING INDEX stanchion_catalog_products_by_sku";
         assert!(by_sku.contains(used), "{by_sku}");
+        for (_, sort) in Sort::ALL {
+            let plan = plan(
+                &store,
+                LIST.sqlite(&[sort.feature(), "sku", "category"]).sql,
+            )
+            .await;
+            assert!(plan.contains(used), "{plan}");
+        }
+        for sql in [search_index::COUNT, search_index::OUTDATED.sqlite(&[]).sql] {
+            let plan = plan(&store, sql).await;
+            assert!(plan.contains("products_by_terms_version (<expr>"), "{plan}");
+        }
         let views = plan(&store, views::RECENT).await;
         assert!(views.contains("USING PRIMARY KEY (product_id>"), "{views}");
         let product = statement("product_get", include_str!("product.sql"));

@@ -2,18 +2,13 @@
 
 use crate::model::Status;
 use crate::query::CheckedQuery;
-use crate::terms::{Search, attribute_tag, category_tag, status_tag};
+use crate::terms::{Condition, Field, attribute_tag, category_tag, status_tag};
 
 /// Expression for a query, or for one relevance tier of it.
 pub(super) fn expression(query: &CheckedQuery, tier: Option<u8>) -> String {
     let mut conditions: Vec<String> = Vec::new();
     if let Some(search) = &query.search {
-        let words = words(search);
-        conditions.push(match tier {
-            Some(0) => format!("({{name}} : ({words}))"),
-            Some(_) => format!("(({{name body}} : ({words})) NOT ({{name}} : ({words})))"),
-            None => format!("({{name body}} : ({words}))"),
-        });
+        conditions.push(render(&search.condition(tier)));
     }
     conditions.extend(
         query
@@ -32,18 +27,23 @@ pub(super) fn expression(query: &CheckedQuery, tier: Option<u8>) -> String {
     conditions.join(" AND ")
 }
 
-fn words(search: &Search) -> String {
-    let terms: Vec<String> = search
-        .words()
-        .map(|(word, is_prefix)| {
-            if is_prefix {
-                format!("\"{word}\"*")
-            } else {
-                format!("\"{word}\"")
-            }
-        })
-        .collect();
-    terms.join(" AND ")
+fn render(condition: &Condition) -> String {
+    let list = |conditions: &[Condition], operator: &str| {
+        let texts: Vec<String> = conditions.iter().map(render).collect();
+        format!("({})", texts.join(operator))
+    };
+    let term = |field: &Field, text: &str| match field {
+        Field::Name => format!("name : \"{text}\""),
+        Field::Text => format!("{{name body}} : \"{text}\""),
+        Field::Tags => format!("tags : \"{text}\""),
+    };
+    match condition {
+        Condition::Term(field, text) => term(field, text),
+        Condition::Prefix(field, text) => term(field, text) + "*",
+        Condition::All(conditions) => list(conditions, " AND "),
+        Condition::Any(conditions) => list(conditions, " OR "),
+        Condition::Except(conditions) => list(conditions, " NOT "),
+    }
 }
 
 fn any_tag(tags: impl IntoIterator<Item = String>) -> String {

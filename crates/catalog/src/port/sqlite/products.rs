@@ -6,15 +6,13 @@ use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ToSql, params_from_iter};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append_sqlite;
-use stanchion_store::{Statement, Tx};
+use stanchion_store::{Statement, StoreError, Tx};
 
 use super::{SqliteCatalog, one, pictures, statement};
 use crate::CatalogError;
 use crate::cursor::Position;
 use crate::model::{Category, Product, Revision, Status};
-use crate::port::{
-    Edit, Listed, Port, Precondition, RowState, deleted, edited, sku_taken, written,
-};
+use crate::port::{Edit, Listed, Port, Precondition, RowState, deleted, edited, written};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
 use crate::terms::{category_tag, status_tag};
@@ -33,7 +31,7 @@ const CATEGORIES: &str = include_str!("categories.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
 const DELETE: &str = include_str!("delete.sql");
 pub(super) const INDEX: &str = include_str!("index.sql");
-const UNINDEX: &str = include_str!("unindex.sql");
+pub(super) const UNINDEX: &str = include_str!("unindex.sql");
 const ADD_CATEGORY: &str = include_str!("add_category.sql");
 
 #[async_trait]
@@ -157,9 +155,10 @@ impl Port for SqliteCatalog {
         edit: Edit,
     ) -> Result<Product, CatalogError> {
         let precondition = precondition.clone();
+        let language = self.language;
         let update = self.write(tx, "product_update", move |connection, now| {
             let current = existing(connection, id)?;
-            let Some(new) = edited(&current, &precondition, &edit)? else {
+            let Some(new) = edited(&current, &precondition, &edit, language)? else {
                 return Ok(current);
             };
             let new = Indexed::from(new);
@@ -313,13 +312,27 @@ fn write(connection: &Connection, now: Timestamp, new: &Indexed) -> Result<(), C
     let (number, version): (i64, i64) = connection
         .prepare_cached(WRITE.sqlite(&[]).sql)?
         .query_row(parameters, |row| Ok((row.get(0)?, row.get(1)?)))
-        .map_err(|error| sku_taken(error.into(), &new.row))?;
+        .map_err(|error| sku_taken(connection, error.into(), &new.row.product.sku))?;
     if version > 1 {
         connection.prepare_cached(UNINDEX)?.execute([number])?;
     }
     let entry = (number, &new.name, &new.body, &new.tags);
     connection.prepare_cached(INDEX)?.execute(entry)?;
     Ok(append_sqlite(connection, now, &[written(id, version)])?)
+}
+
+/// Names the product that caused a unique violation.
+fn sku_taken(connection: &Connection, error: StoreError, sku: &str) -> CatalogError {
+    if !matches!(error, StoreError::Duplicate(_)) {
+        return error.into();
+    }
+    match one(connection, BY_SKU, [sku], |row| row.get(0)) {
+        Ok(id) => CatalogError::SkuTaken {
+            sku: sku.to_owned(),
+            id: id.map(Uuid::from_bytes),
+        },
+        Err(error) => error,
+    }
 }
 
 /// Creates the missing categories of a batch.

@@ -9,6 +9,7 @@ WHERE p.number IN (
     CROSS JOIN stanchion_catalog_products AS m INDEXED BY stanchion_catalog_products_popularity_keys --? popular
         ON m.number = stanchion_catalog_terms.rowid
     WHERE stanchion_catalog_terms MATCH :match
+      AND stanchion_catalog_terms.rowid = (SELECT number FROM stanchion_catalog_products WHERE sku = :sku AND deleted_at_us IS NULL) --? sku
       AND (m.name_key, m.number) > (:name_key, :row) --? name after
       AND (m.name_key, m.number) < (:name_key, :row) --? -name after
       AND (m.price_currency, m.price_amount, m.number) > (:currency, :amount, :row) --? price after

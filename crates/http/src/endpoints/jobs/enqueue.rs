@@ -29,7 +29,6 @@ const MAX_UNIQUE_BYTES: usize = 1024;
 /// Job to enqueue.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = NewJob)]
 pub(crate) struct JobInput {
     /// Kind of the job, which selects the handler.
     #[schema(pattern = "^[a-z][a-z0-9._-]{0,63}$", example = "mail.welcome")]

@@ -21,7 +21,6 @@ const MAX_JOBS: usize = 1000;
 /// Jobs to enqueue.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = NewJobs)]
 pub(crate) struct JobsInput {
     /// Jobs, with the members of `POST /v1/jobs`.
     #[schema(value_type = Vec<JobInput>, min_items = 1, max_items = 1000)]

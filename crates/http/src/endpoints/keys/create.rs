@@ -37,7 +37,7 @@ pub(crate) struct KeyInput {
 
 /// Created API key.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct NewKeyView {
+pub(crate) struct CreatedKey {
     /// Credential. It cannot be read again.
     key: String,
     #[serde(flatten)]
@@ -49,14 +49,14 @@ pub(crate) struct NewKeyView {
 /// The response contains the secret. It cannot be read again, because only a keyed hash is stored. The key stays valid after its
 /// creator is revoked, unless `descendants=true` is used for the revocation.
 #[utoipa::path(post, path = "/v1/keys", tag = "keys", request_body = KeyInput, responses(
-    (status = 201, description = "The key", body = NewKeyView),
+    (status = 201, description = "The key", body = CreatedKey),
     ContentProblems,
 ))]
 pub(crate) async fn create_key(
     State(app): State<App>,
     caller: Caller,
     input: Strict<KeyInput>,
-) -> Result<(StatusCode, Json<NewKeyView>), Problem> {
+) -> Result<(StatusCode, Json<CreatedKey>), Problem> {
     let mut new = check(input.value, &caller)?;
     let lives = [new.expires_in, app.auth.max_key_life(&caller)];
     new.expires_in = lives.into_iter().flatten().min();
@@ -71,7 +71,7 @@ pub(crate) async fn create_key(
         id: made.record.id,
         secret: made.secret,
     };
-    let view = NewKeyView {
+    let view = CreatedKey {
         key: key.to_string(),
         record: made.record.into(),
     };

@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde::Deserialize;
+use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
 use utoipa::ToSchema;
 
@@ -17,6 +18,8 @@ use crate::problem::Problem;
 
 /// Largest number that all JSON parsers read exactly.
 const MAX_TOKENS: u64 = (1 << 53) - 1;
+/// Members that the server sets. They are ignored, so that a client can send a limit back.
+const READ_ONLY: &[&str] = &["name", "source", "version", "updated_at"];
 
 /// Settings of a rate limit.
 #[derive(Deserialize, ToSchema)]
@@ -66,10 +69,11 @@ pub(crate) async fn update_limit(
     caller: Caller,
     Named(name): Named<LimitName>,
     headers: HeaderMap,
-    input: Strict<LimitInput>,
+    input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&app, &headers)?;
-    let limit = check(&name, &input.value)?;
+    let input = json::from_value(&json::without(input.value, READ_ONLY))?;
+    let limit = check(&name, &input)?;
     let (stored, is_new) = app.limits.put(limit, &precondition).await?;
     tracing::info!(limit = %name, version = stored.version, by = caller.key(), "limit set");
     let status = if is_new {

@@ -140,7 +140,7 @@ pub(super) fn precondition(app: &App, headers: &HeaderMap) -> Result<Preconditio
     let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
         return Ok(Precondition::None);
     };
-    let Some(tags) = tags.strong() else {
+    let Some(tags) = tags.listed() else {
         return Ok(Precondition::Exists);
     };
     let ours = tags.filter_map(|tag| version(app, tag));

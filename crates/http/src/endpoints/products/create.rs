@@ -2,7 +2,7 @@ use axum::extract::State;
 use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
-use stanchion_catalog::{CatalogError, Product, ProductInput};
+use stanchion_catalog::{NewProduct, Product, ProductInput};
 
 use super::representation::answer;
 use crate::app::App;
@@ -28,10 +28,10 @@ pub(crate) async fn create_product(
     State(app): State<App>,
     caller: Caller,
     headers: HeaderMap,
-    input: Strict<ProductInput>,
+    input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
-    let new = input.value.check().map_err(CatalogError::Invalid)?;
+    let new = NewProduct::from_json(input.value)?;
     idempotency::once(&app, key, async |tx| {
         let product = app.catalog.create(tx, new).await?;
         Ok(created(&app, &product))

@@ -6,8 +6,9 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt as _};
-use stanchion_catalog::{ProductInput, Status};
+use stanchion_catalog::Status;
 
+use super::import::JsonLines;
 use crate::app::App;
 use crate::auth::Caller;
 use crate::extract::{Parameters, boolean, once, unknown};
@@ -19,9 +20,9 @@ use crate::problem::Problem;
 /// database fails during the export, the connection is closed, so that the client can detect an incomplete export.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalogue",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
-        `GET /v1/products/{id}`. Such lines cannot be imported")),
+        `GET /v1/products/{id}`. An import ignores the additional members")),
     responses(
-        (status = 200, description = "The products", body = ProductInput, content_type = "application/x-ndjson"),
+        (status = 200, description = "One `ProductInput` or `Product` per line", body = JsonLines, content_type = "application/x-ndjson"),
     ))]
 pub(crate) async fn export_products(
     State(app): State<App>,

@@ -42,11 +42,11 @@ pub(crate) enum ImportLine {
     },
 }
 
-/// NDJSON with members of a `ProductInput` on each line. JSON Schema cannot describe such a stream.
+/// NDJSON: one JSON object on each line. JSON Schema cannot describe such a stream.
 #[derive(ToSchema)]
 #[schema(value_type = String, format = Binary)]
 #[expect(dead_code, reason = "the type exists only for the OpenAPI document")]
-pub(crate) struct FileOfProducts(Vec<u8>);
+pub(crate) struct JsonLines(Vec<u8>);
 
 type Outcome = Result<ImportSummary, ImportError>;
 
@@ -57,8 +57,8 @@ type Outcome = Result<ImportSummary, ImportError>;
 /// sending the request. It has one line for each rejected line and ends with a line that contains the `summary`.
 #[utoipa::path(post, path = "/v1/products/import", tag = "catalogue",
     request_body(
-        content((FileOfProducts = "application/x-ndjson"), (FileOfProducts = "application/octet-stream")),
-        description = "One product per line",
+        content((JsonLines = "application/x-ndjson"), (JsonLines = "application/octet-stream")),
+        description = "Members of one `ProductInput` per line",
     ),
     params(
         ("replace" = Option<bool>, Query, description = "Whether each line is the complete product, as in an export. Missing \
@@ -67,7 +67,7 @@ type Outcome = Result<ImportSummary, ImportError>;
             wins. By default, only the first one is imported"),
     ),
     responses(
-        (status = 200, description = "Result of the import", body = ImportLine, content_type = "application/x-ndjson"),
+        (status = 200, description = "One `ImportLine` per line", body = JsonLines, content_type = "application/x-ndjson"),
         ImportProblems,
     ))]
 pub(crate) async fn import_products(

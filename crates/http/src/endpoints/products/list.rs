@@ -50,10 +50,13 @@ impl ToSchema for SortName {}
     params(
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 50", minimum = 1, maximum = 200),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same query"),
-        ("q" = Option<String>, Query, description = "Search words; all must match, the last one as a prefix; at most 16", max_length = 500),
+        ("q" = Option<String>, Query, description = "Search text. All words must match, or the 16 most selective ones of a longer \
+            text. An empty text lists all products"),
+        ("sku" = Option<String>, Query, description = "Exact SKU; the page has one product at most"),
         ("category" = Option<String>, Query, description = "Name of a category"),
         ("status" = Option<Vec<Status>>, Query, description = "One or more product statuses"),
-        ("attr.NAME" = Option<String>, Query, description = "Required value of the attribute NAME; at most 8 attributes"),
+        ("attribute" = Option<Vec<String>>, Query, description = "Required attributes, each as `NAME:VALUE`; at most 8 with \
+            different names. `attr.NAME=VALUE` has the same meaning"),
         ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise `newest`"),
     ),
     responses(
@@ -69,7 +72,7 @@ pub(crate) async fn list_products(
     parameters: Parameters,
 ) -> Result<Response, Problem> {
     let mut query = read(parameters)?;
-    if query.search.is_some() {
+    if query.search_text().is_some() {
         app.guard.require_default(&Switch::Search)?;
     }
     if query.sort == Some(Sort::Popular) {
@@ -141,6 +144,13 @@ fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
             "limit" => once(&mut query.limit, &name, number(&name, &value)?)?,
             "cursor" => once(&mut query.cursor, &name, value)?,
             "q" => once(&mut query.search, &name, value)?,
+            "sku" => once(&mut query.sku, &name, value)?,
+            "attribute" => {
+                let form = "`attribute` must have the form `NAME:VALUE`";
+                let malformed = || Problem::new(ProblemKind::BadRequest).detail(form);
+                let (attribute, value) = value.split_once(':').ok_or_else(malformed)?;
+                filter(&mut query, attribute, value)?;
+            }
             "category" => once(&mut query.category, &name, value)?,
             "sort" => {
                 let sort = Sort::named(&value).ok_or_else(|| one_of(&name, &sorts()))?;
@@ -152,18 +162,20 @@ fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
                 query.statuses.push(status);
             }
             _ => match name.strip_prefix("attr.") {
-                Some(attribute) => {
-                    let mut place = query.attributes.remove(attribute);
-                    once(&mut place, &name, value)?;
-                    query
-                        .attributes
-                        .extend(place.map(|value| (attribute.to_owned(), value)));
-                }
+                Some(attribute) => filter(&mut query, attribute, &value)?,
                 None => return Err(unknown(&name)),
             },
         }
     }
     Ok(query)
+}
+
+fn filter(query: &mut ListQuery, name: &str, value: &str) -> Result<(), Problem> {
+    match query.attributes.insert(name.to_owned(), value.to_owned()) {
+        None => Ok(()),
+        Some(_) => Err(Problem::new(ProblemKind::BadRequest)
+            .detail(format!("duplicate filter for the attribute `{name}`"))),
+    }
 }
 
 fn sorts() -> String {

@@ -1,7 +1,10 @@
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use stanchion_catalog::{Edit, Product};
+use stanchion_catalog::{Edit, PriceInput, Product, ProductInput};
+use utoipa::openapi::schema::{Object, ObjectBuilder, SchemaType};
+use utoipa::openapi::{Ref, RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 use super::representation::{answer, precondition};
 use crate::app::App;
@@ -9,12 +12,45 @@ use crate::describe::{ChangeProblems, IfMatch};
 use crate::extract::{Id, MergePatch};
 use crate::problem::Problem;
 
+/// Schema of a merge patch. It follows [`ProductInput`], so that it gets each new field.
+struct ProductPatch;
+
+impl PartialSchema for ProductPatch {
+    fn schema() -> RefOr<Schema> {
+        let value = Object::with_type(SchemaType::AnyValue);
+        let attributes = ObjectBuilder::new()
+            .description(Some("Attributes to set; `null` removes one."))
+            .additional_properties(Some(RefOr::<Schema>::from(value)));
+        patch_of::<ProductInput>()
+            .property("price", Ref::from_schema_name("PricePatch"))
+            .property("attributes", attributes)
+            .into()
+    }
+}
+
+impl ToSchema for ProductPatch {
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        schemas.push(("PricePatch".to_owned(), patch_of::<PriceInput>().into()));
+    }
+}
+
+/// Returns the schema of a struct without required members.
+fn patch_of<T: PartialSchema>() -> ObjectBuilder {
+    let RefOr::T(Schema::Object(mut object)) = T::schema() else {
+        return ObjectBuilder::new();
+    };
+    object.required.clear();
+    ObjectBuilder::from(object).description(Some(
+        "Members to change. Missing members keep their values.",
+    ))
+}
+
 /// Update some fields of a product
 ///
 /// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
 /// this SKU, unless pieces are reserved.
 #[utoipa::path(patch, path = "/v1/products/{id}", tag = "catalogue",
-    request_body(content((Object = "application/merge-patch+json"), (Object = "application/json")),
+    request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),

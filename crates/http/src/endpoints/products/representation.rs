@@ -41,12 +41,11 @@ pub(super) fn may_be_newer(app: &App, tags: &Tags, current: Option<Revision>) ->
     let Tags::List(tags) = tags else {
         return false;
     };
-    tags.iter()
-        .any(|tag| match (revision(app, &tag.opaque), current) {
-            (Some(known), Some(current)) => known != current && known.version >= current.version,
-            // The product may have been created in the meantime, or the database may have a new incarnation.
-            _ => true,
-        })
+    tags.iter().any(|tag| match (revision(app, tag), current) {
+        (Some(known), Some(current)) => known != current && known.version >= current.version,
+        // The product may have been created in the meantime, or the database may have a new incarnation.
+        _ => true,
+    })
 }
 
 /// Reads the precondition of a change from `If-Match`.
@@ -57,7 +56,7 @@ pub(super) fn precondition(app: &App, headers: &HeaderMap) -> Result<Preconditio
     Ok(match required_if_match(headers)? {
         Tags::Any => Precondition::Exists,
         tags => Precondition::OneOf(
-            tags.strong()
+            tags.listed()
                 .into_iter()
                 .flatten()
                 .filter_map(|tag| revision(app, tag))

@@ -19,7 +19,6 @@ use crate::problem::Problem;
 /// A new reservation.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = NewReservation)]
 pub(crate) struct ReservationInput {
     /// The pieces, with at most one line for each SKU.
     #[schema(min_items = 1, max_items = 100)]

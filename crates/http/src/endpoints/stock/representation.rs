@@ -89,7 +89,7 @@ pub(super) fn demanded_version(app: &App, headers: &HeaderMap) -> Result<Option<
     let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
         return Ok(None);
     };
-    let Some(tags) = tags.strong() else {
+    let Some(tags) = tags.listed() else {
         return Ok(None);
     };
     let ours: Vec<i64> = tags.filter_map(|tag| version(app, tag)).collect();

@@ -1,0 +1,68 @@
+//! Products in JSON documents of clients.
+
+use serde_json::{Value, json};
+use stanchion_kernel::json::{self, JsonError};
+
+use super::input::{MAX_ATTRIBUTES, TOO_MANY_ATTRIBUTES};
+use super::{FieldError, NewProduct, Product, ProductInput};
+use crate::CatalogError;
+
+/// Largest number of missing, unknown and mistyped members that are reported.
+const MAX_ERRORS: usize = 100;
+
+impl Product {
+    /// Members that the server sets. Replacements and imports ignore them, so that a client can send a product back.
+    pub const READ_ONLY: &[&str] = &["id", "images", "version", "created_at", "updated_at"];
+}
+
+impl NewProduct {
+    /// Reads and checks a product.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`] with all invalid members, or [`CatalogError::InvalidPatch`] if the document is not an object.
+    pub fn from_json(mut document: Value) -> Result<Self, CatalogError> {
+        let mut errors = Vec::new();
+        // The number of attributes bounds the time of each attempt.
+        if let Some(Value::Object(attributes)) = document.get_mut("attributes")
+            && attributes.len() > MAX_ATTRIBUTES
+        {
+            attributes.clear();
+            errors.push(FieldError {
+                pointer: "/attributes".to_owned(),
+                message: TOO_MANY_ATTRIBUTES.to_owned(),
+            });
+        }
+        // The parser stops at the first error. It finds the next one after this member is repaired.
+        while errors.len() < MAX_ERRORS {
+            match json::from_value(&document).map(ProductInput::check) {
+                Ok(Ok(product)) if errors.is_empty() => return Ok(product),
+                Ok(checked) => {
+                    errors.extend(checked.err().unwrap_or_default());
+                    break;
+                }
+                Err(JsonError::Value { pointer, message }) if !pointer.is_empty() => {
+                    let repaired = repair(&mut document, &pointer);
+                    errors.push(FieldError { pointer, message });
+                    if repaired.is_none() {
+                        break;
+                    }
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Err(CatalogError::Invalid(errors))
+    }
+}
+
+/// Gives a required member or an item of a list a valid value, and removes any other member.
+fn repair(document: &mut Value, pointer: &str) -> Option<()> {
+    let valid = json!({"sku": "-", "name": "-", "category": "-", "price": {"amount": 0, "currency": "EUR"}});
+    let (parent, name) = pointer.rsplit_once('/')?;
+    let name = name.replace("~1", "/").replace("~0", "~");
+    match (document.pointer_mut(parent)?, valid.pointer(pointer)) {
+        (Value::Object(members), Some(value)) => drop(members.insert(name, value.clone())),
+        (Value::Object(members), None) => drop(members.remove(&name)?),
+        (items, _) => *items.get_mut(name.parse::<usize>().ok()?)? = Value::Bool(true),
+    }
+    Some(())
+}

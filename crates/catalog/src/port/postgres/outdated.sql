@@ -1,0 +1,8 @@
+-- Skips locked products, so that servers share the work and cause no deadlock with an import.
+SELECT
+    {product}
+FROM stanchion_catalog.products AS p
+WHERE deleted_at IS NULL AND CASE WHEN indexed_version = version THEN terms_version ELSE 0 END BETWEEN $1 AND $2
+ORDER BY CASE WHEN indexed_version = version THEN terms_version ELSE 0 END
+LIMIT $3
+FOR NO KEY UPDATE OF p SKIP LOCKED
