@@ -69,6 +69,11 @@ fn prepare(options: &Options, command: &mut Command) -> anyhow::Result<()> {
     command.arg("--all-features");
     command.env("PATH", path_with(&tools)?);
     command.env("STANCHION_JDBC_JAR", needs::jdbc_driver(&tools));
+    command.env(
+        "STANCHION_OPENAPI_GENERATOR_JAR",
+        needs::openapi_generator(&tools),
+    );
+    command.env("STANCHION_NODE_MODULES", tools.join("node_modules"));
     Ok(())
 }
 

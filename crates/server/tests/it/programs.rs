@@ -1,6 +1,7 @@
 //! Tests that need other programs: interpreters, compilers and test tools. `cargo xtask test` runs them only with `--all`.
 
 mod changes;
+mod clients;
 mod deploy;
 mod haproxy;
 mod interface;
