@@ -7,7 +7,6 @@ use anyhow::Context as _;
 use axum::Router;
 use futures_util::future::join_all;
 use stanchion_app::{CatalogCache, Incidents, Sales};
-use stanchion_catalog::Catalog;
 use stanchion_http::auth::Authenticator;
 use stanchion_http::grpc::{RateLimit, RateLimitConfig, Rules};
 use stanchion_http::{
@@ -179,7 +178,7 @@ pub(crate) fn surface(
     let rate = session.config.telemetry.otlp_bytes_per_second;
     let otlp = OtlpReceiver::router(incidents.clone(), auth.clone(), session.clock.clone(), rate);
     let (drill, faults) = tokio::sync::watch::channel(DrillFault::NoFault);
-    let catalog = Catalog::new(store, session.ids.clone());
+    let catalog = session.catalog(store);
     let sales = Sales::new(
         store.clone(),
         catalog.clone(),
