@@ -10,7 +10,7 @@ fuzz_target!(|bytes: &[u8]| {
         if let Ok(probed) = pipeline.probe(bytes, extent) {
             assert!(probed.stored().pixels() <= pipeline.limits.pixels);
             assert!(probed.width.max(probed.height) <= pipeline.limits.side);
-            assert!(probed.memory_bytes <= pipeline.limits.memory.largest());
+            assert!(probed.memory_bytes <= pipeline.limits.memory_bytes);
         }
     }
 });

@@ -33,6 +33,9 @@ pub enum AppError {
     /// The file is not an acceptable picture.
     #[error(transparent)]
     Media(#[from] MediaError),
+    /// The decoder has rejected the picture for this reason.
+    #[error("{0}")]
+    Undecodable(String),
     /// An uploaded file cannot be written to the working folder.
     #[error("cannot write to the folder for uploads: {0}")]
     File(#[from] std::io::Error),

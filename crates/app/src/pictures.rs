@@ -7,7 +7,10 @@
 //!   transaction that completes the job.
 //! * A periodic sweep marks pictures as `failed` if their job has ended without a result.
 
+mod check;
+mod failure;
 mod leftovers;
+mod memory;
 mod render;
 pub mod sandbox;
 mod sweep;
@@ -24,8 +27,10 @@ use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError,
 use stanchion_store::{Store, StoreError};
 
 use crate::AppError;
+use memory::MemoryBudget;
 
 pub use render::{QUEUE, RenderArgs, RenderPicture};
+pub use upload::Upload;
 
 /// Settings of pictures.
 #[derive(Clone, Debug)]
@@ -40,6 +45,10 @@ pub struct PictureSettings {
     pub upload_timeout: Duration,
     /// Time limit for the process that renders a picture in one encoding.
     pub render_timeout: Duration,
+    /// Memory for the concurrent renderings of this process. A picture that needs more is rendered alone.
+    pub memory_bytes: u64,
+    /// Whether an upload is decoded before it is accepted. The program must then call [`sandbox::run`], also without a worker.
+    pub decode_uploads: bool,
     /// Largest number of pictures of a product.
     pub max_per_product: usize,
     /// Time between the last use of a stored file and its deletion.
@@ -56,6 +65,8 @@ impl Default for PictureSettings {
             folder: std::env::temp_dir(),
             upload_timeout: Duration::from_secs(60),
             render_timeout: Duration::from_secs(30),
+            memory_bytes: 1 << 30,
+            decode_uploads: false,
             max_per_product: 50,
             grace: Duration::from_hours(1),
             collect: true,
@@ -71,6 +82,8 @@ pub struct Pictures {
     jobs: Jobs,
     objects: Objects,
     settings: Arc<PictureSettings>,
+    renderings: MemoryBudget,
+    checks: MemoryBudget,
 }
 
 impl Pictures {
@@ -89,6 +102,8 @@ impl Pictures {
             catalog,
             jobs,
             objects,
+            renderings: MemoryBudget::new(settings.memory_bytes),
+            checks: MemoryBudget::new(check::MEMORY_BYTES),
             settings,
         }
     }

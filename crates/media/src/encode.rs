@@ -11,9 +11,9 @@ use crate::{Encoding, JpegCodec, MediaError, Recipe};
 /// It is part of every key. Increase its number with each change that can change the bytes of a rendition.
 pub(crate) fn version(encoding: Encoding, codec: JpegCodec) -> &'static str {
     match (encoding, codec) {
-        (Encoding::Jpeg, JpegCodec::Rust) => "3 jpeg-encoder 0.7",
-        (Encoding::Jpeg, JpegCodec::Turbojpeg) => "2 turbojpeg-sys 1.2",
-        (Encoding::Webp, _) => "2 libwebp-sys 0.9",
+        (Encoding::Jpeg, JpegCodec::Rust) => "4 jpeg-encoder 0.7",
+        (Encoding::Jpeg, JpegCodec::Turbojpeg) => "3 turbojpeg-sys 1.2",
+        (Encoding::Webp, _) => "3 libwebp-sys 0.9",
     }
 }
 

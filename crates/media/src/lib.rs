@@ -18,7 +18,7 @@ mod scale;
 
 pub use error::{ErrorClass, MediaError};
 pub use key::{ContentHash, Hasher, InvalidKey, Key};
-pub use limits::{MemoryLimits, PictureLimits};
+pub use limits::PictureLimits;
 pub use model::{
     Channels, EncodedRendition, Extent, Format, Orientation, PictureInfo, RenderTask, Size,
 };

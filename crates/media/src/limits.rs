@@ -14,10 +14,10 @@ pub struct PictureLimits {
     pub frames: u32,
     /// Scans of a JPEG. Default: 100. A scan can be a few bytes long, but a decoder processes the whole picture for it.
     pub scans: u32,
-    /// Segments, chunks or extensions. Default: 10,000.
+    /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,
-    /// Memory for rendering.
-    pub memory: MemoryLimits,
+    /// Memory for one rendering. Default: 1.3 GB, which is enough for every picture within the other defaults.
+    pub memory_bytes: u64,
 }
 
 impl Default for PictureLimits {
@@ -29,58 +29,7 @@ impl Default for PictureLimits {
             frames: 1_000,
             scans: 100,
             parts: 10_000,
-            memory: MemoryLimits::default(),
+            memory_bytes: 1_300_000_000,
         }
-    }
-}
-
-/// Limits for the memory of one rendering in bytes, by format.
-///
-/// They include the original, the memory of its decoder, the pixels and the renditions. The program, the reserve of its allocator
-/// and its stacks need additional memory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct MemoryLimits {
-    /// Sequential JPEG, which is decoded row by row. Default: 200 MB.
-    pub jpeg: u64,
-    /// Progressive JPEG. The decoder keeps all coefficients until the last scan. Default: 450 MB.
-    pub jpeg_progressive: u64,
-    /// PNG that is decoded row by row. Default: 120 MB.
-    pub png: u64,
-    /// Interlaced PNG, which is decoded as a whole. Default: 300 MB.
-    pub png_interlaced: u64,
-    /// WebP. The decoder keeps some parts of the picture twice. Default: 450 MB.
-    pub webp: u64,
-    /// GIF. The decoder keeps one byte for each pixel. Default: 150 MB.
-    pub gif: u64,
-}
-
-impl Default for MemoryLimits {
-    fn default() -> Self {
-        Self {
-            jpeg: 200_000_000,
-            jpeg_progressive: 450_000_000,
-            png: 120_000_000,
-            png_interlaced: 300_000_000,
-            webp: 450_000_000,
-            gif: 150_000_000,
-        }
-    }
-}
-
-impl MemoryLimits {
-    /// Returns the largest limit, which is enough for a picture of any format.
-    #[must_use]
-    pub fn largest(&self) -> u64 {
-        [
-            self.jpeg,
-            self.jpeg_progressive,
-            self.png,
-            self.png_interlaced,
-            self.webp,
-            self.gif,
-        ]
-        .into_iter()
-        .fold(0, u64::max)
     }
 }

@@ -27,12 +27,6 @@ impl Pipeline {
         probe::probe(bytes, extent, &self.limits, &self.recipe)
     }
 
-    /// Returns the memory limit for rendering a picture of this format.
-    #[must_use]
-    pub fn memory_limit(&self, probed: &PictureInfo) -> u64 {
-        probe::memory_limit(probed, &self.limits.memory)
-    }
-
     /// Decodes a picture once and returns all renditions in one encoding, the widest first.
     ///
     /// Call it in a separate process with limits for memory and time. The probe bounds both, but a decoder can have errors.

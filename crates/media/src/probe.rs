@@ -13,9 +13,8 @@ mod webp;
 
 use crate::{Extent, Format, MediaError, Orientation, PictureInfo, PictureLimits, Recipe, Size};
 use cursor::Cursor;
-pub(crate) use jpeg::inks_are_inverted;
+pub(crate) use jpeg::colour_transform;
 use memory::DecoderMemory;
-pub(crate) use memory::limit as memory_limit;
 
 /// Length of a prefix that contains the header of nearly every picture, including a large colour profile.
 pub const PREFIX_BYTES: usize = 1 << 20;
@@ -63,8 +62,8 @@ pub(crate) fn probe(
         orientation: header.orientation,
         memory_bytes: 0,
     };
-    let need_bytes = memory::needed(&probed, &header.decoder_memory, recipe) + bytes.len() as u64;
-    let max_bytes = memory::limit(&probed, &limits.memory);
+    let need_bytes = memory::needed(&probed, &header.decoder_memory, recipe, bytes.len() as u64);
+    let max_bytes = limits.memory_bytes;
     if need_bytes > max_bytes {
         return Err(MediaError::TooMuchMemory {
             format,

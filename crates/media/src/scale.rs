@@ -26,6 +26,23 @@ pub(crate) fn divisor(format: Format, upright: Size, recipe: &Recipe) -> u32 {
     }
 }
 
+/// Returns the most pixels that are decoded of this picture or of a smaller one with the same proportions.
+///
+/// The divisor grows in steps, so a smaller picture can have more decoded pixels.
+pub(crate) fn most_pixels(format: Format, upright: Size, recipe: &Recipe) -> u64 {
+    // A picture of twice the needed width gets the next divisor.
+    let below_twice = |needed: u32| {
+        let width = upright.width.min(2 * needed);
+        u64::from(width) * u64::from(proportional(upright, width))
+    };
+    let with_headroom =
+        below_twice(recipe.with_headroom(recipe.largest())).min(MAX_PIXELS_WITH_HEADROOM);
+    let decoded = scaled(upright, divisor(format, upright, recipe)).pixels();
+    decoded
+        .max(with_headroom)
+        .max(below_twice(recipe.largest()))
+}
+
 /// Returns the size after division, rounded up.
 pub(crate) fn scaled(size: Size, divisor: u32) -> Size {
     Size {

@@ -7,7 +7,7 @@ use stanchion_kernel::Timestamp;
 use super::Pictures;
 use super::render::TRANSFER_TIMEOUT;
 
-/// Prefix of uploaded files. The working folder can be shared with other programs.
+/// Prefix of folders with uploads. The working folder can be shared with other programs.
 pub(super) const UPLOAD_PREFIX: &str = "stanchion-upload-";
 /// Prefix of folders with renditions.
 pub(super) const RENDER_PREFIX: &str = "stanchion-render-";

@@ -10,7 +10,7 @@ use stanchion_jobs::{
     Priority, Traceparent, Weight,
 };
 use stanchion_kernel::Uuid;
-use stanchion_media::{ContentHash, Encoding, Key, MemoryLimits, RenderTask};
+use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
 use tokio::io::AsyncWriteExt as _;
 use tokio_util::io::StreamReader;
@@ -18,7 +18,7 @@ use tracing::Instrument as _;
 
 use super::leftovers::RENDER_PREFIX;
 use super::sandbox::{self, RenderedFile};
-use super::{Pictures, object_key};
+use super::{Pictures, check, object_key};
 
 /// Queue for the jobs of pictures.
 pub const QUEUE: &str = "pictures";
@@ -26,6 +26,8 @@ pub const QUEUE: &str = "pictures";
 pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(90);
 /// Priority of all encodings after the first one.
 const LOW_PRIORITY: u8 = 7;
+/// Memory that a worker plans for a picture before it knows its size.
+const USUAL_MEMORY_BYTES: u64 = 450_000_000;
 
 /// Job that renders a picture in one encoding.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +65,7 @@ impl Job for RenderPicture {
     fn weight() -> Weight {
         Weight {
             cpu_millis: 1_000,
-            memory_bytes: MemoryLimits::default().largest(),
+            memory_bytes: USUAL_MEMORY_BYTES,
         }
     }
 
@@ -146,7 +148,13 @@ impl Pictures {
             .tempdir_in(&self.settings.folder)?;
         let fetch = self.fetch(task.original, folder.path());
         fetch.instrument(tracing::info_span!("fetch")).await?;
-        let render = sandbox::render(&self.settings, &task, folder.path());
+        let render = async {
+            // The process reports the errors of the probe.
+            let probed = check::probe(&self.settings.pipeline, folder.path()).await;
+            let needed = probed.map_or(0, |probed| probed.memory_bytes);
+            let _reserved = self.renderings.reserve(needed).await;
+            sandbox::render(&self.settings, &task, folder.path()).await
+        };
         let rendered = tokio::select! {
             rendered = render.instrument(tracing::info_span!("render")) => rendered?,
             // The process is killed when its future is dropped.

@@ -1,21 +1,26 @@
+use std::os::unix::fs::OpenOptionsExt as _;
+
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use stanchion_catalog::{CatalogError, NewPicture};
+use stanchion_catalog::{CatalogError, NewPicture, PictureState};
 use stanchion_jobs::{JobId, Traceparent};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Extent, Hasher, Key, MediaError, PREFIX_BYTES, PictureInfo};
+use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
-use tempfile::{NamedTempFile, TempPath};
+use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 
 use super::leftovers::UPLOAD_PREFIX;
+use super::sandbox::ORIGINAL;
 use super::{Pictures, object_key};
 use crate::AppError;
 
-/// An uploaded file in the working folder. It is deleted on drop.
-struct Upload {
-    path: TempPath,
+/// A checked picture in the working folder. It is deleted on drop.
+#[derive(Debug)]
+pub struct Upload {
+    folder: TempDir,
     hash: ContentHash,
     bytes: u64,
     probed: PictureInfo,
@@ -24,37 +29,41 @@ struct Upload {
 impl Pictures {
     /// Stores a picture of a product and enqueues its rendering. The job has the returned id of the picture.
     ///
-    /// A second upload of the same bytes changes nothing and returns the id of the existing picture.
+    /// A second upload of the same bytes returns the id of the existing picture, and starts it again if it has failed.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`] for an unknown product, [`AppError::TooManyPictures`], [`AppError::Media`],
-    /// [`AppError::File`], [`AppError::OriginalDeleted`], errors of `bytes`, of the object store and of the database.
+    /// [`AppError::Undecodable`], [`AppError::File`], [`AppError::OriginalDeleted`], errors of `bytes`, of the object store and of
+    /// the database.
     pub async fn upload<E: From<AppError>>(
         &self,
         product: Uuid,
         bytes: BoxStream<'_, Result<Bytes, E>>,
         trace: Option<Traceparent>,
     ) -> Result<Uuid, E> {
+        let upload = self.receive(product, bytes).await?;
+        Ok(self.add(product, &[upload], trace).await?[0])
+    }
+
+    /// Writes a picture to the working folder and checks it. A wrong header ends the upload after the first megabyte.
+    ///
+    /// # Errors
+    /// As for [`Pictures::upload`].
+    pub async fn receive<E: From<AppError>>(
+        &self,
+        product: Uuid,
+        mut bytes: BoxStream<'_, Result<Bytes, E>>,
+    ) -> Result<Upload, E> {
         // Checked first, so that a client with a wrong id does not have to send the whole file.
         let found = self.catalog.product(product).await;
         if found.map_err(AppError::from)?.is_none() {
             return Err(AppError::from(CatalogError::NotFound).into());
         }
-        let upload = self.receive(bytes).await?;
-        Ok(self.record(product, &upload, trace).await?)
-    }
-
-    /// Writes an upload to the working folder while it is hashed and checked. Memory holds only its first megabyte.
-    async fn receive<E: From<AppError>>(
-        &self,
-        mut bytes: BoxStream<'_, Result<Bytes, E>>,
-    ) -> Result<Upload, E> {
         let pipeline = &self.settings.pipeline;
-        let probe = |prefix: &[u8], extent| pipeline.probe(prefix, extent).map_err(AppError::from);
-        let (mut file, path) = self.create_file().await.map_err(AppError::from)?;
+        let (mut file, folder) = self.create_file().await.map_err(AppError::from)?;
         let mut hasher = Hasher::default();
         let mut prefix = Vec::new();
-        let (mut length, mut early) = (0_u64, None);
+        let mut length = 0_u64;
         while let Some(piece) = bytes.next().await {
             let piece = piece?;
             length += piece.len() as u64;
@@ -65,41 +74,97 @@ impl Pictures {
             hasher.update(&piece);
             let room = PREFIX_BYTES.saturating_sub(prefix.len());
             prefix.extend_from_slice(&piece[..room.min(piece.len())]);
-            if early.is_none() && prefix.len() == PREFIX_BYTES {
-                early = Some(probe(&prefix, Extent::Prefix)?);
+            if room > 0 && prefix.len() == PREFIX_BYTES {
+                match pipeline.probe(&prefix, Extent::Prefix) {
+                    Ok(_) | Err(MediaError::PrefixTooShort) => {}
+                    Err(error) => return Err(AppError::from(error).into()),
+                }
             }
             file.write_all(&piece).await.map_err(AppError::from)?;
         }
         file.flush().await.map_err(AppError::from)?;
-        let probed = match early {
-            Some(probed) => probed,
-            None => probe(&prefix, Extent::Whole)?,
-        };
+        let hash = hasher.finish();
+        let probed = self.check(folder.path(), hash, length).await?;
         Ok(Upload {
-            path,
-            hash: hasher.finish(),
+            folder,
+            hash,
             bytes: length,
             probed,
         })
     }
 
-    async fn create_file(&self) -> std::io::Result<(tokio::fs::File, TempPath)> {
-        let folder = self.settings.folder.clone();
-        let create = move || NamedTempFile::with_prefix_in(UPLOAD_PREFIX, folder);
-        let (file, path) = tokio::task::spawn_blocking(create).await??.into_parts();
-        Ok((tokio::fs::File::from_std(file), path))
+    async fn create_file(&self) -> std::io::Result<(tokio::fs::File, TempDir)> {
+        let parent = self.settings.folder.clone();
+        let create = move || {
+            let folder = TempDir::with_prefix_in(UPLOAD_PREFIX, parent)?;
+            let file = std::fs::File::options()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(folder.path().join(ORIGINAL))?;
+            Ok((file.into(), folder))
+        };
+        tokio::task::spawn_blocking(create).await?
     }
 
-    /// Stores the original, then writes the picture, the reference to its original and its job in one transaction.
+    /// Stores the originals, then adds all pictures to the product in one transaction. Returns their ids in the same order.
+    ///
+    /// A known picture keeps its id, and starts again if it has failed. It is replaced if its job was cancelled or completed.
+    ///
+    /// # Errors
+    /// As for [`Pictures::upload`].
+    pub async fn add(
+        &self,
+        product: Uuid,
+        uploads: &[Upload],
+        trace: Option<Traceparent>,
+    ) -> Result<Vec<Uuid>, AppError> {
+        for upload in uploads {
+            let original = object_key(Key::Original(upload.hash))?;
+            self.objects.stage(&original).await?;
+            self.objects
+                .put_file(&original, &upload.folder.path().join(ORIGINAL))
+                .await?;
+        }
+        let mut tx = self.store.begin().await?;
+        let mut recorded = Vec::new();
+        for upload in uploads {
+            recorded.push(self.record(&mut tx, product, upload, trace.clone()).await?);
+        }
+        tx.commit().await?;
+        let mut ids = Vec::new();
+        for (upload, (mut id, may_have_failed)) in uploads.iter().zip(recorded) {
+            // An earlier copy in the same call may have replaced the picture.
+            if let Some(copy) = uploads[..ids.len()]
+                .iter()
+                .position(|other| other.hash == upload.hash)
+            {
+                id = ids[copy];
+            } else if may_have_failed
+                && !self
+                    .restart(id, self.first_job(id, upload.hash, trace.clone())?)
+                    .await?
+            {
+                let mut tx = self.store.begin().await?;
+                self.catalog.remove_picture(Some(&mut tx), id).await?;
+                let (new, _) = self.record(&mut tx, product, upload, trace.clone()).await?;
+                Objects::release(&mut tx, id).await?;
+                tx.commit().await?;
+                id = new;
+            }
+            ids.push(id);
+        }
+        Ok(ids)
+    }
+
+    /// Writes a picture, the reference to its original and its job. Returns its id, and whether it is known and not ready.
     async fn record(
         &self,
+        tx: &mut Tx,
         product: Uuid,
         upload: &Upload,
         trace: Option<Traceparent>,
-    ) -> Result<Uuid, AppError> {
-        let original = object_key(Key::Original(upload.hash))?;
-        self.objects.stage(&original).await?;
-        self.objects.put_file(&original, &upload.path).await?;
+    ) -> Result<(Uuid, bool), AppError> {
         let JobId(id) = self.jobs.next_id();
         let size = upload.probed.upright();
         let picture = NewPicture {
@@ -111,23 +176,24 @@ impl Pictures {
             width: size.width.into(),
             height: size.height.into(),
         };
-        let mut tx = self.store.begin().await?;
-        let added = self.catalog.add_picture(Some(&mut tx), picture).await?;
-        if added.id == id {
-            let max = self.settings.max_per_product;
-            if added.product.images.len() > max {
-                tx.rollback().await?;
-                return Err(AppError::TooManyPictures { max });
-            }
-            if !Objects::adopt(&mut tx, id, &original).await? {
-                tx.rollback().await?;
-                return Err(AppError::OriginalDeleted);
-            }
-            let job = self.first_job(id, upload.hash, trace)?;
-            self.jobs.enqueue_all(Some(&mut tx), vec![job]).await?;
+        let added = self.catalog.add_picture(Some(&mut *tx), picture).await?;
+        let images = &added.product.images;
+        if added.id != id {
+            let is_ready = images
+                .iter()
+                .any(|image| image.id == added.id && image.state == PictureState::Ready);
+            return Ok((added.id, !is_ready));
         }
-        tx.commit().await?;
-        Ok(added.id)
+        let max = self.settings.max_per_product;
+        if images.len() > max {
+            return Err(AppError::TooManyPictures { max });
+        }
+        if !Objects::adopt(tx, id, &object_key(Key::Original(upload.hash))?).await? {
+            return Err(AppError::OriginalDeleted);
+        }
+        let job = self.first_job(id, upload.hash, trace)?;
+        self.jobs.enqueue_all(Some(tx), vec![job]).await?;
+        Ok((id, false))
     }
 
     /// Deletes a picture. Its renditions can be read until they are collected.

@@ -173,3 +173,25 @@ async fn a_server_detects_that_its_object_store_lacks_the_pictures_of_other_serv
         "{found:?}"
     );
 }
+
+#[tokio::test]
+async fn the_same_bytes_replace_a_picture_whose_job_was_cancelled() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    let id = upload(&shop, product.id, 1).await.unwrap();
+    shop.jobs.ledger().cancel(JobId(id)).await.unwrap();
+    assert!(
+        shop.pictures
+            .failure(id)
+            .await
+            .unwrap()
+            .contains("cancelled")
+    );
+    let new = upload(&shop, product.id, 1).await.unwrap();
+    assert_eq!(
+        shop.jobs.get(JobId(new)).await.unwrap().state,
+        State::Waiting
+    );
+    let images = images(&shop, &product).await;
+    assert_eq!((images.len(), images[0].id), (1, new));
+}

@@ -15,12 +15,15 @@ pub struct Picture {
     pub position: i64,
     /// Media type of the original.
     pub media_type: String,
-    /// Width of the original in pixels.
+    /// Width of the upright original in pixels.
     pub width: i64,
-    /// Height of the original in pixels.
+    /// Height of the upright original in pixels.
     pub height: i64,
     /// Available sizes and formats.
     pub renditions: Vec<Rendition>,
+    /// Reason for the state `failed`. Only `GET /v1/images/{id}` returns it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 /// A picture in one size and format.
@@ -82,8 +85,8 @@ pub struct NewPicture {
     pub media_type: String,
     /// Size of the original in bytes, more than 0.
     pub bytes: i64,
-    /// Width of the original in pixels, more than 0.
+    /// Width of the upright original in pixels, more than 0.
     pub width: i64,
-    /// Height of the original in pixels, more than 0.
+    /// Height of the upright original in pixels, more than 0.
     pub height: i64,
 }

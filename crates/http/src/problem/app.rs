@@ -19,6 +19,7 @@ impl From<AppError> for Problem {
             AppError::OriginalDeleted => {
                 Self::new(ProblemKind::Unavailable).detail(error.to_string())
             }
+            AppError::Undecodable(reason) => Self::new(ProblemKind::BadPicture).detail(reason),
             AppError::Media(error) => from_media(&error),
             AppError::File(error) | AppError::Objects(ObjectsError::File(error)) => {
                 from_file(&error)

@@ -12,7 +12,6 @@ pub(super) fn decode(
 ) -> Result<Decoded, MediaError> {
     let mut options = DecodeOptions::new();
     options.set_color_output(ColorOutput::Indexed);
-    options.check_frame_consistency(true);
     let mut decoder = options.read_info(bytes).map_err(decode_error)?;
     let frame = decoder.next_frame_info().map_err(decode_error)?;
     let Some(frame) = frame else {

@@ -19,24 +19,34 @@ pub(super) fn decode(
     match codec {
         #[cfg(feature = "turbojpeg")]
         JpegCodec::Turbojpeg if probed.channels != Channels::Cmyk => {
-            let raster = super::turbojpeg::decode(bytes, probed, divisor)?;
-            decoder.read_info().map_err(decode_error)?;
-            let profile = decoder.icc_profile();
-            return Ok(Decoded { raster, profile });
+            match super::turbojpeg::decode(bytes, probed, divisor) {
+                Ok(raster) => {
+                    decoder.read_info().map_err(decode_error)?;
+                    let profile = decoder.icc_profile();
+                    return Ok(Decoded { raster, profile });
+                }
+                // libjpeg-turbo also fails for warnings, such as stray bytes. Unless pixels are missing, the other decoder decides.
+                Err(MediaError::Malformed { reason, .. })
+                    if !reason.to_lowercase().contains("premature end") => {}
+                Err(error) => return Err(error),
+            }
         }
         _ => {}
     }
     let size = set_scale(&mut decoder, probed, divisor)?;
-    let mut pixels = on_one_thread(|| decoder.decode())?.map_err(decode_error)?;
+    if probed.channels == Channels::Rgb
+        && let Some(transform) = probe::colour_transform(bytes)
+    {
+        decoder.set_color_transform(transform);
+    }
+    // The decoder takes inks as inverted, with and without the marker of Adobe.
+    let pixels = on_one_thread(|| decoder.decode())?.map_err(decode_error)?;
     let channels = match decoder.info().map(|info| info.pixel_format) {
         Some(PixelFormat::L8) => Channels::Gray,
         Some(PixelFormat::RGB24) => Channels::Rgb,
         Some(PixelFormat::CMYK32) => Channels::Cmyk,
         _ => return Err(MediaError::unsupported(Format::Jpeg, "16 bits a channel")),
     };
-    if channels == Channels::Cmyk && !probe::inks_are_inverted(bytes) {
-        pixels.iter_mut().for_each(|ink| *ink = 255 - *ink);
-    }
     let raster = Raster::new(size, channels, pixels)
         .ok_or_else(|| MediaError::malformed(Format::Jpeg, "its pixels do not match its size"))?;
     let profile = decoder.icc_profile();

@@ -1,3 +1,4 @@
+use std::borrow::Cow;
 use std::io::{Cursor, ErrorKind};
 
 use png::{Decoder, DecodingError, Limits, Reader, Transformations};
@@ -8,6 +9,8 @@ use crate::{Channels, Format, MediaError, PictureInfo};
 
 /// Memory limit of the decoder for rows and the decompressed colour profile.
 const LIMIT_BYTES: usize = 8_000_000;
+/// Last chunk of every picture.
+const END: &[u8] = b"\0\0\0\0IEND\xae\x42\x60\x82";
 
 /// Decodes and scales down row by row. An interlaced picture is decoded as a whole first.
 pub(super) fn decode(
@@ -15,8 +18,9 @@ pub(super) fn decode(
     probed: &PictureInfo,
     divisor: u32,
 ) -> Result<Decoded, MediaError> {
+    let bytes = with_end(bytes);
     let limits = Limits { bytes: LIMIT_BYTES };
-    let mut decoder = Decoder::new_with_limits(Cursor::new(bytes), limits);
+    let mut decoder = Decoder::new_with_limits(Cursor::new(&*bytes), limits);
     decoder.set_ignore_text_chunk(true);
     decoder.set_transformations(Transformations::normalize_to_color8());
     let mut reader = decoder.read_info().map_err(decode_error)?;
@@ -43,6 +47,22 @@ pub(super) fn decode(
         downscaler.finish(Format::Png)?
     };
     Ok(Decoded { raster, profile })
+}
+
+/// Adds a missing end after the last complete chunk, because the decoder reads the start of the chunk after the pixels.
+fn with_end(bytes: &[u8]) -> Cow<'_, [u8]> {
+    let mut rest = bytes.get(8..).unwrap_or_default();
+    while let Some((length, chunk)) = rest.split_first_chunk() {
+        if chunk.starts_with(b"IEND") {
+            return bytes.into();
+        }
+        // The type and the checksum are not part of the length.
+        match chunk.get((u32::from_be_bytes(*length) as usize).saturating_add(8)..) {
+            Some(next) => rest = next,
+            None => break,
+        }
+    }
+    [&bytes[..bytes.len() - rest.len()], END].concat().into()
 }
 
 fn decode_interlaced(

@@ -19,11 +19,10 @@ struct Blocks {
 
 pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header, MediaError> {
     cursor.skip(SIGNATURE_BYTES)?;
-    let size = Size {
+    let mut size = Size {
         width: cursor.le16()?.into(),
         height: cursor.le16()?.into(),
     };
-    let size = check_size(size, limits)?;
     let [packed, _background, _ratio] = cursor.array()?;
     cursor.skip(table_bytes(packed))?;
     let mut blocks = Blocks {
@@ -33,10 +32,13 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
     let mut parts = Counter::parts(Format::Gif, "extensions", limits.parts);
     let mut frames = Counter::frames(limits.frames);
     loop {
-        match block(&mut cursor, size, &mut blocks, &mut parts, &mut frames) {
+        let has_frame = blocks.frames > 0;
+        match block(&mut cursor, &mut size, &mut blocks, &mut parts, &mut frames) {
             Ok(false) => {}
             Ok(true) => break,
             Err(MediaError::PrefixTooShort) if blocks.frames > 0 => break,
+            // The decoder reads only the first frame.
+            Err(MediaError::Truncated { .. } | MediaError::Malformed { .. }) if has_frame => break,
             Err(error) => return Err(error),
         }
     }
@@ -44,7 +46,7 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
         return Err(cursor.malformed("it has no frame"));
     }
     Ok(Header {
-        size,
+        size: check_size(size, limits)?,
         bit_depth: blocks.bits,
         channels: Channels::Rgba,
         progressive: blocks.interlaced,
@@ -57,7 +59,7 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
 /// Reads a block, and returns whether it was the last one.
 fn block(
     cursor: &mut Cursor<'_>,
-    canvas: Size,
+    canvas: &mut Size,
     blocks: &mut Blocks,
     parts: &mut Counter,
     frames: &mut Counter,
@@ -87,13 +89,16 @@ fn block(
     }
 }
 
-/// Reads the descriptor of a frame and returns its flags. The first frame is decoded and must lie inside the canvas.
-fn image(cursor: &mut Cursor<'_>, canvas: Size, first: bool) -> Result<u8, MediaError> {
+/// Reads the descriptor of a frame and returns its flags. The canvas grows to contain the first frame.
+fn image(cursor: &mut Cursor<'_>, canvas: &mut Size, first: bool) -> Result<u8, MediaError> {
     let mut side = || Ok::<u32, MediaError>(cursor.le16()?.into());
     let (left, top, width, height) = (side()?, side()?, side()?, side()?);
-    let inside = left + width <= canvas.width && top + height <= canvas.height;
-    if first && !(inside && width > 0 && height > 0) {
-        return Err(cursor.malformed("its first frame is not inside its canvas"));
+    if first {
+        if width == 0 || height == 0 {
+            return Err(cursor.malformed("its first frame is empty"));
+        }
+        canvas.width = canvas.width.max(left + width);
+        canvas.height = canvas.height.max(top + height);
     }
     cursor.byte()
 }

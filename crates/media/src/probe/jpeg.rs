@@ -1,3 +1,5 @@
+use jpeg_decoder::ColorTransform;
+
 use super::cursor::{Counter, Cursor};
 use super::memory::DecoderMemory;
 use super::{Header, check_size, exif};
@@ -11,6 +13,7 @@ const RESTARTS: std::ops::RangeInclusive<u8> = 0xd0..=0xd7;
 const END: u8 = 0xd9;
 const SCAN: u8 = 0xda;
 const HIERARCHY: u8 = 0xde;
+const JFIF: u8 = 0xe0;
 const EXIF: u8 = 0xe1;
 const ADOBE: u8 = 0xee;
 
@@ -18,7 +21,9 @@ const ADOBE: u8 = 0xee;
 struct Segments {
     frame: Option<Frame>,
     orientation: Option<Orientation>,
-    adobe: bool,
+    jfif: bool,
+    /// Colour transform in the marker of Adobe.
+    adobe: Option<u8>,
     scans: u32,
     ended: bool,
 }
@@ -60,10 +65,24 @@ pub(super) fn read(cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header,
     })
 }
 
-/// Returns whether a CMYK picture has the marker of Adobe. Its values are then inverted: 255 means no ink.
-pub(crate) fn inks_are_inverted(bytes: &[u8]) -> bool {
+/// Returns the colour space that the markers declare for three components. As in libjpeg, JFIF precedes the marker of Adobe, and
+/// both precede the ids of the components.
+pub(crate) fn colour_transform(bytes: &[u8]) -> Option<ColorTransform> {
     let cursor = Cursor::new(bytes, Extent::Prefix, Format::Jpeg);
-    read_segments(cursor, &PictureLimits::default()).is_ok_and(|segments| segments.adobe)
+    // The probe has applied the configured limits.
+    let unlimited = PictureLimits {
+        pixels: u64::MAX,
+        side: u32::MAX,
+        scans: u32::MAX,
+        parts: u32::MAX,
+        ..PictureLimits::default()
+    };
+    let segments = read_segments(cursor, &unlimited).ok()?;
+    match (segments.jfif, segments.adobe) {
+        (false, None) => None,
+        (false, Some(0)) => Some(ColorTransform::RGB),
+        _ => Some(ColorTransform::YCbCr),
+    }
 }
 
 /// Reads all segments. A prefix can end anywhere after the header of the frame.
@@ -73,7 +92,7 @@ fn read_segments(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Segme
     let mut scans = Counter::parts(Format::Jpeg, "scans", limits.scans);
     cursor.skip(2)?;
     while !segments.ended {
-        let marker = match marker(&mut cursor, segments.scans > 0) {
+        let marker = match marker(&mut cursor) {
             Err(MediaError::PrefixTooShort) if segments.frame.is_some() => break,
             marker => marker?,
         };
@@ -89,19 +108,15 @@ fn read_segments(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Segme
     Ok(segments)
 }
 
-/// Returns the next marker. After the first scan, encoded pixels are skipped.
-fn marker(cursor: &mut Cursor<'_>, scanned: bool) -> Result<u8, MediaError> {
+/// Returns the next marker. Encoded pixels are skipped, and so are stray bytes, which some cameras write between segments.
+fn marker(cursor: &mut Cursor<'_>) -> Result<u8, MediaError> {
     loop {
-        if scanned {
-            cursor.skip_past(0xff)?;
-        } else if cursor.byte()? != 0xff {
-            return Err(cursor.malformed("a marker is missing"));
-        }
+        cursor.skip_past(0xff)?;
         let mut marker = cursor.byte()?;
         while marker == 0xff {
             marker = cursor.byte()?;
         }
-        if !(scanned && (marker == 0 || RESTARTS.contains(&marker))) {
+        if marker != 0 && !RESTARTS.contains(&marker) {
             return Ok(marker);
         }
     }
@@ -117,7 +132,7 @@ fn segment(
         segments.ended = true;
         return Ok(());
     }
-    if marker == TEMPORARY || RESTARTS.contains(&marker) {
+    if marker == TEMPORARY {
         return Ok(());
     }
     let length = usize::from(cursor.be16()?);
@@ -142,7 +157,8 @@ fn segment(
         EXIF if segments.orientation.is_none() && body.starts_with(b"Exif\0\0") => {
             segments.orientation = Some(exif::orientation(body));
         }
-        ADOBE if body.starts_with(b"Adobe") => segments.adobe = true,
+        ADOBE if body.starts_with(b"Adobe") => segments.adobe = body.get(11).copied(),
+        JFIF if body.starts_with(b"JFIF\0") => segments.jfif = true,
         _ => {}
     }
     Ok(())

@@ -1,9 +1,13 @@
 //! Upper bound of the memory for rendering, calculated from the known buffers.
 
-use crate::{Channels, Format, Light, MemoryLimits, PictureInfo, Recipe, scale};
+use crate::{Channels, Format, Light, PictureInfo, Recipe, scale};
 
 /// Memory that does not depend on the size of the picture: tables of decoders and encoders, and a colour profile.
 const FIXED_BYTES: u64 = 12_000_000;
+/// Memory of an encoder for each pixel. Noise needs the most.
+const ENCODER_BYTES: u64 = 16;
+/// The same with opacity, which WebP compresses without loss.
+const ALPHA_ENCODER_BYTES: u64 = 36;
 
 /// Memory of a decoder, in addition to its output.
 pub(super) enum DecoderMemory {
@@ -15,51 +19,52 @@ pub(super) enum DecoderMemory {
     Pixels(u64),
 }
 
-/// Returns the upper bound in bytes, without the original.
-pub(super) fn needed(probed: &PictureInfo, decoder: &DecoderMemory, recipe: &Recipe) -> u64 {
-    let divisor = scale::divisor(probed.format, probed.upright(), recipe);
-    let base = scale::scaled(probed.stored(), divisor).pixels();
-    let decoded = base * probed.channels.count() as u64;
-    let decoding = decoded
-        + match *decoder {
-            DecoderMemory::Planes {
-                bytes,
-                coefficients,
-            } => {
-                let squared = u64::from(divisor) * u64::from(divisor);
-                bytes.div_ceil(squared) + if coefficients { bytes * 2 } else { 0 }
-            }
-            DecoderMemory::Row => u64::from(probed.width) * 8 * 4,
-            DecoderMemory::Pixels(each) => probed.stored().pixels() * each,
-        };
-    let colours = if probed.channels.has_alpha() { 4 } else { 3 };
-    // Linear light needs four channels of 16 bits. A picture with opacity is copied once more.
-    let deep = if recipe.light == Light::Linear { 8 } else { 4 };
-    let resizing = base * deep * if colours == 4 { 2 } else { 1 };
-    let colouring = decoded.max(base * 4);
-    let rendering = base * colours + colouring.max(resizing) + renditions(probed, recipe, deep);
-    FIXED_BYTES + decoding.max(rendering)
-}
-
-/// Returns the memory for resizing and encoding the largest rendition: intermediate rows, pixels, buffers of the encoder, and
-/// the encoded bytes.
-fn renditions(probed: &PictureInfo, recipe: &Recipe, deep: u64) -> u64 {
+/// Returns the upper bound in bytes: the original and the largest step. It never falls when a picture is enlarged.
+pub(super) fn needed(
+    probed: &PictureInfo,
+    decoder: &DecoderMemory,
+    recipe: &Recipe,
+    file_bytes: u64,
+) -> u64 {
     let upright = probed.upright();
+    let base = scale::most_pixels(probed.format, upright, recipe);
     let width = recipe.largest().min(upright.width);
-    let pixels = u64::from(width) * u64::from(scale::proportional(upright, width));
-    pixels * (deep * 3 + 8)
-}
+    let rendition = u64::from(width) * u64::from(scale::proportional(upright, width));
 
-/// Returns the memory limit for the format of a picture.
-pub(crate) fn limit(probed: &PictureInfo, limits: &MemoryLimits) -> u64 {
-    match (probed.format, probed.progressive) {
-        (Format::Jpeg, false) => limits.jpeg,
-        (Format::Jpeg, true) => limits.jpeg_progressive,
-        (Format::Png, false) => limits.png,
-        (Format::Png, true) => limits.png_interlaced,
-        (Format::Webp, _) => limits.webp,
-        (Format::Gif, _) => limits.gif,
-    }
+    let decoded = base * probed.channels.count() as u64;
+    let decoder = match *decoder {
+        DecoderMemory::Planes {
+            bytes,
+            coefficients,
+        } => decoded + if coefficients { bytes * 2 } else { 0 },
+        DecoderMemory::Row => u64::from(probed.width) * 8 * 4,
+        DecoderMemory::Pixels(each) => upright.pixels() * each,
+    };
+    // A PNG without its end is completed in a copy.
+    let copy = if probed.format == Format::Png {
+        file_bytes
+    } else {
+        0
+    };
+    let decoding = decoded + decoder + copy;
+
+    let has_alpha = probed.channels.has_alpha();
+    let (colours, encoder) = if has_alpha {
+        (4, ALPHA_ENCODER_BYTES)
+    } else {
+        (3, ENCODER_BYTES)
+    };
+    // A colour profile and a turn each write a copy.
+    let converting = base * colours + decoded.max(base * colours);
+
+    // The filter resizes one direction after the other. It multiplies colours with their opacity in a copy.
+    let filtered = base.saturating_mul(rendition).isqrt() + if has_alpha { base } else { 0 };
+    let resizing = match recipe.light {
+        Light::Gamma => filtered * colours,
+        Light::Linear => (base + filtered + rendition) * 8,
+    };
+    let rendering = (base + rendition) * colours + resizing.max(rendition * encoder);
+    FIXED_BYTES + file_bytes + decoding.max(converting).max(rendering)
 }
 
 impl DecoderMemory {

@@ -25,12 +25,18 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
     let mut chunks = first(&mut cursor, limits)?;
     let mut parts = Counter::parts(Format::Png, "chunks", limits.parts);
     loop {
-        parts.count()?;
+        let before = chunks.pixel_bytes;
         match next(&mut cursor, &mut chunks, limits) {
-            Ok(false) => {}
+            // Some encoders write a chunk for each row.
+            Ok(false) if chunks.pixel_bytes > before => {}
+            Ok(false) => parts.count()?,
             Ok(true) => break,
             // All required chunks precede the pixels, so a prefix can end here.
             Err(MediaError::PrefixTooShort) if chunks.pixel_bytes > 0 => break,
+            // The decoder needs nothing after the pixels, and detects missing rows.
+            Err(MediaError::Truncated { .. }) if before > 0 && chunks.pixel_bytes == before => {
+                break;
+            }
             Err(error) => return Err(error),
         }
     }
@@ -93,7 +99,7 @@ fn next(
     cursor.skip(CHECKSUM_BYTES)?;
     match &kind {
         b"IEND" => return Ok(true),
-        b"tRNS" => chunks.transparent = true,
+        b"tRNS" if chunks.pixel_bytes == 0 => chunks.transparent = true,
         b"eXIf" if chunks.orientation.is_none() => {
             chunks.orientation = Some(exif::orientation(body));
         }

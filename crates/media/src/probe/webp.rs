@@ -25,11 +25,6 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
     cursor.skip(4)?;
     let length = u64::from(cursor.le32()?);
     cursor.skip(4)?;
-    if !cursor.is_prefix() && length + 8 > cursor.len() {
-        return Err(MediaError::Truncated {
-            format: Format::Webp,
-        });
-    }
     let end = length + 8;
     let (kind, body) = chunk(&mut cursor)?;
     let chunks = match &kind {

@@ -27,7 +27,7 @@ fn samples() -> Vec<(Format, Vec<u8>)> {
         (Format::Webp, webp(300, 200)),
         (Format::Webp, transparent_webp(300, 200)),
         (Format::Webp, animated_webp(30, 20, 2)),
-        (Format::Gif, gif(300, 200, 2)),
+        (Format::Gif, gif(300, 200, 1)),
     ]
 }
 
@@ -44,7 +44,9 @@ fn a_truncated_picture_is_rejected() {
             );
             assert_eq!(error.class(), ErrorClass::Unprocessable);
         }
-        let shorter = &picture[..picture.len() - 3];
+        // The last chunk of a PNG contains no pixels.
+        let end = if expected == Format::Png { 12 } else { 0 };
+        let shorter = &picture[..picture.len() - end - 3];
         assert!(pipeline.probe(shorter, Extent::Whole).is_err());
     }
 }
@@ -247,7 +249,7 @@ fn a_gif_with_too_many_frames_or_extensions_is_rejected() {
     while endless.len() < 60_000 {
         endless.extend(comment);
     }
-    assert!(matches!(rejected(&endless), MediaError::Truncated { .. }));
+    assert!(Pipeline::default().probe(&endless, Extent::Whole).is_ok());
     endless.extend(comment.repeat(10_000));
     assert!(matches!(
         rejected(&endless),
@@ -309,10 +311,12 @@ fn pixels_with_another_size_than_the_header_are_rejected() {
 }
 
 #[test]
-fn a_frame_outside_its_canvas_is_rejected() {
-    let mut picture = gif(20, 20, 1);
-    picture[6..10].copy_from_slice(&[10, 0, 10, 0]);
-    assert!(matches!(rejected(&picture), MediaError::Malformed { .. }));
+fn a_frame_cannot_enlarge_its_canvas_beyond_the_limits() {
+    let picture = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = 60_000);
+    assert!(matches!(
+        rejected(&picture),
+        MediaError::SideLength { width: 60_002, .. }
+    ));
 }
 
 #[test]

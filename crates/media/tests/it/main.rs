@@ -4,6 +4,7 @@
 mod attacks;
 mod colours;
 mod demo;
+mod irregular;
 mod keys;
 mod memory;
 mod orientations;

@@ -4,10 +4,11 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
-use stanchion_media::{Encoding, Extent, JpegCodec, MediaError, Pipeline, Recipe};
+use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline, Recipe};
 
 use crate::samples::{
-    animated_webp, gif, interlaced_png, jpeg, jpeg_with, png, scene, transparent_webp, webp,
+    animated_webp, gif, interlaced_png, jpeg, jpeg_with, png, png_by_hand, png_of, scene,
+    transparent_webp, webp,
 };
 
 const PICTURE: &str = "STANCHION_MEDIA_TEST_PICTURE";
@@ -70,7 +71,7 @@ fn measure(picture: &Path) -> u64 {
     peak.split_whitespace().next().unwrap().parse().unwrap()
 }
 
-fn assert_peak(name: &str, picture: &[u8], max_bytes: u64) {
+fn assert_peak(name: &str, picture: &[u8], max_bytes: u64) -> f64 {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("picture");
     std::fs::write(&path, picture).unwrap();
@@ -86,6 +87,7 @@ fn assert_peak(name: &str, picture: &[u8], max_bytes: u64) {
     );
     assert!(estimate <= max_bytes, "{name}: {estimate} of {max_bytes}");
     assert!(peak <= estimate, "{name}: {peak} of {estimate}");
+    estimate as f64 / peak as f64
 }
 
 #[test]
@@ -95,32 +97,27 @@ fn a_baseline_jpeg_of_50_megapixels_needs_less_than_200_megabytes() {
 
 #[test]
 fn no_format_needs_more_memory_than_the_probe_estimates() {
-    let limits = pipeline().limits.memory;
     let progressive = jpeg_with(&scene(3000, 2000), 3000, 2000, |encoder| {
         encoder.set_progressive(true);
     });
-    assert_peak("progressive", &progressive, limits.jpeg_progressive);
-    assert_peak("png", &png(5000, 3000), limits.png);
-    assert_peak(
-        "interlaced",
-        &interlaced_png(1500, 1000),
-        limits.png_interlaced,
-    );
-    assert_peak("webp", &webp(3000, 2000), limits.webp);
+    assert_peak("progressive", &progressive, 120_000_000);
+    assert_peak("png", &png(5000, 3000), 130_000_000);
+    assert_peak("interlaced", &interlaced_png(1500, 1000), 60_000_000);
+    assert_peak("webp", &webp(3000, 2000), 130_000_000);
     assert_peak(
         "transparent webp",
         &transparent_webp(2000, 1500),
-        limits.webp,
+        130_000_000,
     );
-    assert_peak("animated webp", &animated_webp(2000, 1500, 2), limits.webp);
-    assert_peak("gif", &gif(3000, 2000, 2), limits.gif);
+    assert_peak("animated webp", &animated_webp(2000, 1500, 2), 130_000_000);
+    assert_peak("gif", &gif(3000, 2000, 2), 100_000_000);
 }
 
 #[test]
 fn the_probe_rejects_a_picture_that_would_exceed_the_memory_limit() {
     let picture = jpeg(1000, 800);
     let mut pipeline = pipeline();
-    pipeline.limits.memory.jpeg = 5_000_000;
+    pipeline.limits.memory_bytes = 5_000_000;
     let error = pipeline.probe(&picture, Extent::Whole).unwrap_err();
     assert!(
         matches!(
@@ -132,24 +129,120 @@ fn the_probe_rejects_a_picture_that_would_exceed_the_memory_limit() {
         ),
         "{error}"
     );
-    // The decoder cannot scale this picture down, because it is only as wide as the largest rendition.
-    let pipeline = Pipeline::default();
-    let tall = jpeg(2390, 4).to_vec();
-    let frame = tall
-        .windows(2)
-        .position(|window| window == [0xff, 0xc0])
-        .unwrap();
-    let mut tall = tall;
-    tall[frame + 5..frame + 7].copy_from_slice(&16_383_u16.to_be_bytes());
-    let error = pipeline.probe(&tall, Extent::Prefix).unwrap_err();
-    assert!(
-        matches!(
-            error,
-            MediaError::TooMuchMemory {
-                max_bytes: 200_000_000,
-                ..
-            }
+}
+
+/// Returns pixels that an encoder cannot compress.
+fn noise(bytes: usize) -> Vec<u8> {
+    let mut pixels = vec![0; bytes];
+    blake3::Hasher::new().finalize_xof().fill(&mut pixels);
+    pixels
+}
+
+#[test]
+fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
+    let rgba = |pixels: &[u8], width, height| {
+        png_of(
+            pixels,
+            width,
+            height,
+            png::ColorType::Rgba,
+            png::BitDepth::Eight,
+            |encoder| encoder.set_compression(png::Compression::Fastest),
+        )
+    };
+    for (name, picture) in [
+        (
+            "large and transparent",
+            rgba(&vec![99; 3000 * 4000 * 4], 3000, 4000),
         ),
-        "{error}"
-    );
+        (
+            "transparent noise",
+            rgba(&noise(1200 * 2000 * 4), 1200, 2000),
+        ),
+        (
+            "tall noise",
+            jpeg_with(&noise(790 * 6000 * 3), 790, 6000, |_| {}),
+        ),
+    ] {
+        let ratio = assert_peak(name, &picture, 250_000_000);
+        assert!(ratio < 1.6, "{name}: {ratio}");
+    }
+}
+
+/// Returns the beginning of a picture of this size in each format, with the features that need the most memory.
+fn headers(width: u16, height: u16) -> Vec<Vec<u8>> {
+    let jpeg = |marker, count: u8| {
+        let frame = [0xff, 0xd8, 0xff, marker, 0, 8 + 3 * count, 8];
+        [
+            &frame[..],
+            &height.to_be_bytes(),
+            &width.to_be_bytes(),
+            &[count],
+            &[1, 0x11, 0].repeat(count.into()),
+        ]
+        .concat()
+    };
+    let png = |colour, interlace| {
+        png_by_hand(
+            width.into(),
+            height.into(),
+            [8, colour, 0, 0, interlace],
+            &[(b"IDAT", vec![0])],
+        )
+    };
+    let mut gif = gif(1, 1, 1);
+    gif.splice(6..10, [width, height].map(u16::to_le_bytes).concat());
+    let mut webp = animated_webp(1, 1, 1);
+    webp[20] |= 0x10;
+    webp.splice(24..26, (width - 1).to_le_bytes());
+    webp.splice(27..29, (height - 1).to_le_bytes());
+    vec![
+        jpeg(0xc0, 3),
+        jpeg(0xc2, 4),
+        png(2, 0),
+        png(6, 0),
+        png(6, 1),
+        gif,
+        webp,
+    ]
+}
+
+#[test]
+fn every_size_up_to_50_megapixels_is_accepted() {
+    let mut pipeline = pipeline();
+    // The headers lack the rest of the file, which a PNG can need twice.
+    pipeline.limits.memory_bytes -= 2 * pipeline.limits.bytes;
+    for width in (1..=16_383)
+        .step_by(97)
+        .chain([790, 1_200, 2_398, 2_400, 3_051, 16_383])
+    {
+        let tallest = u16::try_from((50_000_000 / u32::from(width)).min(16_383)).unwrap();
+        for header in [tallest, tallest / 2, tallest / 5]
+            .into_iter()
+            .flat_map(|height| headers(width, height))
+        {
+            for light in [Light::Gamma, Light::Linear] {
+                pipeline.recipe.light = light;
+                let probed = pipeline.probe(&header, Extent::Prefix);
+                assert!(probed.is_ok(), "{width}, {light:?}: {probed:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_estimate_never_falls_when_a_picture_is_enlarged() {
+    for (across, down) in [(100, 100), (80, 120), (120, 80), (40, 200)] {
+        let mut before = [0; 7];
+        for factor in 1..=70 {
+            for (header, before) in headers(across * factor, down * factor)
+                .iter()
+                .zip(&mut before)
+            {
+                let probed = pipeline().probe(header, Extent::Prefix).unwrap();
+                assert!(probed.memory_bytes >= *before, "{probed:?} after {before}");
+                *before = probed.memory_bytes;
+            }
+        }
+    }
 }

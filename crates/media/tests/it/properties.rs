@@ -70,7 +70,7 @@ proptest! {
                 prop_assert!((1..=pipeline.limits.side).contains(&probed.width));
                 prop_assert!((1..=pipeline.limits.side).contains(&probed.height));
                 prop_assert!(probed.stored().pixels() <= pipeline.limits.pixels);
-                prop_assert!(probed.memory_bytes <= pipeline.limits.memory.largest());
+                prop_assert!(probed.memory_bytes <= pipeline.limits.memory_bytes);
             }
         }
     }

@@ -18,7 +18,7 @@ fn sizes(pipeline: &Pipeline, picture: &[u8], encoding: Encoding) -> Vec<(u32, u
         .collect()
 }
 
-fn assert_shows_scene(picture: &[u8], tolerance: f64) {
+pub(crate) fn assert_shows_scene(picture: &[u8], tolerance: f64) {
     let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg];
     for jpeg_codec in codecs.into_iter().filter(|codec| codec.is_built()) {
         let mut pipeline = Pipeline::default();
@@ -143,7 +143,6 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
         .iter()
         .flat_map(|&[r, g, b]| [255 - r, 255 - g, 255 - b, 0])
         .collect();
-    let blank: Vec<u8> = inks.iter().map(|ink| 255 - ink).collect();
     // The encoder writes the marker of Adobe and inverts the values.
     for colours in [ColorType::Cmyk, ColorType::CmykAsYcck] {
         let adobe = jpeg_of(&inks, 300, 200, colours, |_| {});
@@ -156,7 +155,7 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
         );
         assert_shows_scene(&adobe, 5.0);
     }
-    let adobe = jpeg_of(&blank, 300, 200, ColorType::Cmyk, |_| {});
+    let adobe = jpeg_of(&inks, 300, 200, ColorType::Cmyk, |_| {});
     let marker = adobe
         .windows(5)
         .position(|window| window == b"Adobe")

@@ -22,6 +22,8 @@ section! {
         max_per_product: usize = 50, Integer(1..=1_000);
         /// Timeout for an upload, which then gets 408.
         upload_timeout_ms: u64 = 60_000, Integer(100..=3_600_000);
+        /// Whether a server decodes an upload before it accepts it. With `false`, some damaged pictures are accepted and fail later.
+        decode_uploads: bool = true, Boolean;
         /// Timeout for the process that renders a picture. It limits the processor time too.
         render_timeout_ms: u64 = 30_000, Integer(100..=3_600_000);
         /// Whether renditions are created as WebP in addition to JPEG.

@@ -21,7 +21,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Checks the settings without access to the storage.
 pub(crate) fn check(session: &Session) -> anyhow::Result<()> {
     let section = &session.config.media;
-    settings(section, folder(section))?;
+    settings(session, folder(section))?;
     let checked = Objects::check(section.store.reveal(), &variables());
     checked.with_context(|| format!("cannot open {}", section.store))
 }
@@ -45,7 +45,7 @@ pub(crate) async fn open(
     let objects = objects(session, store)?;
     let folder = working_folder(section)?;
     let catalog = Catalog::new(store, session.ids.clone());
-    let settings = settings(section, folder)?;
+    let settings = settings(session, folder)?;
     let pictures = Pictures::new(store.clone(), catalog, jobs.clone(), objects, settings);
     check_store(&pictures).await?;
     Ok(pictures)
@@ -85,7 +85,8 @@ fn folder(section: &MediaSection) -> PathBuf {
     section.folder.clone().unwrap_or_else(std::env::temp_dir)
 }
 
-fn settings(section: &MediaSection, folder: PathBuf) -> anyhow::Result<PictureSettings> {
+fn settings(session: &Session, folder: PathBuf) -> anyhow::Result<PictureSettings> {
+    let section = &session.config.media;
     let limits = PictureLimits {
         bytes: section.max_bytes,
         pixels: section.max_pixels,
@@ -106,6 +107,8 @@ fn settings(section: &MediaSection, folder: PathBuf) -> anyhow::Result<PictureSe
         folder,
         upload_timeout: Duration::from_millis(section.upload_timeout_ms),
         render_timeout: Duration::from_millis(section.render_timeout_ms),
+        memory_bytes: session.config.jobs.memory_mb << 20,
+        decode_uploads: section.decode_uploads,
         max_per_product: section.max_per_product,
         grace: Duration::from_secs(section.collect_grace_seconds),
         collect: section.collect,

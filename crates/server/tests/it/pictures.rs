@@ -15,6 +15,7 @@ mod rejected;
 mod samples;
 #[cfg(feature = "otlp")]
 mod traces;
+mod uploads;
 
 use reqwest::{Method, StatusCode};
 use serde_json::json;

@@ -13,6 +13,8 @@ const MAX_OPEN_FILES: u64 = 32;
 const CPU_GRACE_SECONDS: u64 = 2;
 /// Address space for the allocator and for stacks.
 const OVERHEAD_BYTES: u64 = 128 << 20;
+/// Address space for a small picture.
+const LEAST_BYTES: u64 = 200_000_000;
 
 /// Renders the picture of a request on standard input, and writes the response to standard output.
 ///
@@ -52,7 +54,7 @@ fn limit_resources(request: &Request) -> io::Result<u64> {
     let cpu = request.cpu_seconds;
     set_limit(Resource::Cpu, cpu, cpu.saturating_add(CPU_GRACE_SECONDS))?;
     let used_bytes = address_space()?;
-    limit_memory(used_bytes, request.pipeline.limits.memory.largest())?;
+    limit_memory(used_bytes, request.pipeline.limits.memory_bytes)?;
     Ok(used_bytes)
 }
 
@@ -93,7 +95,9 @@ fn render(request: &Request, used_bytes: u64) -> Result<Vec<RenderedFile>, Media
     let pipeline = &request.pipeline;
     let original = read(pipeline).map_err(failed)?;
     let probed = pipeline.probe(&original, Extent::Whole)?;
-    limit_memory(used_bytes, pipeline.memory_limit(&probed)).map_err(failed)?;
+    // Address space includes memory that is reserved and never used.
+    let allowed = (2 * probed.memory_bytes).max(LEAST_BYTES);
+    limit_memory(used_bytes, allowed.min(pipeline.limits.memory_bytes)).map_err(failed)?;
     let mut files = Vec::new();
     for rendered in pipeline.render(&original, request.encoding)? {
         let name = format!("rendition-{}", files.len());

@@ -61,6 +61,7 @@ async fn every_accepted_picture_is_rendered_within_the_memory_limit() {
     for (name, picture) in [
         ("JPEG of 50 megapixels", jpeg(8660, 5773)),
         ("progressive JPEG", progressive),
+        ("tall JPEG", jpeg(790, 12_000)),
         ("CMYK", inks),
         ("PNG", png(5000, 3000)),
         ("interlaced PNG", interlaced_png(1500, 1000)),
@@ -130,7 +131,7 @@ async fn a_process_without_its_worker_renders_nothing() {
 async fn a_process_ends_when_it_exceeds_its_processor_time() {
     let widths: Vec<u32> = (2_393..=2_400).rev().collect();
     let request = json!({
-        "pipeline": {"limits": {"memory": {"png": 1_000_000_000}}, "recipe": {"widths": widths}},
+        "pipeline": {"recipe": {"widths": widths}},
         "encoding": "webp", "cpu_seconds": 1, "parent": std::process::id(),
     });
     let folder = TempDir::new().expect("a folder");

@@ -41,6 +41,7 @@ async fn an_invalid_picture_is_rejected_with_its_problem() {
             "unsupported-media-type",
         ),
         (cut, 422, "bad-picture"),
+        (png_with_missing_rows(), 422, "bad-picture"),
         (bomb, 422, "bad-picture"),
         (whole.repeat(20), 413, "payload-too-large"),
     ] {
@@ -166,7 +167,9 @@ async fn only_renditions_can_be_downloaded() {
 
 #[tokio::test]
 async fn a_picture_that_cannot_be_rendered_fails_and_can_be_retried() {
-    let client = PicturesClient::open().await;
+    let client =
+        PicturesClient::with(|program| program.env("STANCHION_MEDIA__DECODE_UPLOADS", "false"))
+            .await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, png_with_missing_rows()).await;
     let (image, job) = (taken["image_id"].as_str(), taken["job_id"].as_str());
@@ -177,10 +180,23 @@ async fn a_picture_that_cannot_be_rendered_fails_and_can_be_retried() {
         (&json!("permanent"), &json!(1))
     );
     client.image_is(image, "failed").await;
+    let failed = client.get(&format!("/v1/images/{image}")).await;
+    assert!(
+        failed["failure"]
+            .as_str()
+            .expect("a reason")
+            .starts_with("the PNG picture is"),
+        "{failed}"
+    );
     let path = format!("/v1/jobs/{job}/retry");
     let retried = client.send(Method::POST, &path).await;
     assert!(retried.status().is_success(), "{}", retried.status());
     assert_eq!(client.job_is(job, "dead").await["attempt"], 2);
+    assert_eq!(
+        client.upload(&product, png_with_missing_rows()).await,
+        taken
+    );
+    assert_eq!(client.job_is(job, "dead").await["attempt"], 3);
     // Other pictures are not affected.
     let good = client
         .upload(&product, picture(5, "lamps").expect("a picture"))
