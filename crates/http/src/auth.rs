@@ -139,7 +139,7 @@ impl Authenticator {
         };
         let limits = limits.filter(|_| self.keys.may_be_guess(key.id, &key.secret));
         if let Some(limits) = limits
-            && self.guesses.were_sent_by(client)
+            && self.guesses.were_sent_by(&limits.network(client))
             && limits.are_exhausted(client).await
         {
             // The limits of the route are checked next, and their response replaces this one.
@@ -150,8 +150,10 @@ impl Authenticator {
             Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,
             Access::Open | Access::Key(_) => self.keys.verify(key.id, &key.secret).await?,
         };
-        if limits.is_some() && record.is_none() {
-            self.guesses.add(client);
+        if let Some(limits) = limits
+            && record.is_none()
+        {
+            self.guesses.add(limits.network(client));
         }
         Ok(record.map(|record| Caller {
             identity: Identity::Key(record.id),

@@ -12,6 +12,7 @@
 //!     entries: vec![RuleEntry { key: "remote_address".to_owned(), value: None }],
 //!     limit: "addresses".to_owned(),
 //!     by: None,
+//!     postpaid: false,
 //! };
 //! let service = RateLimit::new(limiter, Rules::new(vec![by_address])?, RateLimitConfig::default());
 //! let listener = Listener::bind("127.0.0.1:8081".parse()?, &HttpConfig::default()).await?;
@@ -25,6 +26,7 @@ mod concurrency;
 mod health;
 pub mod messages;
 mod reflection;
+mod request;
 mod rules;
 mod should_rate_limit;
 mod status;
@@ -38,7 +40,6 @@ use axum::response::Response;
 use axum::routing::post;
 use serde::Deserialize;
 use stanchion_limiter::Limiter;
-use stanchion_limiter::port::MAX_ASKS;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use tonic_health::ServingStatus;
@@ -58,14 +59,10 @@ pub const SHOULD_RATE_LIMIT: &str = "/envoy.service.ratelimit.v3.RateLimitServic
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RateLimitConfig {
-    /// Maximum size of a request message in bytes.
+    /// Maximum size of a request message in bytes. A larger request gets `OVER_LIMIT`.
     pub max_message_bytes: usize,
-    /// Maximum number of descriptors in a request, at most 16.
+    /// Maximum number of descriptors in a request. A request with more gets `OVER_LIMIT`.
     pub max_descriptors: usize,
-    /// Maximum number of entries in a descriptor.
-    pub max_entries: usize,
-    /// Maximum length of a domain, key or value in bytes.
-    pub max_text_bytes: usize,
     /// Maximum number of concurrent rate limit requests, at least 1. Excess requests fail with `RESOURCE_EXHAUSTED`.
     pub max_in_flight: usize,
     /// Maximum number of concurrent health and reflection calls, including streams, at least 1. Excess calls fail with
@@ -78,20 +75,12 @@ pub struct RateLimitConfig {
 impl Default for RateLimitConfig {
     fn default() -> Self {
         Self {
-            max_message_bytes: 64 * 1024,
-            max_descriptors: MAX_ASKS,
-            max_entries: MAX_RULE_ENTRIES,
-            max_text_bytes: 4 * 1024,
+            max_message_bytes: 256 * 1024,
+            max_descriptors: 256,
             max_in_flight: 1_024,
             max_watchers: 256,
             timeout_ms: 2_000,
         }
-    }
-}
-
-impl RateLimitConfig {
-    fn descriptors(&self) -> usize {
-        self.max_descriptors.min(MAX_ASKS)
     }
 }
 
@@ -101,6 +90,8 @@ impl RateLimitConfig {
 /// * Descriptors with the same bucket cost their sum.
 /// * Descriptors without a matching rule are not limited.
 /// * A cost above the burst returns `OVER_LIMIT` and takes no tokens.
+/// * The cost of a postpaid rule is always taken, also above the burst.
+/// * A request beyond a bound returns `OVER_LIMIT`, because a proxy may forward a request after an error.
 /// * The `limit` field of a descriptor is ignored. Only the limits of this server apply.
 /// * If the backend of the buckets is unavailable, the call fails with `UNAVAILABLE`. The `failure_mode_deny` setting of the
 ///   proxy then decides about the request.

@@ -1,6 +1,6 @@
 //! Rate limits of routes: selects the limits and buckets of a request.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use axum::extract::Query;
@@ -13,6 +13,8 @@ use crate::problem::Problem;
 
 /// Number of list items for one token.
 const ITEMS_PER_TOKEN: u64 = 50;
+/// Default number of leading bits of an IPv6 address that identify a client.
+pub(crate) const IPV6_PREFIX: u8 = 64;
 
 /// Rate limit for one or more routes.
 #[derive(Clone, Debug)]
@@ -30,8 +32,11 @@ pub struct RouteLimit {
 /// Scope of a bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Per {
-    /// One bucket for each IPv4 address or IPv6 /64 network.
-    Client,
+    /// One bucket for each IPv4 address or IPv6 network.
+    Client {
+        /// Number of leading bits of an IPv6 address that identify a client, usually 48 to 64.
+        ipv6_prefix: u8,
+    },
     /// One bucket for each credential. Anonymous callers are not limited.
     Key,
     /// One bucket for each route.
@@ -81,6 +86,20 @@ pub(crate) struct ClientLimits<'a> {
 }
 
 impl ClientLimits<'_> {
+    /// Returns the largest network of a client that has its own bucket.
+    pub(crate) fn network(self, client: IpAddr) -> String {
+        let prefixes = self
+            .limits
+            .anonymous
+            .limits
+            .iter()
+            .filter_map(|(_, per)| match per {
+                Per::Client { ipv6_prefix } => Some(*ipv6_prefix),
+                _ => None,
+            });
+        network(client, prefixes.min().unwrap_or(IPV6_PREFIX))
+    }
+
     /// Whether an anonymous request of this client would be denied. Takes no tokens.
     pub(crate) async fn are_exhausted(self, client: IpAddr) -> bool {
         let caller = Caller::anonymous(client);
@@ -166,7 +185,7 @@ impl RouteLimits {
     /// Key of the caller's bucket; `None` if the limit does not apply.
     fn key(&self, per: Per, caller: &Caller) -> Option<Arc<str>> {
         match per {
-            Per::Client => Some(network(caller.client).into()),
+            Per::Client { ipv6_prefix } => Some(network(caller.client, ipv6_prefix).into()),
             Per::Key if caller.identity == Identity::Anonymous => None,
             Per::Key => Some(shortened(caller.key()).into()),
             Per::Route => Some(Arc::clone(&self.route)),
@@ -230,13 +249,17 @@ fn field(value: String) -> Option<HeaderValue> {
     HeaderValue::try_from(value).ok()
 }
 
-/// IPv4 address, or /64 network of an IPv6 address. One client usually controls such a network.
-pub(crate) fn network(client: IpAddr) -> String {
-    match client {
+/// IPv4 address, or network of an IPv6 address. One client usually controls such a network.
+pub(crate) fn network(client: IpAddr, ipv6_prefix: u8) -> String {
+    match client.to_canonical() {
         IpAddr::V4(address) => address.to_string(),
         IpAddr::V6(address) => {
-            let [a, b, c, d, ..] = address.segments();
-            format!("{a:x}:{b:x}:{c:x}:{d:x}::/64")
+            let host = u128::MAX.unbounded_shr(ipv6_prefix.into());
+            let network = Ipv6Addr::from_bits(address.to_bits() & !host);
+            match network.segments() {
+                [a, b, c, d, 0, 0, 0, 0] => format!("{a:x}:{b:x}:{c:x}:{d:x}::/{ipv6_prefix}"),
+                _ => format!("{network}/{ipv6_prefix}"),
+            }
         }
     }
 }
@@ -255,10 +278,18 @@ mod tests {
 
     #[test]
     fn an_ipv6_network_has_one_bucket() {
-        let key = |text: &str| network(text.parse().unwrap());
+        let key = |text: &str| network(text.parse().unwrap(), IPV6_PREFIX);
         assert_eq!(key("2001:db8:1:2::1"), key("2001:db8:1:2:ffff::9"));
         assert_ne!(key("2001:db8:1:2::1"), key("2001:db8:1:3::1"));
         assert_eq!(key("203.0.113.7"), "203.0.113.7");
+    }
+
+    #[test]
+    fn a_network_has_the_bits_of_its_prefix() {
+        let key = |prefix| network("2001:db8:1:2ff::9".parse().unwrap(), prefix);
+        assert_eq!(key(56), "2001:db8:1:200::/56");
+        assert_eq!(key(64), "2001:db8:1:2ff::/64");
+        assert_eq!(key(128), "2001:db8:1:2ff::9/128");
     }
 
     #[test]

@@ -31,6 +31,8 @@ pub struct Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bucket {
     units: u64,
+    /// Units below zero, after a postpaid cost. A bucket with a debt has no units.
+    debt: u64,
     /// Lent whole tokens. After a change of the limit they can exceed the burst.
     lent: u64,
     at_us: u64,
@@ -43,6 +45,8 @@ pub struct Level {
     pub holds: bool,
     /// Whole tokens in the bucket.
     pub tokens: u64,
+    /// Tokens below zero, rounded up.
+    pub owed: u64,
     /// Time until it holds the cost; zero when it does.
     pub until_held: Duration,
     /// Time until it is full.
@@ -117,6 +121,13 @@ impl Shape {
         self.burst * self.units_per_token
     }
 
+    /// Largest debt in units: the refill of [`MAX_FILL`], as far as the arithmetic stays exact.
+    fn deepest(self) -> u64 {
+        let refill = MAX_FILL.as_micros() * u128::from(self.units_per_micro);
+        let exact = (EXACT - 1).saturating_sub(self.full().into());
+        u64::try_from(refill.min(exact)).unwrap_or_default()
+    }
+
     /// Constants from a store; `None` when no limit has them.
     #[cfg(feature = "store")]
     pub(crate) fn stored(units_per_token: u64, units_per_micro: u64, burst: u64) -> Option<Self> {
@@ -146,6 +157,7 @@ impl Bucket {
     pub fn full(shape: Shape, now_us: u64) -> Self {
         Self {
             units: shape.full(),
+            debt: 0,
             lent: 0,
             at_us: now_us,
         }
@@ -156,6 +168,7 @@ impl Bucket {
     pub fn empty(now_us: u64) -> Self {
         Self {
             units: 0,
+            debt: 0,
             lent: 0,
             at_us: now_us,
         }
@@ -163,9 +176,26 @@ impl Bucket {
 
     /// A bucket from a store; `None` when it holds more than the shape allows.
     #[cfg(feature = "store")]
-    pub(crate) fn stored(shape: Shape, units: u64, lent: u64, at_us: u64) -> Option<Self> {
-        let bucket = Self { units, lent, at_us };
-        (units <= bucket.ceiling(shape)).then_some(bucket)
+    pub(crate) fn stored(
+        shape: Shape,
+        units: u64,
+        debt: u64,
+        lent: u64,
+        at_us: u64,
+    ) -> Option<Self> {
+        let bucket = Self {
+            units,
+            debt,
+            lent,
+            at_us,
+        };
+        (units <= bucket.ceiling(shape) && debt <= shape.deepest()).then_some(bucket)
+    }
+
+    /// Units below zero.
+    #[cfg(feature = "store")]
+    pub(crate) fn debt(self) -> u64 {
+        self.debt
     }
 
     /// Content in units, and the moment to which it belongs.
@@ -174,8 +204,8 @@ impl Bucket {
         (self.units, self.at_us)
     }
 
-    /// The same bucket for a changed limit. It keeps the whole tokens that fit beside the lent ones. Up to `now_us` it fills at the
-    /// old rate.
+    /// The same bucket for a changed limit. It keeps the whole tokens that fit beside the lent ones, or its debt. Up to `now_us` it
+    /// fills at the old rate.
     #[must_use]
     pub fn in_shape(mut self, from: Shape, to: Shape, now_us: u64) -> Self {
         if from == to {
@@ -183,7 +213,9 @@ impl Bucket {
         }
         self.fill(from, now_us);
         let tokens = self.units / from.units_per_token;
+        let owed = self.debt.div_ceil(from.units_per_token);
         Self {
+            debt: owed.saturating_mul(to.units_per_token).min(to.deepest()),
             units: tokens.min(to.burst.saturating_sub(self.lent)) * to.units_per_token,
             ..self
         }
@@ -192,11 +224,27 @@ impl Bucket {
     /// Adds the tokens since the last call.
     fn fill(&mut self, shape: Shape, now_us: u64) {
         let elapsed = now_us.saturating_sub(self.at_us);
-        let accrued = u128::from(elapsed) * u128::from(shape.units_per_micro);
-        let missing = self.ceiling(shape) - self.units;
-        self.units += u64::try_from(accrued).map_or(missing, |accrued| accrued.min(missing));
+        self.add(shape, elapsed.saturating_mul(shape.units_per_micro));
         // After the clock stepped back, keeping the later moment would add nothing until the clock reaches it again.
         self.at_us = now_us;
+    }
+
+    /// Adds units, which pay the debt first.
+    fn add(&mut self, shape: Shape, units: u64) {
+        let repaid = units.min(self.debt);
+        self.debt -= repaid;
+        self.units += (units - repaid).min(self.ceiling(shape) - self.units);
+    }
+
+    /// Takes a postpaid cost, below zero if necessary. The level holds if the bucket had a whole token before.
+    pub fn charge(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
+        self.fill(shape, now_us);
+        let was_empty = self.units < shape.units_per_token;
+        let units = cost.saturating_mul(shape.units_per_token);
+        let paid = units.min(self.units);
+        self.units -= paid;
+        self.debt = self.debt.saturating_add(units - paid).min(shape.deepest());
+        self.level(shape, was_empty.into())
     }
 
     /// Level for a cost, which is not taken.
@@ -221,7 +269,7 @@ impl Bucket {
     pub fn refund(&mut self, shape: Shape, now_us: u64, tokens: u64) {
         self.fill(shape, now_us);
         let units = shape.units_of(tokens).unwrap_or(shape.full());
-        self.units = (self.units + units).min(self.ceiling(shape));
+        self.add(shape, units);
     }
 
     /// Lends tokens if the bucket holds them.
@@ -266,14 +314,16 @@ impl Bucket {
     }
 
     fn level(self, shape: Shape, cost: u64) -> Level {
-        let short = shape
-            .units_of(cost)
-            .map(|units| units.saturating_sub(self.units));
+        let short = shape.units_of(cost).map(|units| match units {
+            0 => 0,
+            units => (units + self.debt).saturating_sub(self.units),
+        });
         Level {
             holds: short == Some(0),
             tokens: self.units / shape.units_per_token,
+            owed: self.debt.div_ceil(shape.units_per_token),
             until_held: short.map_or(Duration::MAX, |short| shape.micros_for(short)),
-            until_full: shape.micros_for(shape.full() - self.units),
+            until_full: shape.micros_for(shape.full() + self.debt - self.units),
         }
     }
 }

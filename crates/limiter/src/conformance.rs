@@ -4,6 +4,7 @@ mod bursts;
 mod calls;
 mod history;
 mod lender;
+mod postpaid;
 mod time;
 
 use std::fmt;
@@ -125,11 +126,14 @@ pub const CASES: &[Case<Subject>] = cases![
     bursts::keys_and_limits_have_buckets_of_their_own,
     bursts::concurrent_calls_on_two_servers_get_no_more_than_the_burst,
     bursts::a_restart_does_not_grant_the_burst_again,
+    bursts::a_limit_that_starts_full_admits_its_burst_at_once,
     bursts::refunded_tokens_are_available_up_to_the_burst,
     calls::a_cost_of_zero_takes_nothing,
     calls::several_limits_take_all_tokens_or_none,
     calls::a_call_with_a_duplicate_bucket_is_rejected,
     calls::a_changed_limit_keeps_the_tokens_that_fit,
+    postpaid::a_postpaid_cost_is_taken_below_zero,
+    postpaid::a_debt_is_bounded,
     time::tokens_come_back_at_the_rate,
     time::a_call_after_retry_after_is_allowed,
 ];

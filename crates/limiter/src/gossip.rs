@@ -146,6 +146,7 @@ impl Account {
             level.holds = true;
             level.until_held = Duration::ZERO;
         }
+        level.owed += owed.saturating_sub(level.tokens);
         level.tokens = level.tokens.saturating_sub(owed);
         level
     }
@@ -168,6 +169,11 @@ impl Account {
         self.bucket.take(self.deep, now_us, tokens);
     }
 
+    /// Takes a postpaid cost. The debt can exceed the one that other nodes can cause.
+    pub fn charge(&mut self, now_us: u64, cost: u64) {
+        self.bucket.charge(self.deep, now_us, cost);
+    }
+
     /// Returns tokens, up to the burst.
     pub fn refund(&mut self, now_us: u64, tokens: u64) {
         self.bucket.refund(self.deep, now_us, tokens);
@@ -185,18 +191,16 @@ impl Account {
         self.shape
     }
 
-    /// The same account for a changed limit. It keeps the whole tokens, or the debt, as far as they fit.
+    /// The same account for a changed limit. It keeps the whole tokens, as far as they fit, or the debt.
     #[must_use]
     pub fn in_shape(self, shape: Shape, owed: u64, now_us: u64) -> Option<Self> {
         if self.shape == shape {
             return Some(self);
         }
-        let deep_tokens = self.bucket.peek(self.deep, now_us, 0).tokens;
-        let missing = self.owed().saturating_sub(deep_tokens);
-        let there = deep_tokens.saturating_sub(self.owed()).min(shape.burst());
+        let level = self.peek(now_us, 0);
         let mut changed = Self::empty(shape, owed, now_us)?;
-        changed.refund(now_us, there);
-        changed.debit(now_us, missing, true);
+        changed.refund(now_us, level.tokens.min(shape.burst()));
+        changed.charge(now_us, level.owed);
         Some(changed)
     }
 }

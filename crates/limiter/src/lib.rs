@@ -11,6 +11,7 @@ mod limiter;
 mod model;
 mod observe;
 pub mod operation;
+mod origin;
 pub mod port;
 mod question;
 #[cfg(feature = "store")]
@@ -27,5 +28,6 @@ pub use limiter::Limiter;
 pub use model::{
     Ask, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS, Rate,
 };
+pub use origin::{Initial, LimitHistory, Origin};
 pub use question::{Question, Verdict, policy_field};
 pub use server_count::ServerCount;

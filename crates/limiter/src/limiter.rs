@@ -1,10 +1,11 @@
 use std::collections::HashMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use futures_util::future::join_all;
 use stanchion_kernel::Clock;
 
 use crate::observe::Observed;
-use crate::port::Backend;
+use crate::port::{Backend, MAX_ASKS};
 use crate::{Ask, Decision, Limit, LimitName, LimiterError};
 
 /// Limits of a server and the backend of their buckets. Cheap to clone; all clones share them.
@@ -74,7 +75,7 @@ impl Limiter {
         limits
     }
 
-    /// Takes the costs of all questions, or none; see [`Backend::check`].
+    /// Takes the costs of all questions, or none; see [`Backend::check`]. Postpaid costs are always taken.
     ///
     /// # Errors
     /// As for [`Backend::check`].
@@ -90,12 +91,51 @@ impl Limiter {
     }
 
     async fn decide(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        if asks.iter().any(Ask::is_postpaid) {
+            return Box::pin(self.decide_postpaid(asks)).await;
+        }
         if let [ask] = asks
             && let Some(answer) = self.0.backend.check_now(ask)
         {
             return Ok(vec![answer?]);
         }
         self.0.backend.check(asks).await
+    }
+
+    /// Charges all postpaid costs. If their limits allow the call, it checks the other questions.
+    async fn decide_postpaid(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        if asks.len() > MAX_ASKS {
+            return Err(LimiterError::TooManyQuestions);
+        }
+        let backend = &self.0.backend;
+        let (postpaid, prepaid): (Vec<_>, Vec<_>) =
+            asks.iter().copied().partition(Ask::is_postpaid);
+        let charges: Vec<_> = postpaid.iter().map(|ask| backend.charge(*ask)).collect();
+        let charged: Vec<_> = join_all(charges)
+            .await
+            .into_iter()
+            .collect::<Result<_, _>>()?;
+        let mut checked = Vec::new();
+        if !prepaid.is_empty() && charged.iter().all(|decision| decision.allowed) {
+            checked = backend.check(&prepaid).await?;
+        }
+        let allowed = charged
+            .iter()
+            .chain(&checked)
+            .all(|decision| decision.allowed);
+        let (mut charged, mut checked) = (charged.into_iter(), checked.into_iter());
+        let decide = |ask: &Ask<'_>| {
+            let decision = if ask.is_postpaid() {
+                charged.next()
+            } else {
+                checked.next()
+            };
+            Decision {
+                allowed,
+                ..decision.unwrap_or_else(|| Decision::not_asked(ask))
+            }
+        };
+        Ok(asks.iter().map(decide).collect())
     }
 
     /// Returns the cost of a question; see [`Backend::refund`].

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::bucket::{Bucket, Level, Shape};
+use crate::bucket::{Level, Shape};
 use crate::lease::{LeaseRecord, LendingBucket, micros, store_end_us};
 use crate::port::{Epoch, LeaseId, LeaseRequest, LendResult, MAX_SETTLED, Settled};
-use crate::{Ask, Decision, Limit, LimiterError};
+use crate::{Ask, Decision, Limit, LimiterError, Origin};
 
 /// A bucket of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct BucketRef {
     pub key: String,
     /// Constants of the limit at present.
     pub shape: Shape,
+    /// Content of the bucket if the store does not have it.
+    pub origin: Origin,
 }
 
 /// An operation on buckets. A store performs it completely or not at all.
@@ -22,6 +24,8 @@ pub struct BucketRef {
 pub enum Operation {
     /// Takes all costs, or none when one bucket is short.
     Check(Vec<(BucketRef, u64)>),
+    /// Takes a postpaid cost, below zero if necessary.
+    Charge(BucketRef, u64),
     /// Returns tokens.
     Refund(BucketRef, u64),
     /// Settles earlier leases and then grants a new one.
@@ -46,6 +50,8 @@ pub enum Operation {
 pub struct Answer {
     /// Whether the tokens were taken or lent.
     pub granted: bool,
+    /// Whether a quarantine is a reason for the denial.
+    pub is_quarantined: bool,
     /// Level of each bucket of a check, or of the bucket of a lease.
     pub levels: Vec<Level>,
     /// Epoch of the store.
@@ -57,9 +63,10 @@ impl Operation {
     pub fn buckets(&self) -> impl Iterator<Item = &BucketRef> {
         let (several, one) = match self {
             Self::Check(asks) => (asks.as_slice(), None),
-            Self::Refund(bucket, _) | Self::Settle(bucket, _) | Self::Lend { bucket, .. } => {
-                (&[][..], Some(bucket))
-            }
+            Self::Charge(bucket, _)
+            | Self::Refund(bucket, _)
+            | Self::Settle(bucket, _)
+            | Self::Lend { bucket, .. } => (&[][..], Some(bucket)),
         };
         several.iter().map(|(bucket, _)| bucket).chain(one)
     }
@@ -181,6 +188,7 @@ impl DurableBuckets {
                 let taken = asks.iter().filter(|(_, cost)| *cost > 0);
                 taken.map(|(bucket, _)| bucket).filter(is_new).count()
             }
+            Operation::Charge(bucket, cost) => usize::from(*cost > 0 && is_new(&bucket)),
             Operation::Lend { bucket, .. } => usize::from(is_new(&bucket)),
             Operation::Refund(..) | Operation::Settle(..) => 0,
         }
@@ -190,6 +198,15 @@ impl DurableBuckets {
     pub fn perform(&mut self, now_us: u64, operation: &Operation) -> Answer {
         let (granted, levels) = match operation {
             Operation::Check(asks) => self.check(now_us, asks),
+            Operation::Charge(bucket, cost) => {
+                if *cost > 0 {
+                    self.changed.insert(bucket.key.clone());
+                }
+                let level = self
+                    .load(now_us, bucket)
+                    .charge(bucket.shape, now_us, *cost);
+                (level.holds, vec![level])
+            }
             Operation::Refund(bucket, tokens) => {
                 if let Some(known) = self.known(bucket) {
                     known.refund(bucket.shape, now_us, *tokens);
@@ -224,6 +241,7 @@ impl DurableBuckets {
         let epoch = Epoch(EPOCH.into());
         Answer {
             granted,
+            is_quarantined: false,
             levels,
             epoch,
         }
@@ -267,7 +285,10 @@ impl DurableBuckets {
     fn load(&mut self, now_us: u64, bucket: &BucketRef) -> &mut LendingBucket {
         self.loaded.entry(bucket.key.clone()).or_insert_with(|| {
             self.missing.insert(bucket.key.clone());
-            LendingBucket::new(Bucket::full(bucket.shape, now_us), bucket.shape)
+            LendingBucket::new(
+                bucket.origin.durable_bucket(bucket.shape, now_us),
+                bucket.shape,
+            )
         })
     }
 }
@@ -278,6 +299,7 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
         // The name of a limit has no colon.
         key: format!("{}:{key}", limit.name()),
         shape: limit.shape(),
+        origin: limit.origin().clone(),
     }
 }
 

@@ -45,7 +45,8 @@ pub use with_local::WithLocal;
 ///
 /// For every bucket, and between any two moments of its clock, it admits at most the burst and the tokens of the rate.
 /// A restart does not grant a burst again: a backend either remembers spent tokens, or starts with empty buckets. After an
-/// error, tokens that the backend may have taken count as spent.
+/// error, tokens that the backend may have taken count as spent. [`Initial::Full`](crate::Initial::Full) and postpaid costs
+/// promise less, and [`Decision::bound`] states the difference.
 #[async_trait]
 pub trait Backend: Send + Sync + fmt::Debug {
     /// Takes the costs of all questions, or none. Decisions are in the order of the questions.
@@ -53,6 +54,18 @@ pub trait Backend: Send + Sync + fmt::Debug {
     /// # Errors
     /// [`LimiterError::DuplicateBucket`] when two questions name the same bucket; errors of the backend.
     async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError>;
+
+    /// Takes a postpaid cost, below zero if necessary. The call is allowed if the bucket had a whole token before.
+    ///
+    /// A debt is at most the refill of [`MAX_FILL`](crate::MAX_FILL), and debt and burst together have fewer than 2^53 units.
+    ///
+    /// # Errors
+    /// Errors of the backend; [`LimiterError::Config`] if it does not implement this method.
+    async fn charge(&self, _ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        Err(LimiterError::Config(
+            "postpaid costs are not supported".to_owned(),
+        ))
+    }
 
     /// Returns the cost of a question to its bucket, up to the burst.
     ///

@@ -15,6 +15,8 @@ pub struct Question {
     pub key: Arc<str>,
     /// Number of tokens.
     pub cost: u64,
+    /// Whether the cost has already arisen; see [`Ask::postpaid`].
+    pub is_postpaid: bool,
 }
 
 impl Question {
@@ -24,6 +26,7 @@ impl Question {
             limit: Arc::clone(limit),
             key: key.into(),
             cost: 1,
+            is_postpaid: false,
         }
     }
 
@@ -50,9 +53,14 @@ impl Limiter {
     /// # Errors
     /// Those of [`Ask::new`] and [`Limiter::check`].
     pub async fn judge(&self, questions: Vec<Question>) -> Result<Verdict, LimiterError> {
-        let asks = questions
-            .iter()
-            .map(|question| Ask::new(&question.limit, &question.key, question.cost));
+        let asks = questions.iter().map(|question| {
+            let ask = if question.is_postpaid {
+                Ask::postpaid
+            } else {
+                Ask::new
+            };
+            ask(&question.limit, &question.key, question.cost)
+        });
         let asks = asks.collect::<Result<Vec<_>, _>>()?;
         let decisions = self.check(&asks).await?;
         let limits = questions.into_iter().map(|question| question.limit);
@@ -104,8 +112,8 @@ impl Verdict {
         policy_field(self.visible().map(|(limit, _)| &**limit))
     }
 
-    /// Value of `RateLimit`; empty without visible limits. `r` is the number of remaining tokens, `t` the time until the bucket
-    /// is full. For a denied call, only the limits that denied it are listed, and `t` is the time until the next attempt. A limit
+    /// Value of `RateLimit`; empty without visible limits. `r` is the number of remaining tokens, `t` the time until there is
+    /// one more. For a denied call, only the limits that denied it are listed, and `t` is the time until the next attempt. A limit
     /// that allows everything because of an outage is omitted.
     #[must_use]
     pub fn state_field(&self) -> String {
@@ -119,7 +127,7 @@ impl Verdict {
             let wait = match is_refused {
                 true if decision.is_violated() => decision.retry_after,
                 true => continue,
-                false => decision.reset_after,
+                false => until_next_token(limit, decision),
             };
             item(&mut field, limit.name());
             parameter(&mut field, ";r=", decision.remaining);
@@ -152,6 +160,22 @@ fn window_seconds(limit: &Limit) -> u64 {
     let whole = u128::from(limit.burst()) * limit.rate().period().as_micros();
     let window_us = whole.div_ceil(u128::from(limit.rate().tokens().max(1)));
     u64::try_from(window_us.div_ceil(1_000_000)).unwrap_or(u64::MAX)
+}
+
+/// Time until the bucket has one more whole token; zero if it is full.
+fn until_next_token(limit: &Limit, decision: &Decision) -> Duration {
+    let shape = limit.shape();
+    let later_tokens = decision
+        .burst
+        .saturating_sub(decision.remaining)
+        .saturating_sub(1);
+    // The share of a server has a smaller burst than its limit, and fills in the same time.
+    let units = u128::from(later_tokens) * u128::from(shape.burst() * shape.units_per_token());
+    let later_us =
+        units.div_ceil(u128::from(shape.units_per_micro()) * u128::from(decision.burst.max(1)));
+    let later = Duration::from_micros(u64::try_from(later_us).unwrap_or(u64::MAX));
+    let least = decision.reset_after.min(Duration::from_micros(1));
+    decision.reset_after.saturating_sub(later).max(least)
 }
 
 fn seconds(wait: Duration) -> u64 {

@@ -16,6 +16,7 @@ pub const RENEW_EVERY: Duration = Duration::from_secs(10);
 const EXPIRY: Duration = Duration::from_secs(30);
 
 const RENEW_POSTGRES: &str = include_str!("registration/renew_postgres.sql");
+const COUNT_POSTGRES: &str = include_str!("registration/count_postgres.sql");
 const END_POSTGRES: &str = include_str!("registration/end_postgres.sql");
 const EXPIRE_SQLITE: &str = include_str!("registration/expire_sqlite.sql");
 const RENEW_SQLITE: &str = include_str!("registration/renew_sqlite.sql");
@@ -99,6 +100,34 @@ impl Registration {
             self.count.set(servers);
         }
         Ok(servers)
+    }
+
+    /// Raises the [`ServerCount`] if servers have registered since the last renewal. It only reads, so it can run every second.
+    ///
+    /// # Errors
+    /// Those of the database. The last count remains.
+    pub async fn count_new_servers(&self) -> Result<(), StoreError> {
+        let others: i64 = match self.store.backend() {
+            Backend::Postgres(postgres) => {
+                let expiry_us = i64::try_from(EXPIRY.as_micros()).unwrap_or(i64::MAX);
+                let count = sqlx::query_scalar(COUNT_POSTGRES)
+                    .bind(self.id)
+                    .bind(expiry_us);
+                postgres
+                    .timed("limit_servers_count", count.fetch_one(postgres.pool()))
+                    .await?
+            }
+            Backend::Sqlite(sqlite) => {
+                let id = *self.id.as_bytes();
+                let count = move |connection: &Connection| -> Result<i64, StoreError> {
+                    Ok(connection.query_row(COUNT_SQLITE, [id], |row| row.get(0))?)
+                };
+                sqlite.read("limit_servers_count", count).await?
+            }
+        };
+        let servers = NonZeroU16::MIN.saturating_add(u16::try_from(others).unwrap_or(u16::MAX));
+        self.count.set(servers.max(self.count.get()));
+        Ok(())
     }
 
     /// Ends the registration, so that other servers stop counting this one.

@@ -4,6 +4,7 @@
 //! change, so no restart is needed.
 
 mod change;
+mod history;
 mod postgres;
 mod row;
 mod sqlite;
@@ -42,6 +43,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             name: "buckets",
             sql: include_str!("../migrations/sqlite/0002_buckets.sql"),
         },
+        Migration {
+            version: 3,
+            name: "histories",
+            sql: include_str!("../migrations/sqlite/0003_histories.sql"),
+        },
     ],
     postgres: &[
         Migration {
@@ -53,6 +59,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 2,
             name: "buckets",
             sql: include_str!("../migrations/postgres/0002_buckets.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "histories",
+            sql: include_str!("../migrations/postgres/0003_histories.sql"),
         },
     ],
 };
@@ -124,6 +135,8 @@ struct Inner {
     store: Store,
     limiter: Limiter,
     fixed: Vec<Limit>,
+    /// Moment from which the fixed limits apply.
+    started: Timestamp,
     /// Allows one reload at a time, so that an older state never replaces a newer one.
     reloading: Mutex<()>,
 }
@@ -136,6 +149,7 @@ impl Registry {
             store: store.clone(),
             limiter,
             fixed,
+            started: store.clock().now(),
             reloading: Mutex::default(),
         }))
     }
@@ -230,16 +244,26 @@ impl Registry {
         Ok(version)
     }
 
-    /// Reads the stored limits and passes all limits to the limiter.
+    /// Reads the stored limits and passes all limits to the limiter, each with its [`LimitHistory`](crate::LimitHistory).
     ///
     /// # Errors
     /// Those of the database. The limiter keeps its limits then.
     pub async fn reload(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.0.reloading.lock().await;
         let stored = self.list().await?;
-        let stored = stored.into_iter().map(|stored| stored.limit);
-        let stored = stored.filter(|limit| !self.is_fixed(limit.name()));
-        self.0.limiter.replace(stored.chain(self.0.fixed.clone()));
+        let stored = stored
+            .into_iter()
+            .map(|stored| (stored.limit, stored.updated_at));
+        let stored = stored.filter(|(limit, _)| !self.is_fixed(limit.name()));
+        let fixed = self
+            .0
+            .fixed
+            .iter()
+            .map(|limit| (limit.clone(), self.0.started));
+        let limits = stored.chain(fixed).collect();
+        self.0
+            .limiter
+            .replace(history::attach(&self.0.store, limits).await?);
         Ok(())
     }
 

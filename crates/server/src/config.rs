@@ -34,7 +34,9 @@ pub use error::{ConfigError, Finding};
 pub use feed::FeedSection;
 pub use guard::GuardSection;
 pub use jobs::JobsSection;
-pub use limiter::{BackendWord, Callers, FallbackWord, LimitEntry, LimiterSection, Per, RateText};
+pub use limiter::{
+    BackendWord, Callers, FallbackWord, InitialWord, LimitEntry, LimiterSection, Per, RateText,
+};
 pub use media::MediaSection;
 pub use stock::StockSection;
 pub use telemetry::{LogFormat, TelemetrySection};

@@ -1,11 +1,8 @@
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
-
-use crate::limits::network;
 
 /// Time for which the search for an unknown key is remembered.
 const REMEMBERED: Duration = Duration::from_secs(10);
@@ -29,19 +26,19 @@ impl Guesses {
         }
     }
 
-    pub(super) fn add(&self, client: IpAddr) {
+    pub(super) fn add(&self, network: String) {
         let now = self.clock.monotonic();
         let mut networks = self.networks.lock().unwrap_or_else(PoisonError::into_inner);
         if networks.len() >= CAPACITY {
             networks.clear();
         }
-        networks.insert(network(client), now);
+        networks.insert(network, now);
     }
 
-    pub(super) fn were_sent_by(&self, client: IpAddr) -> bool {
+    pub(super) fn were_sent_by(&self, network: &str) -> bool {
         let now = self.clock.monotonic();
         let networks = self.networks.lock().unwrap_or_else(PoisonError::into_inner);
-        let last = networks.get(&network(client));
+        let last = networks.get(network);
         last.is_some_and(|last| now.saturating_sub(*last) < REMEMBERED)
     }
 }

@@ -10,7 +10,7 @@ use tonic::Status;
 
 use crate::response_body::GuardedBody;
 
-const REFUSED: &str = "stanchion_rls_refused_total";
+pub(super) const REFUSED: &str = "stanchion_rls_refused_total";
 
 /// Limits the number of concurrent calls, and the time until a response starts. Excess calls are rejected immediately.
 #[derive(Clone)]
@@ -33,7 +33,7 @@ pub(super) fn describe() {
     describe_counter!(
         REFUSED,
         Unit::Count,
-        "gRPC calls that were rejected (`crowded`) or timed out (`late`), by reason"
+        "gRPC calls that were rejected (`crowded`, `bounds`) or timed out (`late`), by reason"
     );
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_limiter::{LimitName, MAX_KEY};
 
 use super::messages::rate_limit_descriptor::Entry;
-use crate::limits::network;
+use crate::limits::{IPV6_PREFIX, network};
 
 /// Maximum number of rules.
 pub const MAX_RULES: usize = 1024;
@@ -30,6 +30,9 @@ pub struct Rule {
     /// Keys of the entries whose values select the bucket. `None` selects all entries, and an empty list shares one bucket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<Vec<String>>,
+    /// Whether costs have already arisen, as with `apply_on_stream_done`. They are then always taken, below zero if necessary.
+    #[serde(default)]
+    pub postpaid: bool,
 }
 
 /// Pattern for an entry of a descriptor.
@@ -48,6 +51,7 @@ pub struct RuleEntry {
 pub struct Rules {
     /// Rules by domain, the most specific ones first.
     domains: HashMap<String, Vec<Matcher>>,
+    ipv6_prefix: u8,
 }
 
 #[derive(Clone, Debug)]
@@ -56,6 +60,7 @@ struct Matcher {
     /// For each entry, whether its value selects the bucket.
     chooses: Vec<bool>,
     limit: LimitName,
+    is_postpaid: bool,
 }
 
 /// Error in the configured rules, with the number of the rule.
@@ -106,19 +111,32 @@ impl Rules {
         for matchers in domains.values_mut() {
             matchers.sort_by_cached_key(Matcher::openness);
         }
-        Ok(Self { domains })
+        Ok(Self {
+            domains,
+            ipv6_prefix: IPV6_PREFIX,
+        })
     }
 
-    /// Finds the limit and the bucket key of a descriptor; `None` if no rule matches.
+    /// Sets the number of leading bits that identify the client in an IPv6 `remote_address`; default 64.
+    #[must_use]
+    pub fn with_ipv6_prefix(self, ipv6_prefix: u8) -> Self {
+        Self {
+            ipv6_prefix,
+            ..self
+        }
+    }
+
+    /// Finds the limit and the bucket key of a descriptor, and whether it is postpaid; `None` if no rule matches.
     ///
     /// A rule with a value takes precedence over a rule that matches any value. The first entry with a difference decides.
     #[must_use]
-    pub fn find(&self, domain: &str, entries: &[Entry]) -> Option<(&LimitName, String)> {
+    pub fn find(&self, domain: &str, entries: &[Entry]) -> Option<(&LimitName, String, bool)> {
         let matchers = self.domains.get(domain)?;
         let matcher = matchers.iter().find(|matcher| matcher.is_for(entries))?;
         let chosen = entries.iter().zip(&matcher.chooses);
         let chosen = chosen.filter_map(|(entry, chooses)| chooses.then_some(entry));
-        Some((&matcher.limit, bucket_key(domain, chosen)))
+        let key = bucket_key(domain, self.ipv6_prefix, chosen);
+        Some((&matcher.limit, key, matcher.is_postpaid))
     }
 }
 
@@ -149,6 +167,7 @@ impl Matcher {
             entries,
             chooses,
             limit,
+            is_postpaid: rule.postpaid,
         })
     }
 
@@ -174,7 +193,11 @@ impl Matcher {
 
 /// Builds the key of a bucket. Each text is preceded by its length, so that different descriptors never share a key. A key that
 /// is too long is replaced by its hash. A hash cannot equal another key, because those start with a digit.
-fn bucket_key<'a>(domain: &str, entries: impl Iterator<Item = &'a Entry>) -> String {
+fn bucket_key<'a>(
+    domain: &str,
+    ipv6_prefix: u8,
+    entries: impl Iterator<Item = &'a Entry>,
+) -> String {
     let mut key = String::new();
     let mut add = |text: &str| {
         let length = text.len();
@@ -183,7 +206,7 @@ fn bucket_key<'a>(domain: &str, entries: impl Iterator<Item = &'a Entry>) -> Str
     add(domain);
     for entry in entries {
         add(&entry.key);
-        add(&client(entry));
+        add(&client(entry, ipv6_prefix));
     }
     if key.len() <= MAX_KEY {
         return key;
@@ -194,10 +217,10 @@ fn bucket_key<'a>(domain: &str, entries: impl Iterator<Item = &'a Entry>) -> Str
 /// Key of the entry in which Envoy sends the address of a client.
 const ADDRESS: &str = "remote_address";
 
-/// Value of an entry. All addresses of an IPv6 /64 network have the same one, because one client usually controls them.
-fn client(entry: &Entry) -> Cow<'_, str> {
+/// Value of an entry. All addresses of an IPv6 network have the same one, because one client usually controls them.
+fn client(entry: &Entry, ipv6_prefix: u8) -> Cow<'_, str> {
     match entry.value.parse::<IpAddr>() {
-        Ok(address) if entry.key == ADDRESS => network(address.to_canonical()).into(),
+        Ok(address) if entry.key == ADDRESS => network(address, ipv6_prefix).into(),
         _ => entry.value.as_str().into(),
     }
 }
@@ -227,12 +250,13 @@ mod tests {
             entries: pairs.iter().map(entry).collect(),
             limit: limit.to_owned(),
             by: None,
+            postpaid: false,
         }
     }
 
     fn limit(rules: &Rules, pairs: &[(&str, &str)]) -> Option<String> {
         let found = rules.find("shop", &entries(pairs));
-        found.map(|(limit, _)| limit.to_string())
+        found.map(|(limit, ..)| limit.to_string())
     }
 
     #[test]
@@ -302,6 +326,16 @@ mod tests {
     }
 
     #[test]
+    fn the_length_of_an_ipv6_prefix_can_be_set() {
+        let rules = Rules::new(vec![rule(&[(ADDRESS, "*")], "l")])
+            .unwrap()
+            .with_ipv6_prefix(48);
+        let key = |address| rules.find("shop", &entries(&[(ADDRESS, address)]));
+        assert_eq!(key("2001:db8:1:2::1"), key("2001:db8:1:ffff::1"));
+        assert_ne!(key("2001:db8:1:2::1"), key("2001:db8:2:2::1"));
+    }
+
+    #[test]
     fn errors_contain_the_number_of_the_rule() {
         let good = || rule(&[("a", "*")], "l");
         let second = |rule: Rule| Rules::new(vec![good(), rule]).unwrap_err();
@@ -339,7 +373,7 @@ mod tests {
                 pairs.iter().map(entry).collect()
             };
             let (one, other) = (list(&one), list(&other));
-            let (a, b) = (bucket_key("d", one.iter()), bucket_key("d", other.iter()));
+            let (a, b) = (bucket_key("d", 64, one.iter()), bucket_key("d", 64, other.iter()));
             prop_assert_eq!(a == b, one == other);
             prop_assert!((1..=MAX_KEY).contains(&a.len()));
         }
@@ -347,14 +381,14 @@ mod tests {
 
     #[test]
     fn values_that_contain_a_separator_do_not_collide() {
-        let key = |pairs: &[(&str, &str)]| bucket_key("d", entries(pairs).iter());
+        let key = |pairs: &[(&str, &str)]| bucket_key("d", 64, entries(pairs).iter());
         // A value that contains the end of another key.
         let two = key(&[("a", "b"), ("c", "d")]);
         let forged = &two[two.find('b').unwrap()..];
         assert_ne!(key(&[("a", forged)]), two);
         assert_ne!(key(&[("a", "")]), key(&[("a", "\0")]));
         assert_ne!(
-            bucket_key("d1:a", entries(&[("x", "")]).iter()),
+            bucket_key("d1:a", 64, entries(&[("x", "")]).iter()),
             key(&[("a", "1:x0:")])
         );
         let long = "x".repeat(10_000);

@@ -6,6 +6,7 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use metrics::{Unit, counter, describe_counter};
+use stanchion_limiter::port::MAX_ASKS;
 use stanchion_limiter::{Ask, Decision, Limit, LimiterError, Verdict};
 use tonic::Status;
 use tonic::server::Grpc;
@@ -13,9 +14,14 @@ use tonic_prost::ProstCodec;
 use tower::service_fn;
 
 use super::buckets::{Bucket, Buckets, buckets, validate};
+use super::concurrency::REFUSED;
 use super::messages::rate_limit_response::Code;
 use super::messages::{HeaderValue, RateLimitRequest, RateLimitResponse};
+use super::request::RawRequest;
 use super::{RateLimit, status};
+
+/// Frame of gRPC without compression and with a length of zero.
+const EMPTY_MESSAGE: &[u8] = &[0; 5];
 
 pub(super) fn describe() {
     describe_counter!(
@@ -34,17 +40,31 @@ pub(super) async fn should_rate_limit(
     State(service): State<RateLimit>,
     request: Request,
 ) -> Response {
-    let codec = ProstCodec::<RateLimitResponse, RateLimitRequest>::default();
+    let codec = ProstCodec::<RateLimitResponse, RawRequest>::default();
     let mut grpc = Grpc::new(codec).max_decoding_message_size(service.0.config.max_message_bytes);
-    let call = service_fn(|request: tonic::Request<RateLimitRequest>| {
+    let call = service_fn(|request: tonic::Request<RawRequest>| {
         let service = service.clone();
-        async move {
-            let result = decide(&service, &request.into_inner()).await;
-            counter!("stanchion_rls_requests_total", "outcome" => outcome(&result)).increment(1);
-            result.map(tonic::Response::new)
-        }
+        async move { counted(decide(&service, &request.into_inner().into()).await) }
     });
-    grpc.unary(call, request).await.map(Body::new)
+    let mut response = grpc.unary(call, request).await;
+    let status = Status::from_header_map(response.headers());
+    if status.is_some_and(|status| status.code() == tonic::Code::OutOfRange) {
+        // The message was too large. The library encodes a response only for a request, so it gets an empty one.
+        let refuse = service_fn(|_: tonic::Request<RawRequest>| {
+            std::future::ready(counted(Ok(beyond_bounds())))
+        });
+        response = grpc
+            .unary(refuse, Request::new(Body::from(EMPTY_MESSAGE)))
+            .await;
+    }
+    response.map(Body::new)
+}
+
+fn counted(
+    result: Result<RateLimitResponse, Status>,
+) -> Result<tonic::Response<RateLimitResponse>, Status> {
+    counter!("stanchion_rls_requests_total", "outcome" => outcome(&result)).increment(1);
+    result.map(tonic::Response::new)
 }
 
 async fn decide(
@@ -52,14 +72,36 @@ async fn decide(
     request: &RateLimitRequest,
 ) -> Result<RateLimitResponse, Status> {
     let service = &*service.0;
-    validate(request, &service.config)?;
+    validate(request)?;
+    if request.descriptors.len() > service.config.max_descriptors {
+        return Ok(beyond_bounds());
+    }
     let buckets = buckets(request, &service.rules, |name| service.limiter.limit(name))?;
-    let decisions = if buckets.list.is_empty() {
-        Vec::new()
-    } else {
-        check(service, &buckets.list).await?
+    let checked = match buckets.list.len() {
+        0 => Ok(Vec::new()),
+        1..=MAX_ASKS => check(service, &buckets.list).await,
+        _ => return Ok(beyond_bounds()),
     };
-    Ok(response(&buckets, &decisions))
+    match checked {
+        Ok(decisions) if decisions.len() == buckets.list.len() => {
+            Ok(response(&buckets, &decisions))
+        }
+        Ok(_) => Err(Status::internal("the limiter returned too few decisions")),
+        // Clients can fill the table with new keys, and can exceed the burst of a part or of a server's share.
+        Err(LimiterError::TooManyBuckets | LimiterError::CostAboveBurst { .. }) => {
+            Ok(beyond_bounds())
+        }
+        Err(error) => Err(failed(&error)),
+    }
+}
+
+/// Refuses a request that exceeds a bound of the service. After an error, the proxy might forward it without any limit.
+fn beyond_bounds() -> RateLimitResponse {
+    counter!(REFUSED, "reason" => "bounds").increment(1);
+    RateLimitResponse {
+        overall_code: Code::OverLimit.into(),
+        ..RateLimitResponse::default()
+    }
 }
 
 /// Whether one cost exceeds its burst. The request is refused then, so the buckets are only read. Shadow limits never refuse.
@@ -68,20 +110,19 @@ fn is_refused(buckets: &[Bucket]) -> bool {
     buckets.iter().any(refuses)
 }
 
-/// Takes the cost of all buckets, or of none.
-async fn check(service: &super::Inner, buckets: &[Bucket]) -> Result<Vec<Decision>, Status> {
+/// Takes the cost of all buckets, or of none. Postpaid costs are always taken.
+async fn check(service: &super::Inner, buckets: &[Bucket]) -> Result<Vec<Decision>, LimiterError> {
     let is_refused = is_refused(buckets);
     let mut asks = Vec::with_capacity(buckets.len());
     for bucket in buckets {
         let is_read_only = is_refused || bucket.exceeds_burst();
         let cost = if is_read_only { 0 } else { bucket.cost };
-        asks.push(Ask::new(&bucket.limit, &bucket.key, cost).map_err(|error| failed(&error))?);
+        asks.push(match bucket.is_postpaid {
+            true => Ask::postpaid(&bucket.limit, &bucket.key, bucket.cost)?,
+            false => Ask::new(&bucket.limit, &bucket.key, cost)?,
+        });
     }
-    let checked = service.limiter.check(&asks).await;
-    let mut decisions = checked.map_err(|error| failed(&error))?;
-    if decisions.len() != buckets.len() {
-        return Err(Status::internal("the limiter returned too few decisions"));
-    }
+    let mut decisions = service.limiter.check(&asks).await?;
     if is_refused {
         for (bucket, decision) in buckets.iter().zip(&mut decisions) {
             decision.allowed = bucket.limit.is_shadow();
@@ -98,7 +139,8 @@ fn response(buckets: &Buckets, decisions: &[Decision]) -> RateLimitResponse {
             count_descriptor("unmatched");
             return status::unlimited();
         };
-        let is_short = decision.is_violated() || (is_refused && decision.remaining < bucket.cost);
+        let is_short = decision.is_violated()
+            || (is_refused && !bucket.is_postpaid && decision.remaining < bucket.cost);
         let (code, outcome) = if !decision.allowed && is_short {
             (Code::OverLimit, "over_limit")
         } else {
@@ -173,7 +215,6 @@ fn failed(error: &LimiterError) -> Status {
     let message = error.to_string();
     let status = match error {
         LimiterError::Unavailable(_) => Status::unavailable(message),
-        LimiterError::TooManyBuckets => Status::resource_exhausted(message),
         LimiterError::Config(_) => Status::failed_precondition(message),
         _ => Status::internal(message),
     };

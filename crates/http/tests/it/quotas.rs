@@ -15,6 +15,8 @@ use stanchion_testkit::eventually;
 
 use crate::world::{Fetch as _, FromWorld, Options, SOON, World, problem};
 
+const PER_CLIENT: Per = Per::Client { ipv6_prefix: 64 };
+
 /// Server with a manual clock for the buckets, which are full at first.
 struct LimitedServer {
     world: World,
@@ -117,7 +119,10 @@ fn named(name: &str, parameters: [(&str, i64); 2]) -> (String, Vec<(String, i64)
     (name.to_owned(), parameters.to_vec())
 }
 
-on_both_databases! { a_limit_can_be_created_read_updated_and_deleted }
+on_both_databases! {
+    a_limit_can_be_created_read_updated_and_deleted
+    a_limit_keeps_its_initial_content_and_needs_no_number_of_servers
+}
 
 async fn a_limit_can_be_created_read_updated_and_deleted(server: LimitedServer) {
     let made = server.put("searches", small()).await;
@@ -215,7 +220,7 @@ async fn errors_of_a_new_limit_are_listed_by_field() {
             "/fallback",
         ),
         (
-            json!({"rate": rate, "burst": 1, "fallback": "share"}),
+            json!({"rate": rate, "burst": 1, "fallback": "share", "servers": 65_535}),
             "/servers",
         ),
         (
@@ -234,7 +239,7 @@ async fn errors_of_a_new_limit_are_listed_by_field() {
 
 #[tokio::test]
 async fn a_limit_from_the_configuration_is_read_only() {
-    let limit = route_limit("browsing", 3, Per::Client, Callers::Anonymous);
+    let limit = route_limit("browsing", 3, PER_CLIENT, Callers::Anonymous);
     let server = LimitedServer::open(vec![limit]).await;
     let read = server.send(Method::GET, "/v1/limits/browsing").await;
     assert!(!read.headers().contains_key("etag"));
@@ -403,7 +408,7 @@ async fn a_change_reaches_another_server_on_the_same_database() {
 
 #[tokio::test]
 async fn a_limit_for_anonymous_callers_does_not_affect_others() {
-    let limit = route_limit("browsing", 2, Per::Client, Callers::Anonymous);
+    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
     let server = LimitedServer::open(vec![limit]).await;
     let world = &server.world;
     for left in [1, 0] {
@@ -453,7 +458,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
 
 #[tokio::test]
 async fn invalid_credentials_cost_a_token() {
-    let limit = route_limit("browsing", 2, Per::Client, Callers::Anonymous);
+    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
     let server = LimitedServer::open(vec![limit]).await;
     let guess = || server.world.get("/v1/keys").bearer_auth("garbage").fetch();
     for _ in 0..2 {
@@ -518,7 +523,7 @@ async fn limits_can_be_per_credential_per_route_or_global() {
 
 #[tokio::test]
 async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded() {
-    let limit = route_limit("browsing", 2, Per::Client, Callers::Anonymous);
+    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
     let server = LimitedServer::open(vec![limit]).await;
     let (known, new) = (server.world.key(&[]).await, server.world.key(&[]).await);
     let ask = async |key: &str| {
@@ -550,7 +555,7 @@ async fn the_client_address_comes_from_trusted_proxies() {
         (true, StatusCode::OK),
         (false, StatusCode::TOO_MANY_REQUESTS),
     ] {
-        let limit = route_limit("browsing", 1, Per::Client, Callers::Anonymous);
+        let limit = route_limit("browsing", 1, PER_CLIENT, Callers::Anonymous);
         let proxies = if trusted {
             vec!["127.0.0.0/8".parse().unwrap()]
         } else {
@@ -584,7 +589,7 @@ async fn the_client_address_comes_from_trusted_proxies() {
 
 #[tokio::test]
 async fn a_shadow_limit_allows_all_requests_and_sends_no_headers() {
-    let mut limit = route_limit("browsing", 1, Per::Client, Callers::All);
+    let mut limit = route_limit("browsing", 1, PER_CLIENT, Callers::All);
     limit.limit = Arc::new((*limit.limit).clone().in_shadow(true));
     let server = LimitedServer::open(vec![limit]).await;
     for _ in 0..3 {
@@ -592,4 +597,41 @@ async fn a_shadow_limit_allows_all_requests_and_sends_no_headers() {
         assert_eq!(answer.status(), StatusCode::OK);
         assert!(!answer.headers().contains_key("ratelimit-policy"));
     }
+}
+
+async fn a_limit_keeps_its_initial_content_and_needs_no_number_of_servers(server: LimitedServer) {
+    for (initial, allowed) in [("auto", true), ("full", true), ("empty", false)] {
+        let rate = json!({"tokens": 1, "period_seconds": 86_400});
+        let body = json!({"rate": rate, "burst": 1, "fallback": "share", "initial": initial});
+        assert_eq!(server.put(initial, body).await.status(), 201);
+        let read = server
+            .send(Method::GET, &format!("/v1/limits/{initial}"))
+            .await;
+        let read: Value = read.json().await.unwrap();
+        assert_eq!(
+            (&read["initial"], read.get("servers")),
+            (&json!(initial), None)
+        );
+        let checked = server
+            .check("?enforce", json!({"limit": initial, "key": "k"}))
+            .await;
+        assert_eq!(checked.status() == 200, allowed, "{initial}");
+    }
+}
+
+#[tokio::test]
+async fn a_postpaid_cost_is_taken_although_the_call_is_denied() {
+    let server = LimitedServer::open(Vec::new()).await;
+    server.put("words", small()).await;
+    let check = async |body| server.check("", body).await.json::<Value>().await.unwrap();
+    let late = json!({"limit": "words", "key": "late", "cost": 5, "postpaid": true});
+    let first = check(late.clone()).await;
+    assert_eq!(json!([first["allowed"], first["bound"]]), json!([true, 2]));
+    let early = json!({"limit": "words", "key": "early", "cost": 3});
+    let both = check(json!({"checks": [early, late]})).await;
+    assert_eq!(
+        json!([both["allowed"], both["decisions"][1]["bound"]]),
+        json!([false, 7])
+    );
+    assert_eq!(check(early).await["allowed"], true);
 }

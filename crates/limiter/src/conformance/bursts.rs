@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use super::{Boxed, Sharing, Subject, ask, drain, slow};
-use crate::Ask;
+use crate::{Ask, Initial};
 
 pub(super) async fn a_bucket_gives_its_burst_and_no_more(subject: Subject) {
     let limit = slow("burst", 5);
@@ -97,4 +97,15 @@ pub(super) async fn refunded_tokens_are_available_up_to_the_burst(subject: Subje
         .expect("refunded");
     assert!(ask(&*subject.backend, &limit, "b", 10).await.allowed);
     assert!(!ask(&*subject.backend, &limit, "b", 1).await.allowed);
+}
+
+pub(super) async fn a_limit_that_starts_full_admits_its_burst_at_once(subject: Subject) {
+    // The bucket takes longer to fill than the subject has existed.
+    let limit = slow("full", 10_000).with_initial(Initial::Full);
+    assert!(ask(&*subject.newborn, &limit, "a", 10_000).await.allowed);
+    for backend in [&subject.backend, &subject.other] {
+        assert!(ask(&**backend, &limit, "b", 5_000).await.allowed);
+        subject.synchronize().await;
+    }
+    assert!(!ask(&*subject.backend, &limit, "b", 5_000).await.allowed);
 }

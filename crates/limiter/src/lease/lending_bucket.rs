@@ -65,6 +65,13 @@ impl LendingBucket {
         self.with_wait(now_us, cost, asked)
     }
 
+    /// Takes a postpaid cost; see [`Bucket::charge`].
+    pub fn charge(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
+        self.advance(shape, now_us);
+        let charged = self.bucket.charge(shape, now_us, cost);
+        self.with_wait(now_us, 1, charged)
+    }
+
     /// Returns tokens that were taken and not used.
     pub fn refund(&mut self, shape: Shape, now_us: u64, tokens: u64) {
         self.advance(shape, now_us);
@@ -146,6 +153,8 @@ impl LendingBucket {
 const LEASE_BYTES: usize = 32;
 
 /// The form in which a store keeps it: little-endian numbers of 8 bytes, and 32 bytes for each lease.
+///
+/// A debt is the identity of a first lease without tokens, so that older servers can read the bucket.
 #[cfg(feature = "store")]
 impl LendingBucket {
     /// Content for a store.
@@ -161,7 +170,12 @@ impl LendingBucket {
         ];
         let mut bytes = Vec::with_capacity(40 + LEASE_BYTES * self.leases.len());
         bytes.extend(numbers.into_iter().flat_map(u64::to_le_bytes));
-        for lease in &self.leases {
+        let debt = (self.bucket.debt() > 0).then(|| LeaseRecord {
+            id: LeaseId(Uuid::from_u64_pair(0, self.bucket.debt())),
+            tokens: 0,
+            ends_us: at_us,
+        });
+        for lease in debt.iter().chain(&self.leases) {
             bytes.extend(lease.id.0.as_bytes());
             bytes.extend(lease.tokens.to_le_bytes());
             bytes.extend(lease.ends_us.to_le_bytes());
@@ -192,12 +206,14 @@ impl LendingBucket {
                 ends_us: number(ends_us),
             })
         };
-        let leases = leases.iter().map(lease).collect::<Option<Vec<_>>>()?;
+        let mut leases = leases.iter().map(lease).collect::<Option<Vec<_>>>()?;
+        let debt = leases.extract_if(.., |lease| lease.tokens == 0).next();
+        let debt = debt.map_or(0, |debt| debt.id.0.as_u64_pair().1);
         let lent = leases
             .iter()
             .try_fold(0_u64, |sum, lease| sum.checked_add(lease.tokens))?;
         let shape = Shape::stored(number(per_token), number(per_micro), number(burst))?;
-        let bucket = Bucket::stored(shape, number(units), lent, number(at_us))?;
+        let bucket = Bucket::stored(shape, number(units), debt, lent, number(at_us))?;
         Some(Self {
             bucket,
             shape,

@@ -3,6 +3,8 @@ use crate::LimiterError;
 
 /// Longest key, in bytes.
 pub const MAX_KEY: usize = 256;
+/// Postpaid cost that leaves every bucket with its largest debt.
+const MAX_COST: u64 = 1 << 53;
 
 /// A question to one bucket of a limit: does it have `cost` tokens?
 #[derive(Clone, Copy, Debug)]
@@ -10,6 +12,7 @@ pub struct Ask<'a> {
     limit: &'a Limit,
     key: &'a str,
     cost: u64,
+    is_postpaid: bool,
 }
 
 impl<'a> Ask<'a> {
@@ -26,7 +29,31 @@ impl<'a> Ask<'a> {
             let burst = limit.burst();
             return Err(LimiterError::CostAboveBurst { cost, burst });
         }
-        Ok(Self { limit, key, cost })
+        Ok(Self {
+            limit,
+            key,
+            cost,
+            is_postpaid: false,
+        })
+    }
+
+    /// Reports a cost that has already arisen, also one above the burst. [`Limiter::check`](crate::Limiter::check) passes it to
+    /// [`Backend::charge`](crate::port::Backend::charge).
+    ///
+    /// # Errors
+    /// [`LimiterError::InvalidKey`] when the key is empty or too long.
+    pub fn postpaid(limit: &'a Limit, key: &'a str, cost: u64) -> Result<Self, LimiterError> {
+        Ok(Self {
+            cost: cost.min(MAX_COST),
+            is_postpaid: true,
+            ..Self::new(limit, key, 0)?
+        })
+    }
+
+    /// Whether the cost is taken even if the call is denied.
+    #[must_use]
+    pub fn is_postpaid(&self) -> bool {
+        self.is_postpaid
     }
 
     /// The limit.

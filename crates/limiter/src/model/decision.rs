@@ -18,6 +18,7 @@ pub struct Decision {
     pub reset_after: Duration,
     /// Largest number of tokens that the backend could currently admit beyond the limit. Zero is exact. It does not include tokens
     /// that a database lost in a failover to an asynchronous standby, or that servers admitted in an outage before it ended.
+    /// It includes the debt from postpaid costs.
     pub bound: u64,
 }
 
@@ -31,7 +32,7 @@ impl Decision {
             remaining: level.tokens,
             retry_after: level.until_held,
             reset_after: level.until_full,
-            bound,
+            bound: bound.saturating_add(level.owed),
         }
     }
 

@@ -1,9 +1,10 @@
 use std::fmt;
 use std::num::NonZeroU16;
 use std::str::FromStr;
+use std::sync::Arc;
 
-use crate::Rate;
 use crate::bucket::Shape;
+use crate::{Initial, LimitHistory, Origin, Rate};
 
 /// Longest name of a limit, in bytes.
 pub const MAX_NAME: usize = 64;
@@ -50,6 +51,7 @@ pub struct Limit {
     shadow: bool,
     is_local: bool,
     parts: NonZeroU16,
+    origin: Origin,
 }
 
 /// Behaviour of a limit while its buckets cannot be reached.
@@ -84,6 +86,7 @@ impl Limit {
             fallback: Fallback::default(),
             shadow: false,
             is_local: false,
+            origin: Origin::default(),
             parts: NonZeroU16::MIN,
         })
     }
@@ -92,6 +95,20 @@ impl Limit {
     #[must_use]
     pub fn with_fallback(mut self, fallback: Fallback) -> Self {
         self.fallback = fallback;
+        self
+    }
+
+    /// The same limit with another content of unused buckets.
+    #[must_use]
+    pub fn with_initial(mut self, initial: Initial) -> Self {
+        self.origin.initial = initial;
+        self
+    }
+
+    /// The same limit with its history. Without one, a backend assumes that tokens were spent before its start.
+    #[must_use]
+    pub fn with_history(mut self, history: Option<LimitHistory>) -> Self {
+        self.origin.history = history.map(Arc::new);
         self
     }
 
@@ -143,6 +160,7 @@ impl Limit {
             rate,
             shape,
             parts: NonZeroU16::MIN,
+            origin: self.origin.divided(),
             ..self.clone()
         })
     }
@@ -169,6 +187,24 @@ impl Limit {
     #[must_use]
     pub fn fallback(&self) -> Fallback {
         self.fallback
+    }
+
+    /// Content of a bucket before its first use.
+    #[must_use]
+    pub fn initial(&self) -> Initial {
+        self.origin.initial
+    }
+
+    pub(crate) fn origin(&self) -> &Origin {
+        &self.origin
+    }
+
+    /// Tokens that a loss of the buckets can admit beyond the limit.
+    pub(crate) fn bound_of_loss(&self) -> u64 {
+        match self.initial() {
+            Initial::Full => self.burst(),
+            Initial::Auto | Initial::Empty => 0,
+        }
     }
 
     /// Whether it is in shadow mode.

@@ -26,6 +26,12 @@ impl<S: BucketStore> Backend for S {
         answer.decisions(&limits, |_| 0)
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let bucket = bucket_of(ask.limit(), ask.key());
+        let answer = self.perform(Operation::Charge(bucket, ask.cost())).await?;
+        Ok(answer.decisions(&[ask.limit()], |_| 0)?[0])
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         let bucket = bucket_of(ask.limit(), ask.key());
         let refund = Operation::Refund(bucket, ask.cost());

@@ -35,6 +35,19 @@ struct Outage {
     shares: Arc<Memory>,
 }
 
+impl Outage {
+    /// Adds the shares of all disconnected servers to the bound of a decision.
+    fn with_bound(&self, limit: &Limit, decision: Decision) -> Decision {
+        let given = limit
+            .rate()
+            .given_in(self.last_use.saturating_sub(self.since));
+        let bound = given
+            .saturating_add(limit.bound_of_loss())
+            .saturating_add(decision.bound);
+        Decision { bound, ..decision }
+    }
+}
+
 impl WithFallback {
     /// Adds the fallback to a backend. `shares` limits the buckets that are created during an outage. `servers` is the number of
     /// servers that share a limit.
@@ -75,28 +88,28 @@ impl WithFallback {
         });
     }
 
+    /// Returns this server's share of a limit; `None` if the limit allows everything, and the error if it allows nothing.
+    fn share(&self, limit: &Limit, error: &LimiterError) -> Result<Option<Limit>, LimiterError> {
+        match limit.fallback() {
+            Fallback::Allow => Ok(None),
+            Fallback::Share { servers } if *error != LimiterError::TooManyBuckets => {
+                // The smallest share, because the servers have no order.
+                let servers = servers.unwrap_or_else(|| self.servers.get());
+                let share = limit.divided(servers, servers.get() - 1);
+                // Other servers may still reach the backend, so a new limit can have spent tokens too.
+                Ok(Some(share.ok_or_else(|| error.clone())?.with_history(None)))
+            }
+            Fallback::Deny | Fallback::Share { .. } => Err(error.clone()),
+        }
+    }
+
     async fn fall_back(
         &self,
         asks: &[Ask<'_>],
         error: LimiterError,
     ) -> Result<Vec<Decision>, LimiterError> {
-        let mut shares: Vec<Option<Limit>> = Vec::with_capacity(asks.len());
-        for ask in asks {
-            shares.push(match ask.limit().fallback() {
-                Fallback::Allow => None,
-                Fallback::Share { servers } if error != LimiterError::TooManyBuckets => {
-                    // The smallest share, because the servers have no order.
-                    let servers = servers.unwrap_or_else(|| self.servers.get());
-                    let last = servers.get() - 1;
-                    Some(
-                        ask.limit()
-                            .divided(servers, last)
-                            .ok_or_else(|| error.clone())?,
-                    )
-                }
-                Fallback::Deny | Fallback::Share { .. } => return Err(error),
-            });
-        }
+        let shares = asks.iter().map(|ask| self.share(ask.limit(), &error));
+        let shares = shares.collect::<Result<Vec<_>, _>>()?;
         let mut local = Vec::new();
         for (ask, share) in asks.iter().zip(&shares) {
             if let Some(share) = share {
@@ -107,7 +120,6 @@ impl WithFallback {
             return Ok(asks.iter().map(|ask| unlimited(ask, true)).collect());
         }
         let outage = self.outage();
-        let lasted = self.clock.monotonic().saturating_sub(outage.since);
         let mut decided = outage.shares.check(&local).await?.into_iter();
         let allowed = decided.as_slice().iter().all(|decision| decision.allowed);
         let answers = asks.iter().zip(&shares);
@@ -115,11 +127,7 @@ impl WithFallback {
             None => unlimited(ask, allowed),
             Some(_) => decided.next().map_or_else(
                 || unlimited(ask, allowed),
-                |decision| Decision {
-                    // The shares of all disconnected servers together.
-                    bound: ask.limit().rate().given_in(lasted),
-                    ..decision
-                },
+                |decision| outage.with_bound(ask.limit(), decision),
             ),
         };
         Ok(answers.map(answer).collect())
@@ -149,6 +157,24 @@ impl Backend for WithFallback {
     fn check_now(&self, ask: &Ask<'_>) -> Option<Result<Decision, LimiterError>> {
         let answer = self.inner.check_now(ask)?;
         (!answer.as_ref().is_err_and(LimiterError::is_unavailable)).then_some(answer)
+    }
+
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let error = match self.inner.charge(ask).await {
+            Err(error) if error.is_unavailable() => error,
+            answer => {
+                self.end_outage();
+                return answer;
+            }
+        };
+        let Some(share) = self.share(ask.limit(), &error)? else {
+            return Ok(unlimited(&ask, true));
+        };
+        let outage = self.outage();
+        let charged = outage
+            .shares
+            .charge(Ask::postpaid(&share, ask.key(), ask.cost())?);
+        Ok(outage.with_bound(ask.limit(), charged.await?))
     }
 
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {

@@ -332,6 +332,12 @@ impl Backend for Gossip {
             .transpose()
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let id = message::bucket(ask.limit().name().as_str(), ask.key());
+        let now_us = micros(&self.node.clock);
+        self.node.state().charge(id, &ask, now_us)
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         let id = message::bucket(ask.limit().name().as_str(), ask.key());
         let now_us = micros(&self.node.clock);

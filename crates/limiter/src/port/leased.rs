@@ -283,6 +283,11 @@ impl Backend for Leased {
         self.take_now(ask).map(Ok)
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        observe::checks("store", 1);
+        self.0.lender.charge(ask).await
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         self.0.lender.refund(ask).await?;
         let now_us = self.0.now_us();

@@ -9,6 +9,7 @@ use stanchion_kernel::Clock;
 use super::{Backend, Epoch, LeaseRequest, LendResult, Lender, MAX_SETTLED, Settled, all_differ};
 use crate::bucket::Level;
 use crate::lease::{LeaseRecord, micros, store_end_us};
+use crate::origin::{Start, unix_us};
 use crate::{Ask, Decision, Limit, LimiterError};
 use shard::Shard;
 
@@ -33,7 +34,8 @@ impl Default for MemoryConfig {
 
 /// Buckets in the memory of one process, on its monotonic clock.
 ///
-/// They are empty at first, so that a restarted process does not grant the bursts again.
+/// They are empty at first, so that a restarted process does not grant the bursts again. [`Initial`](crate::Initial) describes the
+/// exceptions.
 #[derive(Debug)]
 pub struct Memory {
     shards: Box<[Mutex<Shard>]>,
@@ -48,11 +50,14 @@ impl Memory {
     pub fn new(config: MemoryConfig, clock: Clock) -> Self {
         let shards = config.shards.max(1);
         let room = config.buckets.div_ceil(shards).max(1);
-        let born_us = micros(clock.monotonic());
+        let start = Start {
+            own_us: micros(clock.monotonic()),
+            unix_us: unix_us(clock.now()),
+        };
         let hasher = RandomState::new();
         // Random and different for each instance.
         let epoch = Epoch(format!("{:016x}", hasher.hash_one("epoch")).into());
-        let shard = |_| Mutex::new(Shard::new(born_us, room));
+        let shard = |_| Mutex::new(Shard::new(start, room));
         Self {
             shards: (0..shards).map(shard).collect(),
             hasher,
@@ -132,6 +137,14 @@ impl Backend for Memory {
         Some(self.check_one(ask))
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let mut shard = self.lock(self.shard_of(&ask));
+        let now_us = self.now_us();
+        shard.make_room(&ask, now_us)?;
+        let level = shard.charge(&ask, now_us);
+        Ok(decision(&ask, level, level.holds))
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         let mut shard = self.lock(self.shard_of(&ask));
         let now_us = self.now_us();
@@ -184,5 +197,5 @@ impl Lender for Memory {
 }
 
 fn decision(ask: &Ask<'_>, level: Level, allowed: bool) -> Decision {
-    Decision::new(ask.limit(), level, allowed, 0)
+    Decision::new(ask.limit(), level, allowed, ask.limit().bound_of_loss())
 }

@@ -175,6 +175,10 @@ impl Backend for NearCache {
         }
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        self.inner.charge(ask).await
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         let refunded = self.inner.refund(ask).await;
         self.shard(&ask).remove(&ask);

@@ -12,8 +12,9 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures_util::future::join_all;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
-use stanchion_kernel::{Clock, Entropy};
+use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::observe::breaker;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
@@ -21,7 +22,7 @@ use tokio::task::AbortHandle;
 use super::calls::{CallQueue, QUEUE_FULL, unavailable};
 use super::{Backend, LeaseRequest, LendResult, Lender, MAX_LIFETIME, Settled, all_differ};
 use crate::operation::{Answer, BucketRef, Operation};
-use crate::{Ask, Decision, Limit, LimiterError};
+use crate::{Ask, Decision, Fallback, Initial, Limit, LimiterError};
 use batch_sender::{BatchSender, SharedCalls};
 use connection::Connection;
 use probe::{Probe, Seen};
@@ -109,7 +110,44 @@ impl Redis {
         let promise = self.seen.promise();
         // Before the first contact, assume the worst.
         let promise = promise.unwrap_or(Promise::Twice { overlap: None });
+        let promise = match promise {
+            // Such a limit has no quarantine, so two primaries can serve it for as long.
+            Promise::Exact if limit.initial() == Initial::Full => Promise::Twice {
+                overlap: Some(self.config.quarantine_after_loss()),
+            },
+            promise => promise,
+        };
         promise.bound(limit, assumed)
+    }
+
+    /// Starts the epochs that are due, and returns the latest start of an epoch by the clock of Redis.
+    ///
+    /// Call it regularly, because only a limit that is younger than the epoch starts with full buckets.
+    ///
+    /// # Errors
+    /// [`LimiterError::Unavailable`] when Redis cannot be reached.
+    pub async fn start_epochs(&self) -> Result<Timestamp, LimiterError> {
+        let start = |tag| self.call(tag, Operation::Check(Vec::new()));
+        let mut latest_us = 0;
+        for answer in join_all((0..self.config.tags()).map(start)).await {
+            let start_us = answer?
+                .epoch
+                .0
+                .rsplit('-')
+                .next()
+                .and_then(|start| start.parse().ok());
+            latest_us = start_us.unwrap_or(0).max(latest_us);
+        }
+        Ok(Timestamp::from_micros(latest_us))
+    }
+
+    /// Number of parts of each bucket. Only a cluster divides buckets.
+    fn parts(&self, limit: &Limit) -> u16 {
+        if self.config.tags() > 1 {
+            limit.parts()
+        } else {
+            1
+        }
     }
 
     /// Hash tag and key of a bucket. The same key of several limits has one hash tag, so that one script run can check them together.
@@ -117,7 +155,7 @@ impl Redis {
         let config = &self.config;
         let tags = config.tags();
         let name = limit.name();
-        let parts = if tags > 1 { limit.parts() } else { 1 };
+        let parts = self.parts(limit);
         let prefix = &config.prefix;
         let divided = (parts > 1).then(|| limit.part(part % parts)).flatten();
         match divided {
@@ -125,14 +163,14 @@ impl Redis {
                 let part = part % parts;
                 let tag = tag_of(key, part, tags);
                 let key = format!("{prefix}:{{{tag}}}:{name}/{part}:{key}");
-                let shape = divided.shape();
-                (tag, BucketRef { key, shape })
+                let (shape, origin) = (divided.shape(), divided.origin().clone());
+                (tag, BucketRef { key, shape, origin })
             }
             None => {
                 let tag = tag_of(key, 0, tags);
                 let key = format!("{prefix}:{{{tag}}}:{name}:{key}");
-                let shape = limit.shape();
-                (tag, BucketRef { key, shape })
+                let (shape, origin) = (limit.shape(), limit.origin().clone());
+                (tag, BucketRef { key, shape, origin })
             }
         }
     }
@@ -152,6 +190,7 @@ impl Redis {
         let costs = costs.map(|(ask, bucket)| (bucket.clone(), ask.cost()));
         let answer = self.call(tag, Operation::Check(costs.collect())).await?;
         let limits: Vec<_> = asks.iter().map(|(ask, _)| ask.limit()).collect();
+        fall_back_in_quarantine(&answer, &limits)?;
         answer.decisions(&limits, |limit| self.bound(limit))
     }
 
@@ -242,6 +281,20 @@ impl Drop for Redis {
     }
 }
 
+/// Reports a quarantine as an outage if the fallbacks can admit the call. Otherwise the denial states the time to wait.
+fn fall_back_in_quarantine(answer: &Answer, limits: &[&Limit]) -> Result<(), LimiterError> {
+    if answer.is_quarantined
+        && limits
+            .iter()
+            .all(|limit| limit.fallback() != Fallback::Deny)
+    {
+        return Err(unavailable(
+            "Redis is in quarantine after a restart or a failover",
+        ));
+    }
+    Ok(())
+}
+
 /// Hash tag of a key and a part. FNV-1a, because all servers need the same result.
 fn tag_of(key: &str, part: u16, tags: u16) -> u16 {
     let bytes = key.bytes().chain(part.to_le_bytes());
@@ -287,6 +340,22 @@ impl Backend for Redis {
         }
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let limit = ask.limit();
+        let parts = self.parts(limit);
+        let first = self.next_part() % parts;
+        let charge = |n: u16| {
+            let (tag, bucket) = self.bucket(limit, ask.key(), first + n);
+            let cost = (ask.cost() + u64::from(n)) / u64::from(parts);
+            self.call(tag, Operation::Charge(bucket, cost))
+        };
+        let answers = join_all((0..parts).map(charge)).await.into_iter();
+        let answer = batch::sum(answers.collect::<Result<_, _>>()?, ask.cost());
+        let answer = answer.ok_or_else(|| unavailable("Redis sent an invalid answer"))?;
+        fall_back_in_quarantine(&answer, &[limit])?;
+        Ok(answer.decisions(&[limit], |limit| self.bound(limit))?[0])
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         let (tag, bucket) = self.bucket(ask.limit(), ask.key(), self.next_part());
         let refund = Operation::Refund(bucket, ask.cost());
@@ -307,6 +376,7 @@ impl Lender for Redis {
             ));
         }
         let answer = self.call(tag, lend).await?;
+        fall_back_in_quarantine(&answer, &[limit])?;
         answer.lent(limit, self.bound(limit))
     }
 

@@ -49,6 +49,18 @@ fn shown(ask: &Ask<'_>, decision: Decision) -> Decision {
     }
 }
 
+/// Applies the mode of a limit to the answer of the backend.
+fn in_mode(
+    ask: &Ask<'_>,
+    answer: Result<Decision, LimiterError>,
+) -> Result<Decision, LimiterError> {
+    match answer {
+        Ok(decision) if ask.limit().is_shadow() => Ok(shown(ask, decision)),
+        Err(_) if ask.limit().is_shadow() => Ok(unknown(ask)),
+        answer => answer,
+    }
+}
+
 fn unknown(ask: &Ask<'_>) -> Decision {
     Decision {
         allowed: true,
@@ -88,12 +100,11 @@ impl Backend for Shadow {
     }
 
     fn check_now(&self, ask: &Ask<'_>) -> Option<Result<Decision, LimiterError>> {
-        let decision = self.inner.check_now(ask)?;
-        Some(match decision {
-            Ok(decision) if ask.limit().is_shadow() => Ok(shown(ask, decision)),
-            Err(_) if ask.limit().is_shadow() => Ok(unknown(ask)),
-            decision => decision,
-        })
+        Some(in_mode(ask, self.inner.check_now(ask)?))
+    }
+
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        in_mode(&ask, self.inner.charge(ask).await)
     }
 
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {

@@ -75,6 +75,10 @@ impl Backend for WithLocal {
         self.check_both(asks).await
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        self.backend_of(&ask).charge(ask).await
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         self.backend_of(&ask).refund(ask).await
     }

@@ -17,6 +17,9 @@ const COUNT: &str = include_str!("postgres/count.sql");
 pub(super) const BUMP: &str = include_str!("postgres/bump.sql");
 const PUT: &str = include_str!("postgres/put.sql");
 pub(super) const DELETE: &str = include_str!("postgres/delete.sql");
+const HISTORIES: &str = include_str!("postgres/histories.sql");
+const PUT_HISTORY: &str = include_str!("postgres/put_history.sql");
+pub(super) const DELETE_HISTORY: &str = include_str!("postgres/delete_history.sql");
 
 pub(super) async fn list(postgres: &Postgres) -> Result<Vec<Stored>, StoreError> {
     let list = sqlx::query(LIST).fetch_all(postgres.pool());
@@ -56,6 +59,7 @@ pub(super) async fn put(
             .bind(row.servers)
             .bind(row.shadow)
             .bind(row.parts)
+            .bind(row.initial)
             .bind(version);
         let row = put.fetch_one(&mut *connection).await;
         let stored = stored(&row.map_err(StoreError::from)?)?;
@@ -77,14 +81,38 @@ pub(super) async fn delete(
         let connection = &mut *transaction;
         let version = bump(connection).await?;
         may_delete(precondition, version_of(connection, name).await?)?;
-        let deleted = sqlx::query(DELETE).bind(name.as_str());
-        let deleted = deleted.execute(&mut *connection).await;
-        deleted.map_err(StoreError::from)?;
+        for sql in [DELETE, DELETE_HISTORY] {
+            let delete = sqlx::query(sql).bind(name.as_str());
+            delete
+                .execute(&mut *connection)
+                .await
+                .map_err(StoreError::from)?;
+        }
         append_postgres(connection, &[change(name, version, Kind::Deleted)]).await?;
         postgres.commit(transaction).await?;
         Ok(version)
     };
     postgres.timed_commit("limit_delete", delete).await
+}
+
+pub(super) async fn histories(postgres: &Postgres) -> Result<Vec<(String, String)>, StoreError> {
+    let list = sqlx::query_as(HISTORIES).fetch_all(postgres.pool());
+    Ok(postgres.timed("limit_histories", list).await?)
+}
+
+pub(super) async fn put_history(
+    postgres: &Postgres,
+    name: String,
+    new: String,
+    old: Option<String>,
+) -> Result<String, StoreError> {
+    let put = sqlx::query_scalar(PUT_HISTORY)
+        .bind(name)
+        .bind(new)
+        .bind(old);
+    Ok(postgres
+        .timed("limit_put_history", put.fetch_one(postgres.pool()))
+        .await?)
 }
 
 /// Version of the current change. Waits for other changes to finish.
@@ -112,6 +140,7 @@ fn stored(row: &PgRow) -> Result<Stored, StoreError> {
         servers: row.try_get("servers")?,
         shadow: row.try_get("shadow")?,
         parts: row.try_get("parts")?,
+        initial: row.try_get("initial")?,
     };
     Ok(Stored {
         limit: limit.limit()?,

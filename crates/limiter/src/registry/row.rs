@@ -3,7 +3,10 @@ use std::time::Duration;
 
 use stanchion_store::StoreError;
 
-use crate::{Fallback, Limit, Rate};
+use crate::{Fallback, Initial, Limit, Rate};
+
+/// Value of `servers` for the number of registered servers. Older servers require a number, and admit least with this one.
+const REGISTERED: NonZeroU16 = NonZeroU16::MAX;
 
 /// Columns of a limit in both databases.
 #[derive(Debug)]
@@ -16,6 +19,7 @@ pub(super) struct LimitRow {
     pub(super) servers: Option<i32>,
     pub(super) shadow: bool,
     pub(super) parts: i32,
+    pub(super) initial: String,
 }
 
 impl LimitRow {
@@ -27,8 +31,13 @@ impl LimitRow {
             Fallback::Deny => ("deny", None),
             Fallback::Allow => ("allow", None),
             Fallback::Share { servers } => {
-                ("share", servers.map(|servers| i32::from(servers.get())))
+                ("share", Some(servers.unwrap_or(REGISTERED).get().into()))
             }
+        };
+        let initial = match limit.initial() {
+            Initial::Auto => "auto",
+            Initial::Full => "full",
+            Initial::Empty => "empty",
         };
         Ok(Self {
             name: limit.name().to_string(),
@@ -39,6 +48,7 @@ impl LimitRow {
             servers,
             shadow: limit.is_shadow(),
             parts: i32::from(limit.parts()),
+            initial: initial.to_owned(),
         })
     }
 
@@ -57,11 +67,17 @@ impl LimitRow {
             ("deny", None) => Fallback::Deny,
             ("allow", None) => Fallback::Allow,
             ("share", Some(servers)) => Fallback::Share {
-                servers: Some(NonZeroU16::new(u16::try_from(servers).ok()?)?),
+                servers: Some(NonZeroU16::new(u16::try_from(servers).ok()?)?)
+                    .filter(|servers| *servers != REGISTERED),
             },
             _ => return None,
         };
         let limit = limit.with_fallback(fallback).in_shadow(self.shadow);
+        let limit = limit.with_initial(match self.initial.as_str() {
+            "full" => Initial::Full,
+            "empty" => Initial::Empty,
+            _ => Initial::Auto,
+        });
         limit.in_parts(u16::try_from(self.parts).ok()?).ok()
     }
 }

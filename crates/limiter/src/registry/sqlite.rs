@@ -16,6 +16,9 @@ const COUNT: &str = include_str!("sqlite/count.sql");
 pub(super) const BUMP: &str = include_str!("sqlite/bump.sql");
 const PUT: &str = include_str!("sqlite/put.sql");
 pub(super) const DELETE: &str = include_str!("sqlite/delete.sql");
+const HISTORIES: &str = include_str!("sqlite/histories.sql");
+const PUT_HISTORY: &str = include_str!("sqlite/put_history.sql");
+pub(super) const DELETE_HISTORY: &str = include_str!("sqlite/delete_history.sql");
 
 pub(super) async fn list(sqlite: &Sqlite) -> Result<Vec<Stored>, StoreError> {
     let read = |connection: &Connection| -> Result<Vec<Stored>, StoreError> {
@@ -53,6 +56,7 @@ pub(super) async fn put(
             row.servers,
             row.shadow,
             row.parts,
+            &row.initial,
             version,
             now.as_micros(),
         );
@@ -79,12 +83,36 @@ pub(super) async fn delete(
         let current = find(connection, &name)?.map(|stored| stored.version);
         may_delete(&precondition, current)?;
         let version = bump(connection)?;
-        let deleted = connection.execute(DELETE, [name.as_str()]);
-        deleted.map_err(StoreError::from)?;
+        for sql in [DELETE, DELETE_HISTORY] {
+            connection
+                .execute(sql, [name.as_str()])
+                .map_err(StoreError::from)?;
+        }
         append_sqlite(connection, now, &[change(&name, version, Kind::Deleted)])?;
         Ok(version)
     };
     sqlite.write_unhinted("limit_delete", delete).await
+}
+
+pub(super) async fn histories(sqlite: &Sqlite) -> Result<Vec<(String, String)>, StoreError> {
+    let read = |connection: &Connection| -> Result<Vec<(String, String)>, StoreError> {
+        let mut statement = connection.prepare_cached(HISTORIES)?;
+        let rows = statement.query_and_then([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+        rows.collect()
+    };
+    sqlite.read("limit_histories", read).await
+}
+
+pub(super) async fn put_history(
+    sqlite: &Sqlite,
+    name: String,
+    new: String,
+    old: Option<String>,
+) -> Result<String, StoreError> {
+    let put = move |connection: &Connection| -> Result<String, StoreError> {
+        Ok(connection.query_row(PUT_HISTORY, (name, new, old), |row| row.get(0))?)
+    };
+    sqlite.write_unhinted("limit_put_history", put).await
 }
 
 fn bump(connection: &Connection) -> Result<i64, StoreError> {
@@ -109,6 +137,7 @@ fn from_row(row: &Row<'_>) -> rusqlite::Result<Columns> {
         servers: row.get("servers")?,
         shadow: row.get("shadow")?,
         parts: row.get("parts")?,
+        initial: row.get("initial")?,
     };
     Ok((limit, row.get("version")?, row.get("updated_at_us")?))
 }

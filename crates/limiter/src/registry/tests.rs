@@ -9,12 +9,14 @@ use super::{MIGRATIONS, postgres, sqlite};
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
-INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0 FROM numbers;
+INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0, 'auto' FROM numbers;
+INSERT INTO stanchion_limiter_histories SELECT name, '0 0' FROM stanchion_limiter_limits;
 ANALYZE;
 ";
 const FILL_POSTGRES: &str = "
 INSERT INTO stanchion_limiter.limits
 SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, false, 1, n, now() FROM generate_series(1, 1000) AS n;
+INSERT INTO stanchion_limiter.histories SELECT name, '0 0' FROM stanchion_limiter.limits;
 ";
 
 pub(crate) async fn migrated(url: &str) -> Store {
@@ -37,7 +39,12 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
     };
     let plans = |connection: &Connection| -> Result<Vec<(&str, String)>, StoreError> {
         connection.execute_batch(FILL_SQLITE)?;
-        let statements = [sqlite::FIND, sqlite::BUMP, sqlite::DELETE];
+        let statements = [
+            sqlite::FIND,
+            sqlite::BUMP,
+            sqlite::DELETE,
+            sqlite::DELETE_HISTORY,
+        ];
         let plans = statements.map(|sql| Ok((sql, plan(connection, sql)?)));
         plans.into_iter().collect()
     };
@@ -65,6 +72,8 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_postgres() {
     migrated(database.url()).await;
     database.psql(FILL_POSTGRES).await;
     database.psql("VACUUM ANALYZE").await;
+    let plan = database.plan(postgres::DELETE_HISTORY, Plan::Generic).await;
+    assert!(plan.contains("histories_pkey"), "{plan}");
     for sql in [postgres::FIND, postgres::DELETE] {
         let plan = database.plan(sql, Plan::Generic).await;
         assert!(plan.contains("limits_pkey"), "{sql}\n{plan}");

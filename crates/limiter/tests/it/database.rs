@@ -266,6 +266,13 @@ async fn registered_servers_are_counted(url: &str) {
     assert_eq!(second.renew().await.expect("renewed").get(), 2);
     second.end().await.expect("ended");
     assert_eq!(first.renew().await.expect("renewed").get(), 1);
+    let count = ServerCount::default();
+    let early = Registration::new(&store, ids.next(), count.clone());
+    for server in [&early, &second] {
+        server.renew().await.expect("registered");
+    }
+    early.count_new_servers().await.expect("counted");
+    assert_eq!(count.get().get(), 3, "before the next renewal");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

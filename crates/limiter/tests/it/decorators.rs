@@ -87,6 +87,11 @@ impl Backend for RemoteStore {
         self.memory.check(asks).await
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        self.check(&[]).await?;
+        self.memory.charge(ask).await
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         self.memory.refund(ask).await
     }
@@ -283,4 +288,22 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
     assert_eq!(left().await, (1, 2));
     backend.refund(asks([4, 1])[0]).await.unwrap();
     assert_eq!(left().await, (5, 2));
+}
+
+#[tokio::test]
+async fn the_share_of_a_server_takes_postpaid_costs() {
+    let (remote, clock, hand) = remote();
+    remote.is_disconnected.store(true, Ordering::SeqCst);
+    let backend = WithFallback::new(
+        remote,
+        MemoryConfig::default(),
+        ServerCount::default(),
+        clock,
+    );
+    let share = limit(10).with_fallback(Fallback::Share { servers: None });
+    for (cost, allowed) in [(0, false), (20, true), (0, false), (0, true)] {
+        let charged = backend.charge(Ask::postpaid(&share, "key", cost).unwrap());
+        assert_eq!(charged.await.unwrap().allowed, allowed);
+        hand.advance(Duration::from_secs(10));
+    }
 }

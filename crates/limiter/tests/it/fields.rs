@@ -106,6 +106,17 @@ async fn a_limit_in_shadow_mode_has_no_fields() {
     }
 }
 
+#[tokio::test]
+async fn the_time_in_the_fields_is_that_of_the_next_token() {
+    let (limiter, hand) = limiter();
+    let logins = limit("logins", Rate::new(5, Duration::from_mins(15)), 5);
+    for (cost, state) in [(0, "r=5;t=0"), (3, "r=2;t=180"), (2, "r=0;t=130")] {
+        let verdict = judge(&limiter, &[&logins], cost).await;
+        assert_eq!(verdict.state_field(), format!("\"logins\";{state}"));
+        hand.advance(Duration::from_secs(50));
+    }
+}
+
 proptest! {
     #[test]
     fn every_field_is_a_valid_structured_list(

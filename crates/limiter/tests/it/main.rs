@@ -10,6 +10,7 @@ mod gossip;
 mod leased;
 mod memory;
 mod model;
+mod origin;
 mod properties;
 mod redis;
 mod registry;

@@ -1,6 +1,7 @@
 mod cluster;
 mod errors;
 mod failover;
+mod recovery;
 mod script;
 
 use std::sync::Arc;

@@ -75,7 +75,10 @@ async fn a_limit_is_read_as_it_was_stored(url: &str) {
     let listed: Vec<_> = listed.into_iter().map(|stored| stored.limit).collect();
     assert_eq!(listed, all);
     let held = registry.limiter().limits();
-    let is_current = held.iter().map(|limit| &**limit).eq(&all);
+    let is_current = held
+        .iter()
+        .map(|limit| Limit::clone(limit).with_history(None))
+        .eq(all);
     assert!(is_current, "the change takes effect immediately");
 }
 

@@ -1,5 +1,7 @@
 //! `serve --check`: checks before a start.
 
+mod failover;
+
 use std::process::ExitCode;
 
 use anyhow::bail;
@@ -24,6 +26,9 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         BackendWord::Redis | BackendWord::RedisCluster => {
             let redis = buckets::redis(session).await?;
             print_limits(redis.failover_status().as_ref())?;
+            for line in failover::costs(&session.config.limiter) {
+                print(format_args!("# {line}"))?;
+            }
         }
         BackendWord::Gossip => print("# gossip admits up to `bound` tokens beyond the limits")?,
     }

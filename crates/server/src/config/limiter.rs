@@ -9,7 +9,7 @@ use stanchion_http::grpc::Rule;
 use stanchion_kernel::section;
 use stanchion_kernel::settings::ServerUrl;
 
-pub use entry::{Callers, FallbackWord, LimitEntry, Per, RateText};
+pub use entry::{Callers, FallbackWord, InitialWord, LimitEntry, Per, RateText};
 pub(super) use validate::{limit_errors, rule_error};
 
 section! {
@@ -18,12 +18,14 @@ section! {
         /// Whether limits apply to the routes of this API. Other services can check limits in any case.
         enabled: bool = true, Boolean;
         /// Store of the buckets that all servers share. With `database`, limits in front of routes stay in the memory of each server
-        /// unless they have `shared = true`; with `memory`, all limits do. `gossip` needs a build with the feature `gossip`.
-        /// `docs/distributed-limits.md` compares the stores.
+        /// unless they are slow or have `shared = true`; with `memory`, all limits do.
+        /// `gossip` needs a build with the feature `gossip`. `docs/distributed-limits.md` compares the stores.
         backend: BackendWord = BackendWord::Database, Choice(&["database", "memory", "redis", "redis-cluster", "gossip"]);
         /// Maximum number of buckets in memory, and in the database; full buckets are not stored. Further keys get 503, unless their
         /// limit has the fallback `allow`.
         buckets: usize = 1_000_000, Integer(1..=100_000_000);
+        /// Number of leading bits of an IPv6 address that identify a client. Providers assign 48 to 64 bits to a customer.
+        ipv6_prefix: u8 = 64, Integer(16..=128);
         /// Redis: its URL; with `sentinel` the URLs of the Sentinels, with `redis-cluster` those of some nodes. User and password
         /// are taken from the first one.
         urls: Vec<ServerUrl> = Vec::new(), Urls(&["redis://", "rediss://"]);

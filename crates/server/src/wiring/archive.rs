@@ -15,6 +15,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         // State of running processes.
         "stanchion_guard_servers",
         "stanchion_limiter_buckets",
+        "stanchion_limiter_histories",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",
         // Columns of one database, which have defaults, identify the database or belong to the search index.

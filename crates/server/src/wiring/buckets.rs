@@ -20,6 +20,10 @@ use crate::config::{BackendWord, LimiterSection};
 const RETURN_EVERY: Duration = Duration::from_millis(1_250);
 /// Interval at which rows of full buckets are deleted.
 const PRUNE_EVERY: Duration = Duration::from_secs(60);
+/// Interval at which new servers and restarts of Redis are noticed.
+const WATCH_EVERY: Duration = Duration::from_secs(1);
+/// Longest wait at the start for a clock of Redis that is ahead.
+const CLOCK_AHEAD: Duration = Duration::from_secs(2);
 /// Time limit for returning leases when the server stops.
 const END_WITHIN: Duration = Duration::from_secs(2);
 /// With the required settings of Redis, an old primary stops writing within this time.
@@ -46,7 +50,7 @@ pub(crate) async fn open(
     if let Err(error) = registration.renew().await {
         tracing::warn!(%error, "this server cannot be registered yet");
     }
-    let (mut database, mut leased) = (None, None);
+    let (mut database, mut leased, mut redis) = (None, None, None);
     let mut lease = |lender: Arc<dyn Lender>| -> Result<Arc<dyn Backend>, LimiterError> {
         if !section.leases {
             return Ok(lender);
@@ -76,7 +80,8 @@ pub(crate) async fn open(
             Some(near_cache(lease(buckets.clone())?))
         }
         BackendWord::Redis | BackendWord::RedisCluster => {
-            Some(near_cache(lease(Arc::new(redis(session).await?))?))
+            let buckets = redis.insert(Arc::new(started_redis(session).await?));
+            Some(near_cache(lease(buckets.clone())?))
         }
         BackendWord::Gossip => Some(super::peers::open(session, &servers).await?),
     };
@@ -89,6 +94,7 @@ pub(crate) async fn open(
         registration,
         leased,
         database,
+        redis,
     };
     Ok((Arc::new(Shadow::new(backend)), shared))
 }
@@ -99,6 +105,7 @@ pub(crate) struct SharedBuckets {
     registration: Registration,
     leased: Option<Leased>,
     database: Option<Arc<Database>>,
+    redis: Option<Arc<Redis>>,
 }
 
 impl SharedBuckets {
@@ -106,7 +113,30 @@ impl SharedBuckets {
     ///
     /// None of these waits for the others, because the registration and the leases expire.
     pub(crate) async fn maintain(self) {
-        tokio::join!(self.renew(), self.return_leases(), self.prune());
+        tokio::join!(
+            self.renew(),
+            self.return_leases(),
+            self.prune(),
+            self.count_servers(),
+            self.start_epochs()
+        );
+    }
+
+    async fn count_servers(&self) {
+        loop {
+            tokio::time::sleep(WATCH_EVERY).await;
+            let _renewals_log_errors = self.registration.count_new_servers().await;
+        }
+    }
+
+    async fn start_epochs(&self) {
+        let Some(redis) = &self.redis else {
+            return;
+        };
+        loop {
+            tokio::time::sleep(WATCH_EVERY).await;
+            let _the_probe_logs_errors = redis.start_epochs().await;
+        }
     }
 
     async fn renew(&self) {
@@ -181,6 +211,17 @@ pub(crate) async fn redis(session: &Session) -> Result<Redis, LimiterError> {
     Redis::connect(config, session.clock.clone(), &session.entropy).await
 }
 
+/// Connects to Redis and starts its epochs, so that they are older than the new limits of the configuration.
+async fn started_redis(session: &Session) -> Result<Redis, LimiterError> {
+    let redis = redis(session).await?;
+    if let Ok(start) = redis.start_epochs().await
+        && let Ok(ahead_us) = u64::try_from(start.as_micros() - session.clock.now().as_micros())
+    {
+        tokio::time::sleep(Duration::from_micros(ahead_us).min(CLOCK_AHEAD)).await;
+    }
+    Ok(redis)
+}
+
 /// Address of Redis with these settings.
 pub(crate) fn place(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> Place {
     let mut urls: Vec<String> = urls.iter().map(|url| url.reveal().to_owned()).collect();
@@ -196,7 +237,8 @@ pub(crate) fn place(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool
     }
 }
 
-fn redis_config(section: &LimiterSection) -> RedisConfig {
+/// Settings of the buckets in Redis.
+pub(crate) fn redis_config(section: &LimiterSection) -> RedisConfig {
     let is_cluster = section.backend == BackendWord::RedisCluster;
     let place = place(&section.urls, section.sentinel.as_deref(), is_cluster);
     let may_fail_over = !matches!(place, Place::Single(_));

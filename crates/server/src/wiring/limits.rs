@@ -27,29 +27,38 @@ pub(crate) async fn open(
     buckets: Arc<dyn Backend>,
 ) -> anyhow::Result<Limits> {
     let section = &session.config.limiter;
-    let (mut fixed, mut in_front) = (Vec::new(), Vec::new());
+    let mut fixed = Vec::new();
     for entry in section.limits.iter().filter(|entry| entry.enabled) {
         let limit = entry.limit(section.backend);
         let limit = limit.with_context(|| format!("the limit `{}`", entry.name))?;
-        in_front.extend(route_limit(entry, &limit).filter(|_| section.enabled));
         fixed.push(limit);
     }
     let limiter = Limiter::timed(buckets, session.clock.clone());
     let registry = Registry::new(store, limiter, fixed);
     registry.reload().await?;
+    // The limits of the limiter have their histories.
+    let entries = section
+        .limits
+        .iter()
+        .filter(|entry| section.enabled && entry.enabled);
+    let in_front = entries.filter_map(|entry| {
+        let limit = registry.limiter().limit(&entry.name.parse().ok()?)?;
+        route_limit(entry, limit, section.ipv6_prefix)
+    });
+    let in_front = in_front.collect();
     Ok(Limits { registry, in_front })
 }
 
-fn route_limit(entry: &LimitEntry, limit: &Limit) -> Option<RouteLimit> {
+fn route_limit(entry: &LimitEntry, limit: Arc<Limit>, ipv6_prefix: u8) -> Option<RouteLimit> {
     let per = match entry.per {
-        Per::Client => stanchion_http::Per::Client,
+        Per::Client => stanchion_http::Per::Client { ipv6_prefix },
         Per::Key => stanchion_http::Per::Key,
         Per::Route => stanchion_http::Per::Route,
         Per::Global => stanchion_http::Per::Global,
         Per::Check => return None,
     };
     Some(RouteLimit {
-        limit: Arc::new(limit.clone()),
+        limit,
         per,
         callers: match entry.callers {
             Callers::Anonymous => stanchion_http::Callers::Anonymous,

@@ -63,7 +63,8 @@ impl Listening {
         };
         let envoy = match limiter.envoy_listen {
             Some(address) => {
-                let rules = Rules::new(limiter.envoy_rules.clone())?;
+                let rules =
+                    Rules::new(limiter.envoy_rules.clone())?.with_ipv6_prefix(limiter.ipv6_prefix);
                 let listener = Listener::bind(address, &plain).await?;
                 Some((listener.announce(draining.clone()), rules))
             }

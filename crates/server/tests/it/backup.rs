@@ -18,9 +18,10 @@ const SCOPES: &str =
     "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 5] = [
+const NOT_IN_BACKUPS: [&str; 6] = [
     "stanchion_guard_servers",
     "stanchion_limiter_buckets",
+    "stanchion_limiter_histories",
     "stanchion_limiter_servers",
     "stanchion_store_collection_pauses",
     "stanchion_store_feed",

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, Program, TempDir, eventually};
+use stanchion_testkit::{Postgres, Program, Redis, RedisOptions, TempDir, eventually};
 
 use crate::program::{stanchion, succeed};
 use crate::server::{Server, serve, status};
@@ -107,11 +107,7 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
     let folder = TempDir::new().expect("a folder");
     let limits = "[{ name = 'tiny', rate = '1/s', burst = 1, per = 'client' }]";
     let server = Server::start(limited(folder.path(), limits)).await;
-    // A bucket is empty at the start.
-    eventually("the bucket has its first token", MINUTE, || async {
-        get(&server, "/v1/products").await.status() == 200
-    })
-    .await;
+    assert_eq!(server.status("/v1/products").await, 200);
     eventually("a further request is rejected", MINUTE, || async {
         let answer = get(&server, "/v1/products").await;
         if answer.status() != 429 {
@@ -137,4 +133,111 @@ async fn limits_can_be_disabled() {
         assert_eq!(get(&server, "/v1/products").await.status(), 200);
     }
     server.stop().await;
+}
+
+/// Counts the admitted ones of three requests.
+async fn admitted(server: &Server, path: &str) -> u32 {
+    let mut admitted = 0;
+    for _ in 0..3 {
+        admitted += u32::from(server.status(path).await == 200);
+    }
+    admitted
+}
+
+#[tokio::test]
+async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
+    // Admitted requests after the restart, for a used bucket and for an unused one.
+    for (more, expected) in [
+        ("", [0, 1]),
+        (", shared = false", [0, 0]),
+        (", initial = 'full'", [1, 1]),
+    ] {
+        let folder = TempDir::new().expect("a folder");
+        let limits =
+            format!("[{{ name = 'daily', rate = '1/day', burst = 1, per = 'route'{more} }}]");
+        let server = Server::start(limited(folder.path(), &limits)).await;
+        assert_eq!(admitted(&server, "/v1/products").await, 1, "{more}");
+        server.stop().await;
+        let server = Server::start(limited(folder.path(), &limits)).await;
+        let found = [
+            admitted(&server, "/v1/products").await,
+            admitted(&server, "/v1/categories").await,
+        ];
+        assert_eq!(found, expected, "{more}");
+        server.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn a_daily_limit_starts_full_in_a_new_redis() {
+    let folder = TempDir::new().expect("a folder");
+    let redis = Redis::start(RedisOptions::default()).await;
+    let limits = "[{ name = 'daily', rate = '1/24h', burst = 1, per = 'route' }]";
+    let program = || {
+        limited(folder.path(), limits)
+            .env("STANCHION_LIMITER__BACKEND", "redis")
+            .env("STANCHION_LIMITER__REPLY_MS", "2000")
+            .env("STANCHION_LIMITER__URLS", redis.url())
+    };
+    for path in ["/v1/products", "/v1/categories"] {
+        let server = Server::start(program()).await;
+        assert_eq!(admitted(&server, path).await, 1);
+        assert_eq!(admitted(&server, "/v1/products").await, 0);
+        server.stop().await;
+    }
+    let checked = succeed(program().arg("--check")).await;
+    assert!(checked.contains("first token takes 86400.0 s"), "{checked}");
+}
+
+#[tokio::test]
+async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
+    let folder = TempDir::new().expect("a folder");
+    let limits = "[{ name = 'daily', rate = '1/day', burst = 1, per = 'client', shared = false }]";
+    let program = limited(folder.path(), limits)
+        .env("STANCHION_LIMITER__IPV6_PREFIX", "48")
+        .env("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32");
+    let server = Server::start(program).await;
+    for (client, expected) in [
+        ("2001:db8:1:1::1", 200),
+        ("2001:db8:1:2::1", 429),
+        ("2001:db8:2:1::1", 200),
+    ] {
+        let request = server.anonymous(Method::GET, "/v1/products");
+        assert_eq!(
+            status(request.header("x-forwarded-for", client)).await,
+            expected,
+            "{client}"
+        );
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
+    let folder = TempDir::new().expect("a folder");
+    let program = || serve(folder.path()).env("STANCHION_LIMITER__BACKEND", "memory");
+    let first = Server::start(program()).await;
+    let create = "key create --name t --scopes limits:admin,limits:check --json";
+    let made = succeed(stanchion(folder.path()).args(create.split(' '))).await;
+    let made: Value = serde_json::from_str(&made).expect("JSON");
+    let key = made["key"].as_str().expect("a key");
+    let put = async |tokens: u64| {
+        let body = json!({"rate": {"tokens": tokens, "period_seconds": 86_400}, "burst": 5});
+        assert!(status(first.with(key, Method::PUT, "/v1/limits/mails").json(&body)).await < 300);
+    };
+    put(86_400_000_000).await;
+    // This server is younger than the limit, so its buckets start empty.
+    let second = Server::start(program()).await;
+    put(1).await;
+    let check = async |server: &Server, customer: &str| {
+        let request = server.with(key, Method::POST, "/v1/limits/check?enforce");
+        status(request.json(&json!({"limit": "mails", "key": customer, "cost": 5}))).await
+    };
+    for server in [&first, &second] {
+        eventually("the new rate applies", WITHIN, || async {
+            check(server, "used").await == 429
+        })
+        .await;
+        assert_eq!(check(server, "unused").await, 200);
+    }
 }

@@ -107,6 +107,12 @@ impl Node {
         let mut changed = Vec::new();
         let (granted, levels) = match operation {
             Operation::Check(asks) => self.check(moment, asks, &mut changed),
+            Operation::Charge(of, cost) => {
+                changed.push(of.key.clone());
+                let kept = self.bucket(moment, of);
+                let level = kept.ledger.charge(of.shape, moment.at_us(), *cost);
+                (level.holds, vec![level])
+            }
             Operation::Refund(of, tokens) => {
                 changed.push(of.key.clone());
                 let kept = self.bucket(moment, of);
@@ -146,6 +152,7 @@ impl Node {
         let levels = levels.into_iter().map(later).collect();
         let answer = Answer {
             granted,
+            is_quarantined: !granted && !waits.is_zero(),
             levels,
             epoch,
         };

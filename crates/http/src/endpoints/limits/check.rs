@@ -31,6 +31,10 @@ pub(crate) struct CheckInput {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
+    /// Whether the cost has already arisen. It is then always taken, below zero if necessary, and the call is allowed if the
+    /// bucket had a token before.
+    #[serde(default)]
+    postpaid: bool,
     /// Several checks. All take their tokens or none does.
     #[serde(default)]
     #[schema(min_items = 1, max_items = 16)]
@@ -51,12 +55,16 @@ pub(crate) struct Check {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
+    /// Whether the cost has already arisen. It is then always taken, below zero if necessary, and the call is allowed if the
+    /// bucket had a token before.
+    #[serde(default)]
+    postpaid: bool,
 }
 
 /// Decision of a limit.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct DecisionView {
-    /// Whether the tokens were taken. It is the same for all checks of a request.
+    /// Whether the call is allowed. It is the same for all checks of a request.
     allowed: bool,
     /// Name of the limit.
     limit: String,
@@ -80,7 +88,7 @@ pub(crate) enum CheckResponse {
     One(DecisionView),
     /// Result of several checks.
     Several {
-        /// Whether all tokens were taken. Otherwise none were.
+        /// Whether all tokens were taken. Otherwise only postpaid costs were.
         allowed: bool,
         /// Decisions in the order of the checks.
         decisions: Vec<DecisionView>,
@@ -149,15 +157,22 @@ fn questions(app: &App, input: CheckInput) -> Result<(Vec<Question>, bool), Prob
             limit: Some(limit),
             key: Some(key),
             cost,
+            postpaid,
             checks: None,
         } => {
-            let check = Check { limit, key, cost };
+            let check = Check {
+                limit,
+                key,
+                cost,
+                postpaid,
+            };
             Ok((vec![question(app, check, "")?], true))
         }
         CheckInput {
             limit: None,
             key: None,
             cost: None,
+            postpaid: false,
             checks: Some(checks),
         } => {
             if !(1..=MAX_ASKS).contains(&checks.len()) {
@@ -188,7 +203,10 @@ fn question(app: &App, check: Check, at: &str) -> Result<Question, Problem> {
             .detail("the limit does not exist")
             .with("pointer", format!("{at}/limit"))
     })?;
-    Ok(Question::new(&limit, check.key).costing(check.cost.unwrap_or(1)))
+    Ok(Question {
+        is_postpaid: check.postpaid,
+        ..Question::new(&limit, check.key).costing(check.cost.unwrap_or(1))
+    })
 }
 
 fn view(limit: &Limit, decision: &Decision) -> DecisionView {

@@ -5,10 +5,10 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde::Deserialize;
-use stanchion_limiter::{Fallback, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
+use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
 use utoipa::ToSchema;
 
-use super::representation::{FallbackView, LimitView, RateView, precondition};
+use super::representation::{FallbackView, InitialView, LimitView, RateView, precondition};
 use crate::app::App;
 use crate::auth::Caller;
 use crate::describe::LimitProblems;
@@ -29,9 +29,9 @@ pub(crate) struct LimitInput {
     /// Decision if the buckets are unavailable; default `deny`.
     #[serde(default)]
     fallback: FallbackView,
-    /// Number of servers. Required with the fallback `share`, and only allowed with it.
+    /// Number of servers for the fallback `share`; default the number of registered servers.
     #[serde(default)]
-    #[schema(minimum = 1, maximum = 65_535)]
+    #[schema(minimum = 1, maximum = 65_534)]
     servers: Option<u16>,
     /// Whether the limit only counts the requests that it would deny, and allows all.
     #[serde(default)]
@@ -40,6 +40,9 @@ pub(crate) struct LimitInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
     parts: Option<u16>,
+    /// Content of a bucket before its first use; default `auto`.
+    #[serde(default)]
+    initial: InitialView,
 }
 
 /// Create or update a rate limit
@@ -104,6 +107,11 @@ fn check(name: &LimitName, input: &LimitInput) -> Result<Limit, Problem> {
     let limit = limit
         .in_parts(input.parts.unwrap_or(1))
         .map_err(|error| not_valid(error, input))?;
+    let limit = limit.with_initial(match input.initial {
+        InitialView::Auto => Initial::Auto,
+        InitialView::Full => Initial::Full,
+        InitialView::Empty => Initial::Empty,
+    });
     let fallback = fallback(input)?;
     Ok(limit.with_fallback(fallback).in_shadow(input.shadow))
 }
@@ -112,16 +120,12 @@ fn fallback(input: &LimitInput) -> Result<Fallback, Problem> {
     match (input.fallback, input.servers) {
         (FallbackView::Deny, None) => Ok(Fallback::Deny),
         (FallbackView::Allow, None) => Ok(Fallback::Allow),
-        (FallbackView::Share, Some(servers)) => match NonZeroU16::new(servers) {
-            Some(servers) => Ok(Fallback::Share {
-                servers: Some(servers),
-            }),
-            None => Err(Problem::invalid("/servers", "must be 1 or more")),
-        },
-        (FallbackView::Share, None) => Err(Problem::invalid(
-            "/servers",
-            "is required with the fallback `share`",
-        )),
+        (FallbackView::Share, Some(0 | u16::MAX)) => {
+            Err(Problem::invalid("/servers", "must be 1 to 65534"))
+        }
+        (FallbackView::Share, servers) => Ok(Fallback::Share {
+            servers: servers.and_then(NonZeroU16::new),
+        }),
         (_, Some(_)) => Err(Problem::invalid(
             "/servers",
             "requires the fallback `share`",

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use stanchion_limiter::registry::{Precondition, Stored};
-use stanchion_limiter::{Fallback, Limit};
+use stanchion_limiter::{Fallback, Initial, Limit};
 use utoipa::ToSchema;
 
 use crate::app::App;
@@ -43,6 +43,20 @@ pub(crate) enum FallbackView {
     Share,
 }
 
+/// Content of a bucket before its first use.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = InitialTokens)]
+pub(crate) enum InitialView {
+    /// Full, unless a restart or a failover may have lost spent tokens.
+    #[default]
+    Auto,
+    /// Always full. Each loss of the buckets can admit one more burst.
+    Full,
+    /// Empty at the creation of the limit, and after a loss of the buckets.
+    Empty,
+}
+
 /// Origin of a rate limit.
 #[derive(Clone, Copy, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -70,6 +84,7 @@ pub(crate) struct LimitView {
     shadow: bool,
     /// Number of parts of each bucket in a Redis Cluster.
     parts: u16,
+    initial: InitialView,
     source: Source,
     /// Version, which increases with each change. Missing for limits from the configuration file.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -100,6 +115,11 @@ impl LimitView {
             servers,
             shadow: limit.is_shadow(),
             parts: limit.parts(),
+            initial: match limit.initial() {
+                Initial::Auto => InitialView::Auto,
+                Initial::Full => InitialView::Full,
+                Initial::Empty => InitialView::Empty,
+            },
             source: Source::Config,
             version: None,
             updated_at: None,

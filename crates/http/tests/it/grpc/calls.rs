@@ -48,7 +48,7 @@ async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
         );
         let reset_s = status.duration_until_reset.unwrap().seconds;
         assert_eq!(reset_s, i64::from(3 - left) * 1_200);
-        let state = format!("\"addresses\";r={left};t={reset_s}");
+        let state = format!("\"addresses\";r={left};t=1200");
         let expected = [
             ("ratelimit-policy", "\"addresses\";q=3;w=3600"),
             ("ratelimit", &*state),
@@ -195,7 +195,7 @@ async fn descriptors_without_a_matching_rule_are_not_limited() {
 #[tokio::test]
 async fn similar_values_have_different_buckets() {
     let service = Service::start().await;
-    let long = "x".repeat(4_000);
+    let long = "x".repeat(70_000);
     let longer = format!("{long}x");
     let values = [
         "", "\0", "\0\0", "a", "1:a", "a1:a", "a\r\nb", "{a}", "ä", &long, &longer,
@@ -207,50 +207,76 @@ async fn similar_values_have_different_buckets() {
 }
 
 #[tokio::test]
-async fn invalid_requests_are_rejected() {
+async fn mistakes_of_the_proxy_are_rejected() {
     let service = Service::start().await;
-    let many = |count| request(vec![address("a"); count]);
-    let (long, limit) = (
-        "x".repeat(4_097),
-        RateLimitConfig::default().max_descriptors,
-    );
-    let of_domain = |domain: &str| RateLimitRequest {
-        domain: domain.to_owned(),
-        ..many(1)
+    let without_domain = RateLimitRequest {
+        domain: String::new(),
+        ..request(vec![address("a")])
     };
     let refilling = RateLimitDescriptor {
         is_negative_hits: true,
         ..address("a")
     };
-    for (case, request) in [
-        ("no domain", of_domain("")),
-        ("a long domain", of_domain(&long)),
-        ("no descriptors", many(0)),
-        ("too many descriptors", many(limit + 1)),
-        ("no entries", request(vec![descriptor(&[])])),
-        (
-            "too many entries",
-            request(vec![descriptor(&[("a", "b"); 17])]),
-        ),
-        ("no key", request(vec![descriptor(&[("", "x")])])),
-        ("a long key", request(vec![descriptor(&[(&long, "x")])])),
-        ("a long value", request(vec![address("a"), address(&long)])),
-        ("refilling", request(vec![refilling])),
-    ] {
-        let code = service.refusal(request).await;
-        assert_eq!(code, tonic::Code::InvalidArgument, "{case}");
+    for request in [without_domain, request(vec![refilling])] {
+        assert_eq!(service.refusal(request).await, tonic::Code::InvalidArgument);
     }
-    let huge = request(vec![address(&"x".repeat(70_000))]);
-    assert_eq!(service.refusal(huge).await, tonic::Code::OutOfRange);
-    assert_eq!(
-        admitted(&service, &address("a"), 4).await,
-        3,
-        "invalid requests take no tokens"
-    );
-    let most = RateLimitRequest {
-        hits_addend: 1,
-        ..many(limit)
+    assert_eq!(admitted(&service, &address("a"), 4).await, 3);
+}
+
+#[tokio::test]
+async fn unusual_descriptors_do_not_affect_the_other_limits() {
+    let service = Service::start().await;
+    let long = "x".repeat(5_000);
+    let mut descriptors = vec![descriptor(&[]); 20];
+    descriptors.extend([
+        descriptor(&[("a", "b"); 17]),
+        descriptor(&[("", "x")]),
+        descriptor(&[(&long, &long)]),
+        address("a"),
+    ]);
+    for expected in [Code::Ok, Code::Ok, Code::Ok, Code::OverLimit] {
+        let answer = service.ask(request(descriptors.clone())).await.unwrap();
+        assert_eq!(
+            (answer.overall_code(), answer.statuses.len()),
+            (expected, 24)
+        );
+    }
+    let empty = service.ask(request(Vec::new())).await.unwrap();
+    assert_eq!(empty.overall_code(), Code::Ok);
+}
+
+#[tokio::test]
+async fn a_request_beyond_a_bound_is_refused_without_an_error() {
+    let (service, config) = (Service::start().await, RateLimitConfig::default());
+    for descriptors in [
+        vec![address(&"x".repeat(config.max_message_bytes))],
+        vec![descriptor(&[]); config.max_descriptors + 1],
+        (0..17).map(|n| address(&n.to_string())).collect(),
+    ] {
+        let answer = service.ask(request(descriptors)).await.unwrap();
+        assert_eq!(answer.overall_code(), Code::OverLimit);
+    }
+    assert_eq!(admitted(&service, &address("0"), 4).await, 3);
+}
+
+#[tokio::test]
+async fn three_responses_of_40_postpaid_tokens_exhaust_a_limit_of_100() {
+    let service = Service::start().await;
+    let costing = |cost| RateLimitDescriptor {
+        hits_addend: Some(cost),
+        ..descriptor(&[("writer", "a")])
     };
-    let answer = service.ask(most).await.unwrap();
-    assert_eq!(answer.statuses.len(), limit);
+    let mut responses = 0;
+    for _ in 0..30 {
+        if admitted(&service, &costing(0), 1).await == 1 {
+            responses += 1;
+            admitted(&service, &costing(40), 1).await;
+        }
+    }
+    assert_eq!(responses, 3);
+    let late = service.ask(request(vec![costing(179)])).await.unwrap();
+    assert!(
+        headers(&late).contains(&("retry-after", "7200")),
+        "{late:?}"
+    );
 }

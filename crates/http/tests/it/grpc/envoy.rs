@@ -29,6 +29,14 @@ fn with(configuration: &str, old: &str, new: &str) -> String {
 
 impl EnvoyProxy {
     async fn start(service: &Service, failure_mode_deny: bool) -> Self {
+        Self::configured(service, failure_mode_deny, CONFIGURATION.to_owned()).await
+    }
+
+    async fn configured(
+        service: &Service,
+        failure_mode_deny: bool,
+        mut configuration: String,
+    ) -> Self {
         let loopback = "127.0.0.1:0".parse().unwrap();
         let page = Listener::bind(loopback, &HttpConfig::default()).await;
         let page = page.unwrap();
@@ -36,7 +44,6 @@ impl EnvoyProxy {
         let router = Router::new().route("/", get(|| async { "the page" }));
         let page = tokio::spawn(page.serve(router, CancellationToken::new()));
         let (port, admin_port) = (free_port(), free_port());
-        let mut configuration = CONFIGURATION.to_owned();
         for (old, new) in [
             (10_000, port),
             (9_901, admin_port),
@@ -91,8 +98,8 @@ async fn envoy_enforces_the_limit_and_forwards_the_headers() {
     let policy = Some("\"addresses\";q=3;w=3600");
     for state in [
         "\"addresses\";r=2;t=1200",
-        "\"addresses\";r=1;t=2400",
-        "\"addresses\";r=0;t=3600",
+        "\"addresses\";r=1;t=1200",
+        "\"addresses\";r=0;t=1200",
     ] {
         let answer = proxy.get().await;
         assert_eq!(answer.status(), StatusCode::OK, "{}", proxy.envoy.log());
@@ -135,4 +142,24 @@ async fn envoy_with_failure_mode_deny_refuses_requests_if_the_service_is_down() 
 #[tokio::test]
 async fn envoy_without_failure_mode_deny_allows_requests_if_the_service_is_down() {
     without_the_service(false, StatusCode::OK).await;
+}
+
+#[tokio::test]
+async fn no_header_value_avoids_a_limit_behind_envoy() {
+    let service = Service::start().await;
+    let action = "- request_headers: { header_name: x-client, descriptor_key: remote_address }";
+    let configuration = with(CONFIGURATION, "- remote_address: {}", action);
+    let proxy = EnvoyProxy::configured(&service, false, configuration).await;
+    proxy.wait_until_healthy().await;
+    for value in [vec![b'x'; 50_000], b"caf\xe9".to_vec(), b"caf\xe8".to_vec()] {
+        for expected in [200, 200, 200, 429] {
+            let request = proxy.client.get(&proxy.url).header("x-client", &*value);
+            assert_eq!(
+                request.fetch().await.status(),
+                expected,
+                "{:?}",
+                &value[..4]
+            );
+        }
+    }
 }

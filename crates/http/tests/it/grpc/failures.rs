@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use stanchion_http::grpc::RateLimitConfig;
+use stanchion_http::grpc::messages::rate_limit_response::Code::OverLimit;
 use stanchion_limiter::port::Backend;
 use stanchion_limiter::{Ask, Decision, LimiterError};
 use tonic::Code;
@@ -43,7 +44,6 @@ async fn an_unavailable_backend_returns_an_error() {
             LimiterError::Unavailable("redis".to_owned()),
             Code::Unavailable,
         ),
-        (LimiterError::TooManyBuckets, Code::ResourceExhausted),
         (
             LimiterError::Config("gone".to_owned()),
             Code::FailedPrecondition,
@@ -99,4 +99,16 @@ async fn excess_calls_are_rejected_immediately() {
     let (first, ..) = futures_util::future::select_all(calls).await;
     let code = first.unwrap().unwrap_err().code();
     assert_eq!(code, Code::ResourceExhausted);
+}
+
+#[tokio::test]
+async fn errors_that_clients_can_cause_refuse_the_request() {
+    for error in [
+        LimiterError::TooManyBuckets,
+        LimiterError::CostAboveBurst { cost: 2, burst: 1 },
+    ] {
+        let service = over(FailingBackend::Error(error), RateLimitConfig::default()).await;
+        let answer = service.ask(request(vec![address("a")])).await.unwrap();
+        assert_eq!(answer.overall_code(), OverLimit);
+    }
 }

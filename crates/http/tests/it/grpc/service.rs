@@ -30,13 +30,17 @@ pub(super) struct Service {
     served: JoinHandle<Drained>,
 }
 
-/// Three requests per hour for each address, and five per hour for each user.
+/// Three requests per hour for each address, five for each user, and 100 postpaid words for each writer.
 pub(super) fn limits() -> Vec<Limit> {
     let hourly = |name, tokens| {
         let rate = Rate::new(tokens, Duration::from_secs(3_600));
         Limit::new(name, rate, tokens).unwrap()
     };
-    vec![hourly("addresses", 3), hourly("users", 5)]
+    vec![
+        hourly("addresses", 3),
+        hourly("users", 5),
+        hourly("words", 100),
+    ]
 }
 
 pub(super) fn rules() -> Vec<Rule> {
@@ -49,10 +53,12 @@ pub(super) fn rules() -> Vec<Rule> {
         entries,
         limit: limit.to_owned(),
         by: by.map(|key| vec![key.to_owned()]),
+        postpaid: limit == "words",
     };
     vec![
         rule(vec![any("remote_address")], "addresses", None),
         rule(vec![any("user"), any("path")], "users", Some("user")),
+        rule(vec![any("writer")], "words", None),
         rule(vec![any("gone")], "no-such-limit", None),
     ]
 }

@@ -9,6 +9,7 @@ use super::GossipConfig;
 use super::message::{BucketId, CounterUpdate, Heartbeat, Member};
 use crate::bucket::Shape;
 use crate::gossip::{Account, Counter, Spent, accrued, extra};
+use crate::origin::Start;
 use crate::{Ask, Decision, Limit, LimiterError};
 
 pub(super) use round::{LINGER_ROUNDS, Round};
@@ -49,6 +50,8 @@ struct View {
 struct Entry {
     account: Account,
     others: Counter<Member>,
+    /// Tokens that other nodes have taken since this entry was created.
+    received: u64,
     own: Spent,
     published: Spent,
     /// Tokens that this node took in the previous and in the current round.
@@ -97,11 +100,71 @@ impl State {
         })
     }
 
+    /// The bucket of a limit. It gets its initial tokens at the first use on this node, because counters do not contain them.
+    fn account_of(
+        &self,
+        id: &BucketId,
+        limit: &Limit,
+        now_us: u64,
+    ) -> Result<Account, LimiterError> {
+        let shape = limit.shape();
+        let mut account = self.account(id, shape, now_us)?;
+        let entry = self.entries.get(id);
+        if entry.is_some_and(|entry| entry.limit.is_some()) {
+            return Ok(account);
+        }
+        let start = Start {
+            own_us: self.unknown_us,
+            unix_us: self.generation + self.unknown_us.saturating_sub(self.born_us),
+        };
+        let initial = limit
+            .origin()
+            .bucket(shape, start)
+            .peek(shape, now_us, 0)
+            .tokens;
+        let level = account.peek(now_us, 0);
+        match entry {
+            None if initial < level.tokens => account.charge(now_us, level.tokens - initial),
+            _ => {
+                let received = entry.map_or(0, |entry| entry.received);
+                let counted = level.tokens.saturating_add(received);
+                account.refund(now_us, (initial + level.owed).saturating_sub(counted));
+            }
+        }
+        Ok(account)
+    }
+
+    /// Takes a postpaid cost.
+    pub(super) fn charge(
+        &mut self,
+        id: BucketId,
+        ask: &Ask<'_>,
+        now_us: u64,
+    ) -> Result<Decision, LimiterError> {
+        let limit = ask.limit();
+        let mut account = self.account_of(&id, limit, now_us)?;
+        let allowed = account.peek(now_us, 1).holds && !self.is_too_old(now_us);
+        if ask.cost() > 0 {
+            self.make_room(&id, now_us)?;
+            account.charge(now_us, ask.cost());
+            self.spend(id, account, ask);
+        }
+        let mut level = account.peek(now_us, u64::from(!allowed));
+        if !allowed {
+            level.until_held = level.until_held.max(self.config.interval);
+        }
+        let bound = self
+            .bound(&id, limit.shape(), now_us)
+            .saturating_add(limit.bound_of_loss());
+        Ok(Decision::new(limit, level, allowed, bound))
+    }
+
     /// Stores a bucket.
     fn keep(&mut self, id: BucketId, account: Account) -> &mut Entry {
         let entry = self.entries.entry(id).or_insert_with(|| Entry {
             account,
             others: Counter::default(),
+            received: 0,
             own: Spent::default(),
             published: Spent::default(),
             recent: [0; 2],
@@ -143,7 +206,7 @@ impl State {
         let is_stale = self.is_too_old(now_us);
         let mut levels = Vec::with_capacity(asks.len());
         for (id, ask) in asks {
-            let account = self.account(id, ask.limit().shape(), now_us)?;
+            let account = self.account_of(id, ask.limit(), now_us)?;
             let mut level = account.peek(now_us, ask.cost());
             if is_stale && ask.cost() > 0 {
                 level.holds = false;
@@ -170,7 +233,9 @@ impl State {
             remaining: level.tokens,
             retry_after: level.until_held,
             reset_after: level.until_full,
-            bound: self.bound(id, account.shape(), now_us),
+            bound: self
+                .bound(id, account.shape(), now_us)
+                .saturating_add(ask.limit().bound_of_loss()),
         });
         Ok(decisions.collect())
     }
@@ -199,7 +264,7 @@ impl State {
         if !self.entries.contains_key(id) {
             return Ok(());
         }
-        let mut account = self.account(id, ask.limit().shape(), now_us)?;
+        let mut account = self.account_of(id, ask.limit(), now_us)?;
         account.refund(now_us, ask.cost());
         let none = Ask::new(ask.limit(), ask.key(), 0)?;
         self.spend(*id, account, &none);
@@ -272,6 +337,7 @@ impl State {
         let mut account = self.account(&id, shape, now_us).map_err(|_| "garbage")?;
         let entry = self.keep(id, account);
         let (taken, returned) = entry.others.update(member.clone(), update.spent);
+        entry.received = entry.received.saturating_add(taken);
         account.debit(now_us, taken, is_news);
         if is_news {
             account.refund(now_us, returned);

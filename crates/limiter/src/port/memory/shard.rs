@@ -1,7 +1,8 @@
 use std::collections::HashMap;
 
-use crate::bucket::{Bucket, Level};
+use crate::bucket::{Level, Shape};
 use crate::lease::{LeaseRecord, LendingBucket};
+use crate::origin::Start;
 use crate::port::Settled;
 use crate::{Ask, LimitName, LimiterError};
 
@@ -16,7 +17,7 @@ pub(super) struct Shard {
     room: usize,
     /// Next moment at which a crowded shard is searched for full buckets.
     next_search_us: u64,
-    born_us: u64,
+    start: Start,
 }
 
 /// Smallest number of buckets at which full ones are searched.
@@ -25,14 +26,14 @@ const LEAST_TO_CLEAN: usize = 64;
 const SEARCH_EVERY_US: u64 = 100_000;
 
 impl Shard {
-    pub(super) fn new(born_us: u64, room: usize) -> Self {
+    pub(super) fn new(start: Start, room: usize) -> Self {
         Self {
             limits: HashMap::new(),
             count: 0,
             clean_at: LEAST_TO_CLEAN.min(room),
             room,
             next_search_us: 0,
-            born_us,
+            start,
         }
     }
 
@@ -41,9 +42,10 @@ impl Shard {
         self.limits.get_mut(ask.limit().name())?.get_mut(ask.key())
     }
 
-    /// A new bucket, which was empty when this process started.
+    /// A bucket that this process has not used.
     fn unknown(&self, ask: &Ask<'_>) -> LendingBucket {
-        LendingBucket::new(Bucket::empty(self.born_us), ask.limit().shape())
+        let shape = ask.limit().shape();
+        LendingBucket::new(ask.limit().origin().bucket(shape, self.start), shape)
     }
 
     pub(super) fn peek(&mut self, ask: &Ask<'_>, now_us: u64) -> Level {
@@ -56,12 +58,26 @@ impl Shard {
 
     /// Takes the cost. Requires [`make_room`](Shard::make_room) under the same lock.
     pub(super) fn take(&mut self, ask: &Ask<'_>, now_us: u64) -> Level {
+        self.debit(ask, now_us, LendingBucket::take)
+    }
+
+    /// Takes a postpaid cost. Requires [`make_room`](Shard::make_room) under the same lock.
+    pub(super) fn charge(&mut self, ask: &Ask<'_>, now_us: u64) -> Level {
+        self.debit(ask, now_us, LendingBucket::charge)
+    }
+
+    fn debit(
+        &mut self,
+        ask: &Ask<'_>,
+        now_us: u64,
+        take: impl FnOnce(&mut LendingBucket, Shape, u64, u64) -> Level,
+    ) -> Level {
         let shape = ask.limit().shape();
         if let Some(bucket) = self.known(ask) {
-            return bucket.take(shape, now_us, ask.cost());
+            return take(bucket, shape, now_us, ask.cost());
         }
         let mut bucket = self.unknown(ask);
-        let level = bucket.take(shape, now_us, ask.cost());
+        let level = take(&mut bucket, shape, now_us, ask.cost());
         if ask.cost() > 0 {
             self.keep(ask, bucket);
         }

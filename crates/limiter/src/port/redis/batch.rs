@@ -5,16 +5,18 @@ use std::time::Duration;
 
 use redis::{Cmd, Value};
 
-use crate::LimiterError;
+use super::RedisConfig;
 use crate::bucket::Level;
 use crate::lease::micros;
 use crate::operation::{Answer, BucketRef, Operation};
 use crate::port::{Epoch, Settled};
+use crate::{Initial, LimiterError};
 
 /// Whether an operation may take tokens.
 pub(super) fn takes(operation: &Operation) -> bool {
     match operation {
         Operation::Check(asks) => asks.iter().any(|(_, cost)| *cost > 0),
+        Operation::Charge(_, cost) => *cost > 0,
         Operation::Lend { .. } => true,
         Operation::Refund(..) | Operation::Settle(..) => false,
     }
@@ -39,19 +41,25 @@ struct Arguments {
 pub(super) fn encode(
     mut command: Cmd,
     epoch_key: &str,
-    quarantine: Option<Duration>,
+    config: &RedisConfig,
     operations: &[&Operation],
 ) -> Cmd {
     let mut arguments = Arguments::default();
     for operation in operations {
         arguments.operation(operation);
     }
-    command.arg(arguments.keys.len() + 1).arg(epoch_key);
+    command.arg(arguments.keys.len() + 2).arg(epoch_key);
+    // The name of a limit has no `@`.
+    command.arg(format!("{epoch_key}@node"));
     for key in &arguments.keys {
         command.arg(key);
     }
-    command.arg(u8::from(quarantine.is_some()));
-    command.arg(micros(quarantine.unwrap_or_default()));
+    command.arg(match (config.quarantine, config.acknowledged_by) {
+        (Some(_), _) => "fenced",
+        (None, 0) => "unprotected",
+        (None, _) => "acknowledged",
+    });
+    command.arg(micros(config.quarantine_after_loss()));
     for word in &arguments.arguments {
         command.arg(word.as_slice());
     }
@@ -80,6 +88,11 @@ impl Arguments {
                     self.bucket(bucket);
                     self.number(*cost);
                 }
+            }
+            Operation::Charge(bucket, cost) => {
+                self.word("charge");
+                self.bucket(bucket);
+                self.number(*cost);
             }
             Operation::Refund(bucket, cost) => {
                 self.word("refund");
@@ -119,6 +132,16 @@ impl Arguments {
         self.number(bucket.shape.units_per_token());
         self.number(bucket.shape.units_per_micro());
         self.number(bucket.shape.burst());
+        // The script reads the origin when it loads the bucket.
+        if index == next {
+            self.word(match bucket.origin.initial {
+                Initial::Auto => "auto",
+                Initial::Full => "full",
+                Initial::Empty => "empty",
+            });
+            let history = bucket.origin.history.as_ref();
+            self.word(history.map(ToString::to_string).unwrap_or_default());
+        }
     }
 
     fn settled(&mut self, settled: &[Settled]) {
@@ -166,10 +189,11 @@ fn one(answer: &Value, epoch: &Epoch) -> Option<Answer> {
         None => (true, &[][..]),
         Some((granted, levels)) => (*granted == 1, levels),
     };
-    let levels = levels.chunks(3).map(|level| match level {
-        [tokens, until_held, until_full] => Some(Level {
+    let levels = levels.chunks(4).map(|level| match level {
+        [tokens, until_held, until_full, owed] => Some(Level {
             holds: *until_held == 0,
             tokens: *tokens,
+            owed: *owed,
             until_held: Duration::from_micros(*until_held),
             until_full: Duration::from_micros(*until_full),
         }),
@@ -177,7 +201,50 @@ fn one(answer: &Value, epoch: &Epoch) -> Option<Answer> {
     });
     Some(Answer {
         granted,
+        is_quarantined: numbers.first() == Some(&2),
         levels: levels.collect::<Option<_>>()?,
         epoch: epoch.clone(),
     })
+}
+
+/// Combines the answers of all parts of a bucket to their shares of a postpaid cost; `None` if one is invalid.
+pub(super) fn sum(mut answers: Vec<Answer>, cost: u64) -> Option<Answer> {
+    let mut sum = answers.pop()?;
+    let level = sum.levels.first_mut()?;
+    for answer in &answers {
+        let part = answer.levels.first()?;
+        sum.granted |= answer.granted;
+        sum.is_quarantined |= answer.is_quarantined;
+        level.tokens += part.tokens;
+        level.owed += part.owed;
+        level.until_held = level.until_held.max(part.until_held);
+        level.until_full = level.until_full.max(part.until_full);
+    }
+    sum.granted &= level.tokens + cost > level.owed;
+    let repaid = level.tokens.min(level.owed);
+    level.tokens -= repaid;
+    level.owed -= repaid;
+    if sum.granted {
+        (level.until_held, sum.is_quarantined) = (Duration::ZERO, false);
+    }
+    Some(sum)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_debt_of_one_part_counts_against_the_tokens_of_the_others() {
+        let part = |tokens, owed| {
+            let numbers = [i64::from(tokens > 0), tokens, owed, 9, owed].map(Value::Int);
+            one(&Value::Array(numbers.to_vec()), &Epoch("".into())).unwrap()
+        };
+        for (owed, expected) in [(4, (true, 1, 0)), (5, (false, 0, 0)), (7, (false, 0, 2))] {
+            let sum = sum(vec![part(5, 0), part(0, owed)], 0).unwrap();
+            let level = sum.levels[0];
+            assert_eq!((sum.granted, level.tokens, level.owed), expected);
+            assert_eq!(level.until_held.is_zero(), sum.granted);
+        }
+    }
 }

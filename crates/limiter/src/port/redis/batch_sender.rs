@@ -65,7 +65,7 @@ impl BatchSender {
         } = &*self.calls;
         let operations: Vec<_> = calls.iter().map(|call| &call.operation).collect();
         let command = self.script.command();
-        let command = encode(command, epoch_key, config.quarantine, &operations);
+        let command = encode(command, epoch_key, config, &operations);
         let takes = operations.iter().any(|operation| takes(operation));
         let script_run = ScriptRun {
             commands: acknowledged(command, config, takes),

@@ -1,12 +1,14 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
--- KEYS: the key of the epoch, and the keys of the buckets.
--- ARGV: whether a promotion starts an epoch ("1"), the quarantine in microseconds, and the operations:
+-- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
+-- ARGV: the mode ("fenced", "acknowledged" or "unprotected"), the quarantine in microseconds, and the operations:
 --   check n (bucket cost)*n                          takes all costs or none
+--   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost
 --   lend bucket id tokens microseconds n (settled)*n settles leases, and grants one
 --   settle bucket n (settled)*n                      settles leases
 -- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens of a full bucket.
+-- At its first mention, the initial content and the history of its limit follow; see origin.rs.
 -- A settled lease is its id, its epoch and its unspent tokens.
 -- Returns the epoch and a list of whole numbers for each operation.
 
@@ -24,29 +26,49 @@ end
 
 -- A promotion changes the identity of the replication. The stored epoch may come from the previous primary, so a different
 -- identity starts a new epoch. So does a missing epoch, and a clock that stepped back to before its start.
-local identity = ''
-if ARGV[1] == '1' then
-    local replication = redis.call('INFO', 'replication')
+local mode, replication, replid = ARGV[1], '', ''
+if mode ~= 'unprotected' then
+    replication = redis.call('INFO', 'replication')
     if not string.find(replication, 'role:master', 1, true) then
         -- A writable replica has the identity of its primary.
         return redis.error_reply('READONLY only the primary has buckets')
     end
-    identity = string.match(replication, 'master_replid:(%x+)')
+    replid = string.match(replication, 'master_replid:(%x+)')
 end
-local epoch = redis.call('GET', KEYS[1])
-local known, start
-if epoch then
-    known, start = string.match(epoch, '^(%x*)%-(%d+)$')
-    start = tonumber(start)
+local identity = mode == 'fenced' and replid or ''
+local epoch, node = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
+local known, start = string.match(epoch or '', '^(%x*)%-(%d+)$')
+start = tonumber(start)
+-- The identity at the previous run, and the epoch that had no predecessor.
+local last_replid, first_epoch = string.match(node or '', '^(%x*) (.*)$')
+
+-- With acknowledgements, a promoted replica has all debits. A server that restarts from a snapshot also names the previous
+-- identity, but its process has received nothing from a primary.
+local function has_lost_debits()
+    if mode ~= 'acknowledged' or not last_replid or last_replid == replid then
+        return false
+    end
+    local was_replica = string.find(redis.call('INFO', 'stats'), 'total_net_repl_input_bytes:[1-9]')
+    return not was_replica or string.match(replication, 'master_replid2:(%x+)') ~= last_replid
 end
-if known ~= identity or not start or start > now then
+
+local is_first = not epoch
+if known ~= identity or not start or start > now or has_lost_debits() then
     start = now
     epoch = identity .. '-' .. string.format('%.0f', start)
     redis.call('SET', KEYS[1], epoch)
 end
--- Every bucket is empty until the quarantine ends.
+if is_first or last_replid ~= replid then
+    first_epoch = is_first and epoch or first_epoch or ''
+    redis.call('SET', KEYS[2], replid .. ' ' .. first_epoch)
+end
+-- Buckets that an earlier epoch may have used are empty until the quarantine ends.
 local open = start + tonumber(ARGV[2])
+-- From this moment no other primary admits tokens.
+local alone = first_epoch == epoch and start or open
 
+local DENIED, GRANTED, QUARANTINED = 0, 1, 2
+local MAX_FILL = 10 * 366 * 86400e6
 local MAX_LEASES = 64
 local loaded = {}
 local changed = {}
@@ -85,14 +107,14 @@ local function expire(bucket)
     end
 end
 
--- Loads a bucket. Buckets of other epochs are ignored.
-local function stored(key)
+-- Loads a bucket. Buckets of other epochs are ignored, unless a full bucket would replace them.
+local function stored(key, initial)
     local text = redis.call('GET', key)
     if not text then
         return nil
     end
     local held = cmsgpack.unpack(text)
-    if held[1] ~= epoch then
+    if held[1] ~= epoch and initial ~= 'full' then
         return nil
     end
     local bucket = {
@@ -100,10 +122,44 @@ local function stored(key)
         units = held[5], at = held[6], leases = {}, lent = 0, known = true,
     }
     for place = 7, #held, 3 do
-        table.insert(bucket.leases, { id = held[place], tokens = held[place + 1], ends = held[place + 2] })
-        bucket.lent = bucket.lent + held[place + 1]
+        if held[place + 1] == 0 then
+            bucket.units = -held[place]
+        else
+            table.insert(bucket.leases, { id = held[place], tokens = held[place + 1], ends = held[place + 2] })
+            bucket.lent = bucket.lent + held[place + 1]
+        end
     end
     return bucket
+end
+
+-- Returns the whole tokens of an unknown bucket, and the moment from which it fills.
+local function unknown(initial, history, burst)
+    local created, refilled, versions = string.match(history, '^(%d+) (%d+)(.*)$')
+    created = tonumber(created) or 0
+    local tokens, at = 0, math.max(open, math.min(created, now))
+    if initial == 'full' or (initial == 'auto' and alone <= created) or at < (tonumber(refilled) or 0) then
+        return burst, now
+    end
+    local old
+    for since, per_token, per_micro, most in string.gmatch(versions or '', '(%d+) (%d+) (%d+) (%d+)') do
+        local change = math.min(tonumber(since), now)
+        if old and change > at then
+            tokens = math.min(old.burst, tokens + math.floor((change - at) * old.per_micro / old.per_token))
+            at = change
+        end
+        old = { per_token = tonumber(per_token), per_micro = tonumber(per_micro), burst = tonumber(most) }
+    end
+    return math.min(tokens, burst), at
+end
+
+-- Sets the content, which is not below the largest debt.
+local function set_units(bucket, units)
+    local deepest = math.min(MAX_FILL * bucket.per_micro, 2 ^ 53 - 1 - bucket.burst * bucket.per_token)
+    bucket.units = math.max(units, -deepest)
+end
+
+local function denial(bucket)
+    return bucket.at > now and QUARANTINED or DENIED
 end
 
 -- After the clock stepped back, the bucket fills from the present time on.
@@ -118,18 +174,23 @@ end
 local function reshape(bucket, per_token, per_micro, burst)
     local tokens = math.floor(bucket.units / bucket.per_token)
     bucket.per_token, bucket.per_micro, bucket.burst = per_token, per_micro, burst
-    bucket.units = math.min(tokens, math.max(0, burst - bucket.lent)) * per_token
+    set_units(bucket, math.min(tokens, math.max(0, burst - bucket.lent)) * per_token)
 end
 
 -- Reads a bucket from the arguments. Returns its present state and its index in KEYS.
 local function take_bucket()
-    local place, per_token, per_micro, burst = number() + 1, number(), number(), number()
+    local place, per_token, per_micro, burst = number() + 2, number(), number(), number()
     local bucket = loaded[place]
     if not bucket then
-        bucket = stored(KEYS[place]) or {
-            per_token = per_token, per_micro = per_micro, burst = burst,
-            units = 0, at = open, leases = {}, lent = 0,
-        }
+        local initial, history = word(), word()
+        bucket = stored(KEYS[place], initial)
+        if not bucket then
+            local tokens, at = unknown(initial, history, burst)
+            bucket = {
+                per_token = per_token, per_micro = per_micro, burst = burst,
+                units = tokens * per_token, at = at, leases = {}, lent = 0,
+            }
+        end
         loaded[place] = bucket
         step_back(bucket, place)
         expire(bucket)
@@ -170,11 +231,13 @@ local function until_held(bucket, cost)
     return math.max(0, math.ceil((needed - units) / bucket.per_micro)) + moment - now
 end
 
--- Appends the whole tokens, and the microseconds until the bucket holds the cost and until it is full.
+-- Appends the whole tokens, the microseconds until the bucket holds the cost and until it is full, and the owed tokens.
 local function level(answer, bucket, cost)
-    table.insert(answer, math.floor(bucket.units / bucket.per_token))
-    table.insert(answer, until_held(bucket, cost))
+    local tokens = math.floor(bucket.units / bucket.per_token)
+    table.insert(answer, math.max(0, tokens))
+    table.insert(answer, cost > 0 and until_held(bucket, cost) or 0)
     table.insert(answer, micros(bucket, bucket.burst * bucket.per_token - bucket.units))
+    table.insert(answer, math.max(0, -tokens))
 end
 
 local function settle(bucket, place)
@@ -194,13 +257,17 @@ end
 local calls = {}
 
 function calls.check()
-    local asks, granted = {}, true
+    local asks, answer = {}, { GRANTED }
     for n = 1, number() do
         local bucket, place = take_bucket()
         asks[n] = { bucket = bucket, place = place, cost = number() }
-        granted = granted and bucket.units >= asks[n].cost * bucket.per_token
+        local is_short = asks[n].cost > 0 and bucket.units < asks[n].cost * bucket.per_token
+        -- An exhausted bucket denies the call also if another one is in quarantine.
+        if is_short and answer[1] ~= DENIED then
+            answer[1] = denial(bucket)
+        end
     end
-    local answer = { granted and 1 or 0 }
+    local granted = answer[1] == GRANTED
     for _, ask in ipairs(asks) do
         if granted and ask.cost > 0 then
             ask.bucket.units = ask.bucket.units - ask.cost * ask.bucket.per_token
@@ -208,6 +275,18 @@ function calls.check()
         end
         level(answer, ask.bucket, granted and 0 or ask.cost)
     end
+    return answer
+end
+
+function calls.charge()
+    local bucket, place = take_bucket()
+    local cost, granted = number(), bucket.units >= bucket.per_token
+    if cost > 0 then
+        set_units(bucket, bucket.units - cost * bucket.per_token)
+        changed[place] = true
+    end
+    local answer = { granted and GRANTED or denial(bucket) }
+    level(answer, bucket, granted and 0 or 1)
     return answer
 end
 
@@ -235,20 +314,20 @@ function calls.lend()
     for _, lease in ipairs(bucket.leases) do
         known = lease.id == id and lease or known
     end
-    local answer = { 1 }
+    local answer = { GRANTED }
     if known then
         -- A request with the same id and another number of tokens is refused.
-        answer[1] = known.tokens == tokens and 1 or 0
+        answer[1] = known.tokens == tokens and GRANTED or DENIED
     elseif bucket.units >= tokens * bucket.per_token and #bucket.leases < MAX_LEASES then
         bucket.units = bucket.units - tokens * bucket.per_token
         bucket.lent = bucket.lent + tokens
         table.insert(bucket.leases, { id = id, tokens = tokens, ends = now + lifetime })
         changed[place] = true
     else
-        answer[1] = 0
+        answer[1] = denial(bucket)
     end
-    level(answer, bucket, answer[1] == 1 and 0 or tokens)
-    if answer[1] == 0 and answer[3] == 0 then
+    level(answer, bucket, answer[1] == GRANTED and 0 or tokens)
+    if answer[1] == DENIED and answer[3] == 0 then
         -- The bucket has the largest number of leases.
         answer[3] = 1
         for _, lease in ipairs(bucket.leases) do
@@ -267,6 +346,10 @@ end
 for place in pairs(changed) do
     local bucket = loaded[place]
     local held = { epoch, bucket.per_token, bucket.per_micro, bucket.burst, bucket.units, bucket.at }
+    if bucket.units < 0 then
+        -- A debt is the id of a lease without tokens, so that older servers can read the bucket.
+        held[5], held[7], held[8], held[9] = 0, -bucket.units, 0, bucket.at
+    end
     local ends = bucket.at + (bucket.burst * bucket.per_token - bucket.units) / bucket.per_micro
     for _, lease in ipairs(bucket.leases) do
         table.insert(held, lease.id)

@@ -70,6 +70,15 @@ impl RedisConfig {
         with_drift(old_primary + self.after_last_write())
     }
 
+    /// Quarantine at the start of an epoch. With confirmations, the answers and leases of a restarted server must still expire.
+    #[must_use]
+    pub fn quarantine_after_loss(&self) -> Duration {
+        match self.quarantine {
+            None if self.acknowledged_by > 0 => self.needed_quarantine(Duration::ZERO),
+            quarantine => quarantine.unwrap_or_default(),
+        }
+    }
+
     /// Time after the last write of an old primary until its answers and leases have expired.
     pub(super) fn after_last_write(&self) -> Duration {
         let leases = self.longest_lease.mul_f64(1.0 + DRIFT);

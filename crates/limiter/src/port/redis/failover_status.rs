@@ -17,6 +17,9 @@ pub(super) const SETTINGS: &[&str] = &[
     "min-replicas-max-lag",
     "maxmemory",
     "maxmemory-policy",
+    "appendonly",
+    "save",
+    "rdb-del-sync-files",
 ];
 
 /// Guarantee during a failover, with the present settings.
@@ -91,6 +94,8 @@ pub(super) struct Settings {
     pub min_replicas: Option<u32>,
     pub max_lag: Option<Duration>,
     pub evicts: Option<bool>,
+    /// Whether a restart can load a snapshot.
+    pub loads_snapshot: bool,
 }
 
 /// Settings of the limiter.
@@ -128,6 +133,8 @@ impl Settings {
             max_lag: setting("min-replicas-max-lag")
                 .and_then(|seconds| seconds.parse().ok())
                 .map(Duration::from_secs),
+            loads_snapshot: setting("appendonly") == Some("no")
+                && (setting("save") != Some("") || setting("rdb-del-sync-files") == Some("no")),
             evicts: memory
                 .zip(policy)
                 .map(|(bounded, evicts)| bounded && evicts),
@@ -169,11 +176,14 @@ impl Settings {
             }
         }
         let is_exact = match setup.quarantine {
-            None => self.is_acknowledged(setup.acknowledged_by, &mut remarks),
-            Some(quarantine) => {
-                self.is_acknowledged(setup.acknowledged_by, &mut Vec::new())
-                    || self.is_fenced(quarantine, setup.after_last_write, &mut remarks)
+            None => {
+                self.is_acknowledged(setup.acknowledged_by, &mut remarks)
+                    && self.has_no_snapshot(&mut remarks)
             }
+            Some(quarantine) if self.is_acknowledged(setup.acknowledged_by, &mut Vec::new()) => {
+                self.is_long_enough(quarantine, setup.after_last_write, &mut remarks)
+            }
+            Some(quarantine) => self.is_fenced(quarantine, setup.after_last_write, &mut remarks),
         };
         let promise = if is_exact && self.evicts.is_some() {
             Promise::Exact
@@ -191,10 +201,20 @@ impl Settings {
             return true;
         }
         remarks.push(format!(
-            "`wait_for_replicas` is {by}, and {} replicas are attached that could be promoted",
+            "`acknowledged_by` is {by}, and {} replicas are attached that could be promoted",
             self.replicas
         ));
         false
+    }
+
+    /// Whether no replica can continue from a snapshot. The script does not notice a promotion before such a replica has caught up.
+    fn has_no_snapshot(&self, remarks: &mut Vec<String>) -> bool {
+        if self.loads_snapshot {
+            let remark = "a replica that restarts from a snapshot lacks acknowledged debits: \
+                set `appendonly yes`, or `save \"\"` and `rdb-del-sync-files yes`";
+            remarks.push(remark.to_owned());
+        }
+        !self.loads_snapshot
     }
 
     /// Whether the old primary has stopped writing before the quarantine ends.

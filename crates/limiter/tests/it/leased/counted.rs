@@ -88,6 +88,11 @@ impl Backend for Counted {
         self.inner.check(asks).await
     }
 
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        self.called().await;
+        self.inner.charge(ask).await
+    }
+
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
         self.called().await;
         self.inner.refund(ask).await

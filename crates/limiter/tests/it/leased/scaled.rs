@@ -16,7 +16,9 @@ impl Scaled {
 
     fn limit(&self, limit: &Limit) -> Limit {
         let rate = Rate::new(limit.rate().tokens() * self.by, limit.rate().period());
-        Limit::new(limit.name().as_str(), rate, limit.burst() * self.by).expect("a limit")
+        Limit::new(limit.name().as_str(), rate, limit.burst() * self.by)
+            .expect("a limit")
+            .with_initial(limit.initial())
     }
 
     fn decision(&self, decision: Decision) -> Decision {
@@ -40,6 +42,12 @@ impl Backend for Scaled {
         let decisions = self.inner.check(&scaled?).await?;
         let decisions = decisions.into_iter();
         Ok(decisions.map(|decision| self.decision(decision)).collect())
+    }
+
+    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+        let limit = self.limit(ask.limit());
+        let scaled = Ask::postpaid(&limit, ask.key(), ask.cost().saturating_mul(self.by))?;
+        Ok(self.decision(self.inner.charge(scaled).await?))
     }
 
     async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {

@@ -23,6 +23,7 @@ const START_US: u64 = 1_700_000_000_000_000;
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Check(u64),
+    Charge(u64),
     Refund(u64),
     /// Changes the limit.
     Change(Rate, u64),
@@ -35,6 +36,7 @@ enum Step {
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         5 => (0u64..6).prop_map(Step::Check),
+        2 => prop_oneof![9 => 0u64..12, 1 => Just(1 << 53)].prop_map(Step::Charge),
         1 => (1u64..6).prop_map(Step::Refund),
         1 => (rates(), 5u64..50).prop_map(|(rate, burst)| Step::Change(rate, burst)),
         4 => (0.0..3.0f64).prop_map(Step::Pass),
@@ -52,8 +54,8 @@ struct TimedScript<'a> {
 impl TimedScript<'_> {
     fn call(&mut self, now_us: u64, shape: Shape, words: &[&str], cost: u64) -> Vec<u64> {
         let mut call = self.script.prepare_invoke();
-        call.key("epoch").key("bucket");
-        call.arg(0).arg(0);
+        call.key("epoch").key("node").key("bucket");
+        call.arg("unprotected").arg(0);
         for word in words {
             call.arg(*word);
         }
@@ -61,6 +63,8 @@ impl TimedScript<'_> {
             .arg(shape.units_per_token())
             .arg(shape.units_per_micro());
         call.arg(shape.burst())
+            .arg("auto")
+            .arg("")
             .arg(cost)
             .arg(now_us / 1_000_000)
             .arg(now_us % 1_000_000);
@@ -96,14 +100,13 @@ fn check_one(script: &mut TimedScript<'_>, steps: &[Step]) -> Result<(), TestCas
             }
             Step::Check(cost) if *cost <= shape.burst() => {
                 let answer = script.call(now_us, shape, &["check", "1"], *cost);
-                let level = model.check(shape, now_us, *cost);
-                let expected = [
-                    u64::from(level.holds),
-                    level.tokens,
-                    us(level.until_held),
-                    us(level.until_full),
-                ];
-                prop_assert_eq!(answer, expected, "{:?} at {}", level, now_us);
+                let level = model.debit(shape, now_us, *cost, false);
+                prop_assert_eq!(answer, numbers(level), "{:?} at {}", level, now_us);
+            }
+            Step::Charge(cost) => {
+                let answer = script.call(now_us, shape, &["charge"], *cost);
+                let level = model.debit(shape, now_us, *cost, true);
+                prop_assert_eq!(answer, numbers(level), "{:?} at {}", level, now_us);
             }
             Step::Refund(_) | Step::Check(_) => {}
         }
@@ -122,11 +125,16 @@ impl Model {
         }
     }
 
-    fn check(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
+    fn debit(&mut self, shape: Shape, now_us: u64, cost: u64, is_postpaid: bool) -> Level {
         let mut bucket = self.bucket(shape, now_us);
-        let level = bucket.take(shape, now_us, cost);
+        let debit = if is_postpaid {
+            Bucket::charge
+        } else {
+            Bucket::take
+        };
+        let level = debit(&mut bucket, shape, now_us, cost);
         let stepped_back = self.0.is_some_and(|(_, _, at_us)| now_us < at_us);
-        if (level.holds && cost > 0) || stepped_back {
+        if ((level.holds || is_postpaid) && cost > 0) || stepped_back {
             self.0 = Some((bucket, shape, now_us));
         }
         level
@@ -139,6 +147,16 @@ impl Model {
             self.0 = Some((bucket, shape, now_us));
         }
     }
+}
+
+fn numbers(level: Level) -> [u64; 5] {
+    [
+        level.holds.into(),
+        level.tokens,
+        us(level.until_held),
+        us(level.until_full),
+        level.owed,
+    ]
 }
 
 fn us(time: Duration) -> u64 {

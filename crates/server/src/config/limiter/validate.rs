@@ -8,7 +8,7 @@ use crate::config::file::{clip, nearest};
 
 const NAMES: &[&str] = &[
     "name", "rate", "burst", "per", "callers", "routes", "fallback", "servers", "shared", "parts",
-    "shadow", "enabled",
+    "initial", "shadow", "enabled",
 ];
 /// Last part of the route `POST /v1/limits/check`, which is not a valid name.
 const RESERVED: &str = "check";

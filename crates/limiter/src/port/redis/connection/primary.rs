@@ -1,5 +1,7 @@
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::future::poll_immediate;
 use redis::aio::MultiplexedConnection;
 use redis::{RedisError, RedisResult, Value};
 use stanchion_kernel::Clock;
@@ -14,6 +16,8 @@ use crate::port::redis::script::{Script, failure, is_elsewhere, is_unknown};
 /// First and longest pause after a failed attempt to connect.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// Time without a command after which Redis or a firewall may have closed a connection.
+const IDLE: Duration = Duration::from_secs(1);
 
 /// A connection to the primary, which reconnects after failures.
 pub(in crate::port::redis) struct Primary {
@@ -23,11 +27,15 @@ pub(in crate::port::redis) struct Primary {
     /// Earliest moment for the next attempt to connect, and the last error.
     down: Option<(Duration, LimiterError)>,
     pause: Duration,
+    last_use: Duration,
+    ping_within: Duration,
 }
 
 /// Reason for a missing answer.
 enum Missed {
     Redis(RedisError),
+    /// The connection was closed before the command.
+    NotSent(RedisError),
     Known(LimiterError),
 }
 
@@ -40,7 +48,7 @@ impl From<RedisError> for Missed {
 impl Missed {
     fn error(self) -> LimiterError {
         match self {
-            Self::Redis(error) => failure(&error),
+            Self::Redis(error) | Self::NotSent(error) => failure(&error),
             Self::Known(error) => error,
         }
     }
@@ -54,13 +62,17 @@ impl Primary {
             connection: None,
             down: None,
             pause: FIRST_PAUSE,
+            last_use: Duration::ZERO,
+            ping_within: config.reply_within / 2,
         })
     }
 
     pub(super) async fn run_script(&mut self, script_run: &ScriptRun) -> Answers {
+        self.drop_if_closed(!script_run.is_repeatable).await;
         let answers = match self.run_once(script_run).await {
             // The server did nothing, because it is not the primary. A new connection may find the primary.
             Err(Missed::Redis(error)) if is_elsewhere(&error) => self.run_once(script_run).await,
+            Err(Missed::NotSent(_)) if script_run.is_repeatable => self.run_once(script_run).await,
             answers => answers,
         };
         answers.map_err(Missed::error)
@@ -70,7 +82,17 @@ impl Primary {
     async fn run_once(&mut self, script_run: &ScriptRun) -> Result<Vec<Value>, Missed> {
         let mut connection = self.take().await?;
         let commands = &script_run.commands;
-        let mut answers: RedisResult<Vec<Value>> = commands.query_async(&mut connection).await;
+        let mut answers: RedisResult<Vec<Value>> = {
+            let mut query = pin!(commands.query_async(&mut connection));
+            // A sent command has to wait for its result.
+            match poll_immediate(&mut query).await {
+                Some(Err(error)) if error.is_connection_dropped() => {
+                    return Err(Missed::NotSent(error));
+                }
+                Some(answers) => answers,
+                None => query.await,
+            }
+        };
         if answers.as_ref().is_err_and(is_unknown) {
             Script::load().query_async::<Value>(&mut connection).await?;
             answers = commands.query_async(&mut connection).await;
@@ -78,6 +100,21 @@ impl Primary {
         let answers = answers?;
         self.connection = Some(connection);
         Ok(answers)
+    }
+
+    /// Tests the connection with `PING` if it was idle, or `always`, because the loss of a script leaves its outcome unknown.
+    async fn drop_if_closed(&mut self, always: bool) {
+        let now = self.clock.monotonic();
+        let idle = now.saturating_sub(std::mem::replace(&mut self.last_use, now));
+        if let Some(connection) = &mut self.connection
+            && (always || idle >= IDLE)
+        {
+            let ping = redis::cmd("PING");
+            let answer = tokio::time::timeout(self.ping_within, ping.exec_async(connection)).await;
+            if !matches!(answer, Ok(Ok(()))) {
+                self.connection = None;
+            }
+        }
     }
 
     async fn take(&mut self) -> Result<MultiplexedConnection, Missed> {
@@ -105,6 +142,7 @@ impl Primary {
 
     /// Closes the connection if the server is no longer the primary, so that the next call looks it up again.
     pub(super) async fn settings(&mut self) -> Result<Vec<Settings>, LimiterError> {
+        self.drop_if_closed(false).await;
         let mut connection = self.take().await.map_err(Missed::error)?;
         let settings = read(&mut connection)
             .await

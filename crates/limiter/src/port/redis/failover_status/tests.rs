@@ -11,6 +11,7 @@ fn settings() -> Settings {
         min_replicas: Some(2),
         max_lag: Some(Duration::from_secs(1)),
         evicts: Some(false),
+        loads_snapshot: false,
     }
 }
 
@@ -84,7 +85,7 @@ fn acknowledgement_by_every_replica_is_exact_without_a_fence() {
     };
     assert_eq!(plain.assess(&setup(None, 2)).promise, Promise::Exact);
     let status = plain.assess(&setup(None, 1));
-    assert!(remark(&status).contains("`wait_for_replicas` is 1"));
+    assert!(remark(&status).contains("`acknowledged_by` is 1"));
 }
 
 #[test]
@@ -132,4 +133,41 @@ fn a_server_tells_its_settings() {
     let old = Settings::parse("redis_version:5.0.7\r\n", None);
     let error = old.refuse_old().expect_err("too old");
     assert!(error.to_string().contains("5.0.7"), "{error}");
+}
+
+#[test]
+fn acknowledgement_is_not_exact_with_snapshots() {
+    for (appendonly, save, deletes, is_exact) in [
+        ("no", "3600 1", "yes", false),
+        ("no", "", "no", false),
+        ("no", "", "yes", true),
+        ("yes", "3600 1", "no", true),
+    ] {
+        let config = [
+            ("appendonly", appendonly),
+            ("save", save),
+            ("rdb-del-sync-files", deletes),
+        ];
+        let config = config.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let loads_snapshot = Settings::parse("", Some(&config)).loads_snapshot;
+        let status = Settings {
+            loads_snapshot,
+            ..settings()
+        }
+        .assess(&setup(None, 2));
+        assert_eq!(status.promise == Promise::Exact, is_exact, "{config:?}");
+        assert!(is_exact || remark(&status).contains("`appendonly yes`"));
+    }
+}
+
+#[test]
+fn acknowledgement_with_epochs_needs_a_quarantine_for_leases_and_answers() {
+    assert_eq!(
+        settings().assess(&setup(Some(510), 2)).promise,
+        Promise::Exact
+    );
+    assert_ne!(
+        settings().assess(&setup(Some(509), 2)).promise,
+        Promise::Exact
+    );
 }

@@ -1,0 +1,185 @@
+//! Content of the buckets that a backend does not know. Pure.
+//!
+//! A backend knows all tokens that were spent since its start. If the limit is younger, an unknown bucket was never used and is full.
+//! Otherwise it may have been empty at that start, and has the tokens that the rates of the limit have given since.
+
+use std::fmt;
+use std::sync::Arc;
+
+use stanchion_kernel::Timestamp;
+
+use crate::bucket::{Bucket, Shape};
+use crate::lease::micros;
+
+/// Largest number of versions in a history.
+const MAX_VERSIONS: usize = 4;
+
+/// Content of a bucket before its first use.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Initial {
+    /// Full if the backend knows every token that the limit has admitted. Otherwise empty at the start of the backend.
+    #[default]
+    Auto,
+    /// Always full. Each loss of the buckets can admit one more burst.
+    Full,
+    /// Empty at the creation of the limit, and after a loss of the buckets.
+    Empty,
+}
+
+/// Creation and latest changes of a limit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LimitHistory {
+    created_us: u64,
+    /// Buckets that were empty before this moment were full at a later change.
+    refilled_us: u64,
+    /// Start and shape of each version, the oldest first.
+    versions: Vec<(u64, Shape)>,
+}
+
+impl LimitHistory {
+    /// Starts the history of a limit that has admitted nothing before `created`.
+    #[must_use]
+    pub fn new(created: Timestamp, shape: Shape) -> Self {
+        let created_us = unix_us(created);
+        Self {
+            created_us,
+            refilled_us: 0,
+            versions: vec![(created_us, shape)],
+        }
+    }
+
+    /// Adds a version; `None` if the latest version is newer or has the same shape.
+    #[must_use]
+    pub fn changed(&self, at: Timestamp, shape: Shape) -> Option<Self> {
+        let (at_us, &(since_us, old)) = (unix_us(at), self.versions.last()?);
+        if old == shape || at_us < since_us {
+            return None;
+        }
+        let refilled_us = at_us.saturating_sub(micros(old.time_for(old.burst(), 0)));
+        let kept = &self.versions[self.versions.len().saturating_sub(MAX_VERSIONS - 1)..];
+        Some(Self {
+            created_us: self.created_us,
+            refilled_us: if refilled_us >= since_us {
+                refilled_us
+            } else {
+                self.refilled_us
+            },
+            versions: [kept, &[(at_us, shape)]].concat(),
+        })
+    }
+
+    /// Reads the text of a history; `None` if it is invalid.
+    #[cfg(feature = "store")]
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let numbers = text.split(' ').map(|number| number.parse().ok());
+        let numbers: Vec<u64> = numbers.collect::<Option<_>>()?;
+        let (&[created_us, refilled_us], versions) = numbers.split_first_chunk()?;
+        let version = |&[since_us, per_token, per_micro, burst]: &[u64; 4]| {
+            Some((since_us, Shape::stored(per_token, per_micro, burst)?))
+        };
+        let versions = versions.as_chunks().0.iter().map(version);
+        Some(Self {
+            created_us,
+            refilled_us,
+            versions: versions.collect::<Option<_>>()?,
+        })
+    }
+
+    /// Whole tokens at the last change in a bucket that was empty at `at_us`, and the later of both moments.
+    fn refill(&self, mut at_us: u64) -> (u64, u64) {
+        let mut tokens = 0;
+        for (&(_, shape), &(until_us, _)) in self.versions.iter().zip(self.versions.iter().skip(1))
+        {
+            if until_us > at_us {
+                tokens = holding(shape, tokens, at_us)
+                    .peek(shape, until_us, 0)
+                    .tokens;
+                at_us = until_us;
+            }
+        }
+        (tokens, at_us)
+    }
+}
+
+/// Numbers with spaces between them, for the database and the script of Redis.
+impl fmt::Display for LimitHistory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.created_us, self.refilled_us)?;
+        self.versions.iter().try_for_each(|(since_us, shape)| {
+            let (per_token, per_micro) = (shape.units_per_token(), shape.units_per_micro());
+            write!(f, " {since_us} {per_token} {per_micro} {}", shape.burst())
+        })
+    }
+}
+
+/// Properties of a limit that decide the content of its unknown buckets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Origin {
+    pub(crate) initial: Initial,
+    /// `None` if the age of the limit is unknown.
+    pub(crate) history: Option<Arc<LimitHistory>>,
+}
+
+/// Moment from which a backend knows all spent tokens.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Start {
+    /// On the clock of its buckets.
+    pub(crate) own_us: u64,
+    /// Since 1970.
+    pub(crate) unix_us: u64,
+}
+
+impl Origin {
+    /// Returns an unknown bucket of a backend that can lose its buckets.
+    pub(crate) fn bucket(&self, shape: Shape, start: Start) -> Bucket {
+        let full = Bucket::full(shape, start.own_us);
+        let history = match (self.initial, &self.history) {
+            (Initial::Full, _) => return full,
+            (_, None) => return Bucket::empty(start.own_us),
+            (Initial::Auto, Some(history)) if start.unix_us <= history.created_us => return full,
+            (_, Some(history)) => history,
+        };
+        let empty_us = start.unix_us.max(history.created_us);
+        if empty_us < history.refilled_us {
+            return full;
+        }
+        let (tokens, at_us) = history.refill(empty_us);
+        holding(
+            shape,
+            tokens,
+            start.own_us.saturating_add(at_us - start.unix_us),
+        )
+    }
+
+    /// Returns an unknown bucket of a store that remembers every spent token.
+    pub(crate) fn durable_bucket(&self, shape: Shape, now_us: u64) -> Bucket {
+        match self.initial {
+            Initial::Empty => self.bucket(shape, Start::default()),
+            Initial::Auto | Initial::Full => Bucket::full(shape, now_us),
+        }
+    }
+
+    /// Returns the origin of a part of the limit, to which the earlier shapes do not apply.
+    pub(crate) fn divided(&self) -> Self {
+        let divided = |history: &LimitHistory| {
+            Arc::new(LimitHistory {
+                versions: Vec::new(),
+                ..*history
+            })
+        };
+        Self {
+            initial: self.initial,
+            history: self.history.as_deref().map(divided),
+        }
+    }
+}
+
+fn holding(shape: Shape, tokens: u64, at_us: u64) -> Bucket {
+    let mut bucket = Bucket::empty(at_us);
+    bucket.refund(shape, at_us, tokens);
+    bucket
+}
+
+pub(crate) fn unix_us(moment: Timestamp) -> u64 {
+    u64::try_from(moment.as_micros()).unwrap_or_default()
+}

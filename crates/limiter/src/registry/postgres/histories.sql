@@ -1,0 +1,1 @@
+SELECT name, history FROM stanchion_limiter.histories

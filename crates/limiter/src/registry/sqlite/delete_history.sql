@@ -1,0 +1,1 @@
+DELETE FROM stanchion_limiter_histories WHERE name = ?1

@@ -1,0 +1,170 @@
+//! First calls after a restart, a promotion or a closed connection.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
+use stanchion_limiter::port::{
+    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
+};
+use stanchion_limiter::{Ask, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
+use stanchion_testkit::{Redis as Server, RedisOptions, eventually};
+
+use super::failover::fleet::DEADLINE;
+use super::{config, connect};
+
+/// A quarantine that outlasts the test.
+fn fenced(server: &Server) -> RedisConfig {
+    RedisConfig {
+        quarantine: Some(Duration::from_mins(5)),
+        reply_within: Duration::from_secs(10),
+        longest_lease: Duration::from_secs(5),
+        ..config(server, "recovery")
+    }
+}
+
+fn acknowledged(server: &Server) -> RedisConfig {
+    RedisConfig {
+        quarantine: None,
+        acknowledged_by: 1,
+        ..fenced(server)
+    }
+}
+
+/// Creates a limit of one token per day, after the start of the epoch.
+async fn new_limit(redis: &Redis) -> Limit {
+    redis.start_epochs().await.expect("an epoch");
+    let limit = Limit::new("daily", Rate::new(1, Duration::from_hours(24)), 1).expect("a limit");
+    let history = LimitHistory::new(Clock::system().now(), limit.shape());
+    limit.with_history(Some(history))
+}
+
+async fn allows(backend: &dyn Backend, limit: &Limit, key: &str) -> bool {
+    let ask = Ask::new(limit, key, 1).expect("a question");
+    backend.check(&[ask]).await.expect("an answer")[0].allowed
+}
+
+async fn replica(primary: &Server) -> Server {
+    let replica = Server::start(RedisOptions {
+        replica_of: Some(primary.port()),
+        ..RedisOptions::default()
+    })
+    .await;
+    primary.wait_for_replicas(1).await;
+    replica
+}
+
+#[tokio::test]
+async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snapshot() {
+    for is_promoted_afterwards in [false, true] {
+        let primary = Server::start(RedisOptions::default()).await;
+        let other = replica(&primary).await;
+        let redis = connect(acknowledged(&primary)).await;
+        let limit = new_limit(&redis).await;
+        primary
+            .command(&["CONFIG", "SET", "rdb-del-sync-files", "no"])
+            .await;
+        primary.command(&["SAVE"]).await;
+        assert!(allows(&redis, &limit, "a").await);
+        primary.kill9();
+        primary.start_again().await;
+        assert_eq!(primary.command(&["DBSIZE"]).await.trim(), "2");
+        eventually("the replica has lost the debit too", DEADLINE, || async {
+            other
+                .try_command(&["DBSIZE"])
+                .await
+                .is_ok_and(|keys| keys.trim() == "2")
+        })
+        .await;
+        let mut current = &primary;
+        if is_promoted_afterwards {
+            other.command(&["REPLICAOF", "NO", "ONE"]).await;
+            current = &other;
+        }
+        assert!(!allows(&connect(acknowledged(current)).await, &limit, "a").await);
+    }
+}
+
+#[tokio::test]
+async fn an_acknowledged_promotion_keeps_all_buckets() {
+    let old = Server::start(RedisOptions::default()).await;
+    let new = replica(&old).await;
+    let redis = connect(acknowledged(&old)).await;
+    let limit = new_limit(&redis).await;
+    assert!(allows(&redis, &limit, "a").await);
+    new.command(&["REPLICAOF", "NO", "ONE"]).await;
+    let _replica = replica(&new).await;
+    let redis = connect(acknowledged(&new)).await;
+    assert!(!allows(&redis, &limit, "a").await);
+    assert!(allows(&redis, &limit, "b").await);
+}
+
+#[tokio::test]
+async fn only_a_limit_that_starts_full_continues_after_a_planned_restart() {
+    let server = Server::start(RedisOptions::default()).await;
+    let redis = connect(fenced(&server)).await;
+    let strict = new_limit(&redis).await;
+    let full = strict.clone().with_initial(Initial::Full);
+    assert!(allows(&redis, &full, "a").await);
+    server.command(&["SAVE"]).await;
+    server.stop().await;
+    server.start_again().await;
+    assert!(!allows(&redis, &full, "a").await);
+    assert!(allows(&redis, &full, "b").await);
+    assert!(!allows(&redis, &strict, "c").await);
+    // During the quarantine, an old primary could also serve a new limit.
+    assert!(!allows(&redis, &new_limit(&redis).await, "d").await);
+}
+
+#[tokio::test]
+async fn the_fallback_applies_during_the_quarantine() {
+    let server = Server::start(RedisOptions::default()).await;
+    let redis = Arc::new(connect(fenced(&server)).await);
+    let (clock, hand) = Clock::manual(Timestamp::default());
+    let ids = Ids::new(clock.clone(), Entropy::system());
+    let leased = Leased::new(redis, LeasedConfig::default(), clock.clone(), ids).unwrap();
+    let backend = WithFallback::new(
+        Arc::new(leased),
+        MemoryConfig::default(),
+        ServerCount::default(),
+        clock,
+    );
+    for (fallback, expected) in [
+        (Fallback::Deny, [false; 2]),
+        (Fallback::Allow, [true; 2]),
+        (Fallback::Share { servers: None }, [false, true]),
+    ] {
+        let limit = Limit::new("large", Rate::per_second(1), 1_000)
+            .unwrap()
+            .with_fallback(fallback);
+        let key = format!("{fallback:?}");
+        for expected in expected {
+            assert_eq!(allows(&backend, &limit, &key).await, expected, "{key}");
+            hand.advance(Duration::from_secs(1));
+        }
+    }
+}
+
+#[tokio::test]
+async fn no_call_fails_after_redis_has_closed_its_connections() {
+    let server = Server::start(RedisOptions::default()).await;
+    let redis = connect(RedisConfig {
+        connections: 1,
+        ..fenced(&server)
+    })
+    .await;
+    let limit = new_limit(&redis).await;
+    let close = async || {
+        server.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
+        server.command(&["PING"]).await;
+    };
+    for _ in 0..2 {
+        close().await;
+        assert!(allows(&redis, &limit, "a").await);
+        close().await;
+        redis
+            .refund(Ask::new(&limit, "a", 1).unwrap())
+            .await
+            .unwrap();
+    }
+}
