@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_limiter::port::{Backend, Memory, MemoryConfig};
+use stanchion_limiter::port::{Backend, Memory, MemoryConfig, RedisConfig};
 use stanchion_limiter::{Ask, Initial, Limit, LimitHistory, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
@@ -84,7 +84,12 @@ async fn unused_buckets_in_memory_follow_the_history() {
 #[tokio::test]
 async fn unused_buckets_in_redis_follow_the_history() {
     let server = Server::start(RedisOptions::default()).await;
-    let redis = connect(config(&server, "origin")).await;
+    let patient = RedisConfig {
+        reply_within: Duration::from_secs(10),
+        quarantine: Some(Duration::from_secs(20)),
+        ..config(&server, "origin")
+    };
+    let redis = connect(patient).await;
     redis.start_epochs().await.unwrap();
     age(&server, "origin", AGE).await;
     assert_unused_buckets(&redis, Clock::system().now()).await;

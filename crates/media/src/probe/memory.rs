@@ -5,9 +5,9 @@ use crate::{Channels, Format, Light, PictureInfo, Recipe, scale};
 /// Memory that does not depend on the size of the picture: tables of decoders and encoders, and a colour profile.
 const FIXED_BYTES: u64 = 12_000_000;
 /// Memory of an encoder for each pixel. Noise needs the most.
-const ENCODER_BYTES: u64 = 16;
+const ENCODER_BYTES: u64 = 20;
 /// The same with opacity, which WebP compresses without loss.
-const ALPHA_ENCODER_BYTES: u64 = 36;
+const ALPHA_ENCODER_BYTES: u64 = 44;
 
 /// Memory of a decoder, in addition to its output.
 pub(super) enum DecoderMemory {

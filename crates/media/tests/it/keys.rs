@@ -33,8 +33,8 @@ fn keys_stay_the_same_between_releases() {
     let keys: Vec<String> = keys.iter().map(Key::to_string).collect();
     insta::assert_snapshot!(keys.join("\n"), @"
     o-b68145d2e26602db389dbfc2bc679cd2f04cbd2f10c9a0ff41e983252f30785c
-    r-b05f10ae6669684c4fe1262f699a0da9d6c1ef98c816c12c49c1154994f3622d.jpg
-    r-4fecb8b64110588655beaa435931d841afedd1c9fb25dcc8a453c751ba25d4ed.webp
+    r-112eb1fd969f93d9b847b0aee624cca2b4fc6269a46c0df7392966182895fe45.jpg
+    r-a07580dec5ec65cca1a344ad6dc04ee68de8e44a967b89c376e41c272ccd1aa0.webp
     ");
 }
 

@@ -196,7 +196,7 @@ fn the_probe_returns_all_properties() {
         progressive: false,
         animated: false,
         orientation: Orientation::Upright,
-        memory_bytes: 12_027_357,
+        memory_bytes: 12_032_157,
     };
     assert_eq!(probe(&jpeg(40, 30)), expected);
 }
