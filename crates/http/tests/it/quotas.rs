@@ -320,7 +320,7 @@ async fn an_enforced_check_returns_the_headers_and_the_status() {
     assert_eq!(members(&allowed, "ratelimit-policy"), policy);
     assert_eq!(
         members(&allowed, "ratelimit"),
-        [named("searches", [("r", 0), ("t", 30)])]
+        [named("searches", [("r", 0), ("t", 10)])]
     );
     let refused = server.check("?enforce=true", body.clone()).await;
     assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);

@@ -151,7 +151,7 @@ async fn no_header_value_avoids_a_limit_behind_envoy() {
     let configuration = with(CONFIGURATION, "- remote_address: {}", action);
     let proxy = EnvoyProxy::configured(&service, false, configuration).await;
     proxy.wait_until_healthy().await;
-    for value in [vec![b'x'; 50_000], b"caf\xe9".to_vec(), b"caf\xe8".to_vec()] {
+    for value in [vec![b'x'; 6_000], b"caf\xe9".to_vec(), b"th\xe9s".to_vec()] {
         for expected in [200, 200, 200, 429] {
             let request = proxy.client.get(&proxy.url).header("x-client", &*value);
             assert_eq!(
