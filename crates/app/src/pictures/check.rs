@@ -42,7 +42,7 @@ impl Pictures {
                 return Err(AppError::Undecodable(reason.to_string()));
             }
             // The machine can be the cause. The job has retries and a quarantine.
-            Err(failure) => tracing::warn!(?failure, "an upload is accepted without decoding"),
+            Err(_) => tracing::warn!("an upload is accepted although its decoder did not finish"),
         }
         Ok(probed)
     }

@@ -76,11 +76,13 @@ async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snaps
                 .is_ok_and(|keys| keys.trim() == "2")
         })
         .await;
-        let mut current = &primary;
-        if is_promoted_afterwards {
+        let (current, _replica) = if is_promoted_afterwards {
             other.command(&["REPLICAOF", "NO", "ONE"]).await;
-            current = &other;
-        }
+            (&other, Some(replica(&other).await))
+        } else {
+            primary.wait_for_replicas(1).await;
+            (&primary, None)
+        };
         assert!(!allows(&connect(acknowledged(current)).await, &limit, "a").await);
     }
 }
