@@ -38,7 +38,9 @@ pub use feed::FeedSection;
 pub use guard::GuardSection;
 pub use incident::IncidentSection;
 pub use jobs::JobsSection;
-pub use limiter::{BackendWord, Callers, FallbackWord, LimitEntry, LimiterSection, Per, RateText};
+pub use limiter::{
+    BackendWord, Callers, FallbackWord, InitialWord, LimitEntry, LimiterSection, Per, RateText,
+};
 pub use media::MediaSection;
 pub use stock::StockSection;
 pub use telemetry::{LogFormat, TelemetrySection};

@@ -17,6 +17,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_incident_incidents",
         "stanchion_incident_lease",
         "stanchion_limiter_buckets",
+        "stanchion_limiter_histories",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",
         // Columns of one database, which have defaults, identify the database or belong to the search index.

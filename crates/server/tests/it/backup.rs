@@ -18,11 +18,12 @@ const SCOPES: &str =
     "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 7] = [
+const NOT_IN_BACKUPS: [&str; 8] = [
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
     "stanchion_incident_lease",
     "stanchion_limiter_buckets",
+    "stanchion_limiter_histories",
     "stanchion_limiter_servers",
     "stanchion_store_collection_pauses",
     "stanchion_store_feed",
