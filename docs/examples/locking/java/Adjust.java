@@ -10,7 +10,11 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * Adjusts the stock of one SKU safely, with concurrent writers and lost connections.
@@ -50,6 +54,11 @@ public final class Adjust {
             SELECT sku, version, 'adjusted', ?, 0, NULL, ?, updated_at
             FROM stanchion_stock.stock WHERE sku = ?""";
 
+    /** Consumers of the change feed learn of the change from this row. */
+    static final String ANNOUNCE = """
+            INSERT INTO stanchion_store.feed (topic, key, version, kind)
+            SELECT 'stock', sku, version, 'updated' FROM stanchion_stock.stock WHERE sku = ?""";
+
     static final String FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = ? AND version = ?";
 
     /** Transient errors: serialisation failure, deadlock, lock timeout. */
@@ -60,6 +69,8 @@ public final class Adjust {
     static final long FIRST_PAUSE_MS = 2;
     static final long LONGEST_PAUSE_MS = 100;
     static final long LOCK_TIMEOUT_MS = 1000;
+    /** Time after the deadline in which the last statement can still report its result. */
+    static final long GRACE_MS = 250;
     static final String CONNECT_TIMEOUT_S = "5";
     /** Longer than the lock timeout, so that only a dead connection reaches it. */
     static final String SOCKET_TIMEOUT_S = "10";
@@ -78,10 +89,10 @@ public final class Adjust {
         }
     }
 
-    /** The row has changed since it was read. */
+    /** The row has changed since it was read, or the attempt was too slow. */
     static final class Conflict extends Exception {
-        Conflict(long version) {
-            super("version " + version + " has been replaced");
+        Conflict(String message) {
+            super(message);
         }
     }
 
@@ -110,14 +121,15 @@ public final class Adjust {
     private final Mode mode;
     private Connection connection;
     private long deadlineNanos;
-    private long retries;
+    private volatile long retries;
     /** The written version, once only the commit is missing. */
-    private Long committing;
+    private volatile Long committing;
+    /** The version of an earlier commit without an answer. */
+    private volatile Long doubt;
 
-    Adjust(String url, Mode mode) throws SQLException {
+    Adjust(String url, Mode mode) {
         this.url = url;
         this.mode = mode;
-        connect();
     }
 
     private void connect() throws SQLException {
@@ -130,10 +142,43 @@ public final class Adjust {
         connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
     }
 
-    /** Applies the adjustment exactly once, with retries. */
+    /**
+     * Applies the adjustment exactly once. After GaveUp this object must not be used again.
+     *
+     * <p>A thread does the work, because no timeout of the database ends a call on a silent network.
+     */
     void adjust(Adjustment adjustment, long deadlineMs) throws Refused, GaveUp, InterruptedException {
         deadlineNanos = System.nanoTime() + deadlineMs * 1_000_000;
-        Long doubt = null;
+        committing = null;
+        doubt = null;
+        FutureTask<Void> work = new FutureTask<>(() -> {
+            retry(adjustment);
+            return null;
+        });
+        Thread thread = new Thread(work);
+        thread.setDaemon(true);
+        thread.start();
+        try {
+            work.get(deadlineMs + GRACE_MS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException silence) {
+            throw gaveUp(adjustment, new TimeoutException("deadline passed without an answer"));
+        } catch (ExecutionException failure) {
+            if (failure.getCause() instanceof Refused refused) {
+                throw refused;
+            }
+            throw failure.getCause() instanceof GaveUp gaveUp ? gaveUp : gaveUp(adjustment, failure);
+        }
+    }
+
+    private GaveUp gaveUp(Adjustment adjustment, Exception cause) {
+        Long version = committing;
+        return new GaveUp(adjustment, version != null ? version : doubt, "", cause);
+    }
+
+    private void retry(Adjustment adjustment) throws SQLException, Refused, GaveUp, InterruptedException {
+        if (connection == null) {
+            connect();
+        }
         for (int attempt = 0; ; attempt++) {
             Exception cause;
             try {
@@ -244,7 +289,7 @@ public final class Adjust {
             update.setString(2, adjustment.sku());
             update.setLong(3, row.version());
             if (update.executeUpdate() == 0) {
-                throw new Conflict(row.version());
+                throw new Conflict("version " + row.version() + " has been replaced");
             }
         }
         try (PreparedStatement insert = connection.prepareStatement(RECORD)) {
@@ -253,8 +298,17 @@ public final class Adjust {
             insert.setString(3, adjustment.sku());
             insert.executeUpdate();
         }
+        try (PreparedStatement announce = connection.prepareStatement(ANNOUNCE)) {
+            announce.setString(1, adjustment.sku());
+            announce.executeUpdate();
+        }
         // Only the commit can fail now.
         committing = row.version() + 1;
+        // After the deadline the caller may already have reported that nothing was changed.
+        if (leftMs() == 0) {
+            committing = null;
+            throw new Conflict("no time is left for the commit");
+        }
         return null;
     }
 
@@ -356,9 +410,8 @@ public final class Adjust {
     static int run(Options options) throws InterruptedException {
         int applied = 0;
         int status = 0;
-        Adjust ledger = null;
+        Adjust ledger = new Adjust(options.url(), options.mode());
         try {
-            ledger = new Adjust(options.url(), options.mode());
             for (; applied < options.times(); applied++) {
                 String reason = options.reason() + " [" + UUID.randomUUID() + "]";
                 ledger.adjust(new Adjustment(options.sku(), options.delta(), reason), options.deadlineMs());
@@ -369,11 +422,8 @@ public final class Adjust {
         } catch (GaveUp failure) {
             System.err.println("failed: " + failure.getMessage());
             status = failure.inDoubt ? 4 : 3;
-        } catch (SQLException failure) {
-            System.err.println("failed: " + failure.getMessage());
-            status = 3;
         }
-        System.out.printf("{\"applied\":%d,\"retries\":%d}%n", applied, ledger == null ? 0 : ledger.retries);
+        System.out.printf("{\"applied\":%d,\"retries\":%d}%n", applied, ledger.retries);
         return status;
     }
 

@@ -19,8 +19,10 @@ import itertools
 import json
 import random
 import sys
+import threading
 import time
 import uuid
+from concurrent import futures
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 
@@ -45,6 +47,11 @@ RECORD = """
     SELECT sku, version, 'adjusted', %(delta)s, 0, NULL, %(reason)s, updated_at
     FROM stanchion_stock.stock WHERE sku = %(sku)s"""
 
+# Consumers of the change feed learn of the change from this row.
+ANNOUNCE = """
+    INSERT INTO stanchion_store.feed (topic, key, version, kind)
+    SELECT 'stock', sku, version, 'updated' FROM stanchion_stock.stock WHERE sku = %(sku)s"""
+
 FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = %s AND version = %s"
 
 # Transient errors: serialisation failure, deadlock, lock timeout.
@@ -54,6 +61,8 @@ FIRST_PAUSE_S = 0.002
 LONGEST_PAUSE_S = 0.1
 LOCK_TIMEOUT_MS = 1000
 CONNECT_TIMEOUT_S = 5
+# Time after the deadline in which the last statement can still report its result.
+GRACE_S = 0.25
 
 
 @dataclass(frozen=True)
@@ -76,7 +85,7 @@ class Refused(Exception):
 
 
 class Conflict(Exception):
-    """The row has changed since it was read."""
+    """The row has changed since it was read, or the attempt was too slow."""
 
 
 class OutcomeUnknown(Exception):
@@ -103,7 +112,9 @@ class Ledger:
         self.deadline = 0.0
         # The written version, once only the commit is missing.
         self.committing = None
-        self.connect()
+        # The version of an earlier commit without an answer.
+        self.doubt = None
+        self.conn = None
 
     def connect(self):
         # With autocommit, only an explicit block opens a transaction.
@@ -114,20 +125,40 @@ class Ledger:
         self.conn.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
 
     def adjust(self, adjustment, deadline_s):
-        """Applies the adjustment exactly once, with retries."""
+        """Applies the adjustment exactly once. After GaveUp the ledger must not be used again.
+
+        A thread does the work, because no timeout of the database ends a call on a silent network.
+        """
         self.deadline = time.monotonic() + deadline_s
-        doubt = None
+        self.committing = self.doubt = None
+        result = futures.Future()
+
+        def work():
+            try:
+                result.set_result(self.retry(adjustment))
+            except Exception as error:
+                result.set_exception(error)
+
+        threading.Thread(target=work, daemon=True).start()
+        try:
+            result.result(timeout=deadline_s + GRACE_S)
+        except futures.TimeoutError:
+            raise GaveUp(adjustment, self.committing or self.doubt, "deadline passed without an answer") from None
+
+    def retry(self, adjustment):
+        if self.conn is None:
+            self.connect()
         for attempt in itertools.count():
             try:
                 if self.conn.closed:
                     self.connect()
-                if doubt is not None and self.is_recorded(adjustment, doubt):
+                if self.doubt is not None and self.is_recorded(adjustment, self.doubt):
                     return
-                doubt = None
+                self.doubt = None
                 self.attempt(adjustment)
                 return
             except OutcomeUnknown as unknown:
-                doubt, cause = unknown.version, unknown.__cause__
+                self.doubt, cause = unknown.version, unknown.__cause__
             except Conflict as conflict:
                 cause = conflict
             except psycopg.errors.CheckViolation as error:
@@ -135,9 +166,9 @@ class Ledger:
             except psycopg.Error as error:
                 cause = error
                 if not (self.conn.closed or error.sqlstate in TRANSIENT):
-                    raise GaveUp(adjustment, doubt, cause) from error
+                    raise GaveUp(adjustment, self.doubt, cause) from error
             if self.left_s() <= 0:
-                raise GaveUp(adjustment, doubt, f"deadline passed after: {cause}") from cause
+                raise GaveUp(adjustment, self.doubt, f"deadline passed after: {cause}") from cause
             self.retries += 1
             time.sleep(min(pause_s(attempt), self.left_s()))
 
@@ -179,8 +210,13 @@ class Ledger:
         if self.conn.execute(UPDATE, values).rowcount == 0:
             raise Conflict(f"version {row.version} has been replaced")
         self.conn.execute(RECORD, values)
+        self.conn.execute(ANNOUNCE, values)
         # Only the commit can fail now.
         self.committing = row.version + 1
+        # After the deadline the caller may already have reported that nothing was changed.
+        if self.left_s() <= 0:
+            self.committing = None
+            raise Conflict("no time is left for the commit")
 
     def is_recorded(self, adjustment, version):
         """Whether a commit with an unknown result succeeded.
@@ -233,9 +269,8 @@ def arguments():
 
 def main():
     given = arguments()
-    applied, ledger = 0, None
+    applied, ledger = 0, Ledger(given.dsn, given.mode)
     try:
-        ledger = Ledger(given.dsn, given.mode)
         for _ in range(given.times):
             adjustment = Adjustment(given.sku, given.delta, f"{given.reason} [{uuid.uuid4()}]")
             ledger.adjust(adjustment, given.deadline_ms / 1000)
@@ -247,7 +282,7 @@ def main():
     except (GaveUp, psycopg.Error) as failure:
         print(f"failed: {failure}", file=sys.stderr)
         status = 4 if isinstance(failure, GaveUp) and failure.in_doubt else 3
-    counts = {"applied": applied, "retries": ledger.retries if ledger else 0}
+    counts = {"applied": applied, "retries": ledger.retries}
     print(json.dumps(counts, separators=(",", ":")))
     return status
 

@@ -1,12 +1,14 @@
 //! The example programs of `docs/locking.md`, which change the same row as the service.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, Program, TempDir};
+use stanchion_testkit::{Direction, Postgres, Program, Proxy, TempDir, eventually};
 
+use crate::alerts::{in_repository, read};
 use crate::program::{DEADLINE, new_key, stanchion, succeed};
 use crate::server::Server;
 
@@ -102,7 +104,104 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
     let row = "SELECT on_hand, version FROM stanchion_stock.stock WHERE sku = 'SHARED'";
     let row = database.psql(row).await;
     assert_eq!(row.trim(), format!("{expected}|{}", 1 + 5 * TIMES));
+    let announced =
+        "SELECT count(DISTINCT version) FROM stanchion_store.feed WHERE topic = 'stock'";
+    assert_eq!(
+        database.psql(announced).await.trim(),
+        (1 + 5 * TIMES).to_string()
+    );
     let said = succeed(program().arg("audit")).await;
     assert!(said.contains("the ledger is consistent"), "{said}");
     server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let folder = TempDir::new().expect("a folder");
+    let text = read("docs/locking.md") + &read("docs/locking-orm.md");
+    let blocks = text.split("<!-- tested -->\n```sh\n").skip(1);
+    let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
+    let setup = r#"stanchion() { "$PROGRAM" "$@"; }; cp "$STANCHION_JDBC_JAR" postgresql.jar; unset STANCHION_JDBC_JAR"#;
+    let url = reqwest::Url::parse(database.url()).expect("a URL");
+    let shell = Program::new("sh")
+        .args(["-ec", &format!("{setup}\n{commands}")])
+        .cwd(folder.path())
+        .env("PROGRAM", env!("CARGO_BIN_EXE_stanchion"))
+        .env("SOURCE", in_repository("."))
+        .env("PGHOST", "127.0.0.1")
+        .env("PGPORT", postgres.port().to_string())
+        .env("PGUSER", url.username())
+        .env("PGDATABASE", database.name())
+        .start();
+    assert!(
+        shell.wait(3 * DEADLINE).await.success(),
+        "{}",
+        shell.stderr()
+    );
+    let expected: Vec<&str> = commands
+        .lines()
+        .filter_map(|line| line.strip_prefix("# "))
+        .collect();
+    assert_eq!(expected.len(), 10);
+    assert!(
+        shell.stdout().trim_end().ends_with(&expected.join("\n")),
+        "{}",
+        shell.stdout()
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_programs_end_at_their_deadline_on_a_silent_network() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let folder = TempDir::new().expect("a folder");
+    succeed(
+        stanchion(folder.path())
+            .env("STANCHION_DATABASE__URL", database.url())
+            .arg("migrate"),
+    )
+    .await;
+    database
+        .psql(&read("docs/examples/locking/stock.sql"))
+        .await;
+    let silence = async |program: fn(&str, &str, i64) -> Program, sku: &str| {
+        let proxy = Proxy::start(("127.0.0.1", postgres.port()));
+        let url = database.url().replace(
+            &format!(":{}/", postgres.port()),
+            &format!(":{}/", proxy.addr().port()),
+        );
+        let options = ["--sku", sku, "--times", "1000000", "--deadline-ms", "6000"];
+        let running = program(&url, "pessimistic", 1).args(options).start();
+        let count = format!("SELECT version - 1 FROM stanchion_stock.stock WHERE sku = '{sku}'");
+        let stored = || async {
+            database
+                .psql(&count)
+                .await
+                .trim()
+                .parse::<i64>()
+                .expect("a number")
+        };
+        eventually("the program writes", DEADLINE, || async {
+            stored().await > 0
+        })
+        .await;
+        proxy.drop_bytes(Direction::ToClient);
+        let status = running.wait(Duration::from_secs(15)).await.code();
+        assert!(
+            running
+                .stderr()
+                .contains("deadline passed without an answer"),
+            "{}",
+            running.stderr()
+        );
+        let summary: Value = serde_json::from_str(&running.stdout()).expect("JSON");
+        let unreported = stored().await - summary["applied"].as_i64().expect("a number");
+        assert!(
+            matches!((status, unreported), (Some(3), 0) | (Some(4), 0 | 1)),
+            "{status:?} {unreported}"
+        );
+    };
+    tokio::join!(silence(python, "LAMP-1"), silence(java, "LAMP-2"));
 }
