@@ -12,5 +12,5 @@ pub use catalog_cache::{
 pub use error::AppError;
 pub use idempotency::{KeyedAnswer, run_once};
 pub use pictures::{PictureSettings, Pictures};
-pub use sales::Sales;
+pub use sales::{KeyLookup, Sales};
 pub use stanchion_cache::{Cached, InvalidAddress, Place, Redis, RedisConfig, Source};

@@ -1,4 +1,6 @@
+mod audit;
 mod products;
+mod replays;
 mod status_cache;
 
 use std::sync::Arc;
@@ -12,6 +14,8 @@ use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Store, StoreError, Tx};
 
 use crate::AppError;
+pub use replays::KeyLookup;
+use replays::Replays;
 use status_cache::StatusCache;
 
 /// Largest number of attempts at a transaction.
@@ -26,6 +30,7 @@ pub struct Sales {
     catalog: Catalog,
     stock: Stock,
     statuses: Arc<StatusCache>,
+    replays: Arc<Replays>,
 }
 
 impl Sales {
@@ -34,6 +39,7 @@ impl Sales {
     pub fn new(store: Store, catalog: Catalog, stock: Stock, clock: Clock) -> Self {
         let statuses = Arc::new(StatusCache::new(clock));
         Self {
+            replays: Arc::new(Replays::new(stock.clone())),
             store,
             catalog,
             stock,

@@ -1,11 +1,14 @@
 //! Idempotency keys of requests: a retry gets the stored response to the first request.
 
+mod fingerprint;
+
 use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use axum::response::Response;
-use stanchion_app::{KeyedAnswer, run_once};
+use axum::response::{IntoResponse as _, Response};
+use stanchion_app::{KeyLookup, KeyedAnswer, run_once};
+use stanchion_stock::{Outcome, Refusal};
 use stanchion_store::idempotency::{IdempotencyKey, StoredAnswer};
 use stanchion_store::{StoreError, Tx};
 
@@ -16,12 +19,12 @@ use crate::problem::{Problem, ProblemKind};
 
 const FIELD: HeaderName = HeaderName::from_static("idempotency-key");
 /// Header of a response that was stored by an earlier request.
-const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+pub(crate) const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 const MAX_LENGTH: usize = 255;
 
 /// Reads the idempotency key of a request, if it has one.
 ///
-/// `target` is the path parameter of the route: a key that is used with another target is rejected.
+/// `target` is the path parameter of the route: a key that is used with another target, body or `If-Match` is rejected.
 ///
 /// # Errors
 /// `bad-request` if the key does not have 1 to 255 visible ASCII characters, or occurs twice.
@@ -44,17 +47,11 @@ pub(crate) fn key(
             "`Idempotency-Key` must have 1 to 255 visible ASCII characters and occur once",
         ));
     };
-    let mut fingerprint = blake3::hash(body);
-    if let Some(target) = target {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(target.as_bytes());
-        fingerprint = hasher.update(fingerprint.as_bytes()).finalize();
-    }
     Ok(Some(IdempotencyKey {
         caller: caller.key(),
         route: route.to_owned(),
         key: text.to_owned(),
-        fingerprint: *fingerprint.as_bytes(),
+        fingerprint: fingerprint::of(target, headers, body),
     }))
 }
 
@@ -72,13 +69,37 @@ pub(crate) async fn once(
     let write = async |tx: &mut Tx| stored(write(Some(tx)).await?).await;
     match run_once(&app.store, &key, app.surface.idempotency_keep, write).await? {
         KeyedAnswer::First(answer) => response(answer),
-        KeyedAnswer::Repeated(answer) => {
-            let mut response = response(answer)?;
-            let headers = response.headers_mut();
-            headers.insert(REPLAYED, HeaderValue::from_static("true"));
-            Ok(response)
-        }
+        KeyedAnswer::Repeated(answer) => response(answer).map(replayed),
     }
+}
+
+/// Runs a change of stock, unless its key has an outcome. A retry gets the response of `replay`.
+pub(crate) async fn once_in_stock(
+    app: &App,
+    key: Option<IdempotencyKey>,
+    change: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<Response, Problem>,
+    replay: impl AsyncFnOnce(Outcome) -> Result<Response, Problem>,
+) -> Result<Response, Problem> {
+    let Some(key) = key else {
+        return change(None).await;
+    };
+    match app.sales.look_up(&key).await? {
+        KeyLookup::New(_guard) => change(Some(key)).await,
+        KeyLookup::Known(Outcome::Refused(Refusal::KeyReused)) => {
+            Err(ProblemKind::IdempotencyKeyReused.into())
+        }
+        KeyLookup::Known(refusal @ Outcome::Refused(_)) => {
+            Ok(replayed(replay(refusal).await.into_response()))
+        }
+        KeyLookup::Known(outcome) => replay(outcome).await.map(replayed),
+    }
+}
+
+fn replayed(mut response: Response) -> Response {
+    response
+        .headers_mut()
+        .insert(REPLAYED, HeaderValue::from_static("true"));
+    response
 }
 
 async fn stored(response: Response) -> Result<StoredAnswer, Problem> {

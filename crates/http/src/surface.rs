@@ -201,6 +201,7 @@ fn cors(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigin> {
             POLICY,
             STATE,
             CACHE_STATUS,
+            crate::idempotency::REPLAYED,
             custom("x-request-id"),
             custom("traceresponse"),
         ])

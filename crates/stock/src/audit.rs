@@ -33,6 +33,12 @@ pub enum Breach {
     Reservation,
     /// The pieces of a held reservation are counted as reserved. Otherwise it cannot be ended.
     BlockedReservation,
+    /// No reservation is still held ten minutes after its expiry.
+    OverdueReservation,
+    /// A reservation is committed before its expiry.
+    LateCommit,
+    /// Pieces on hand belong to a product. The owner of the catalogue checks this with [`Stock::rows_after`](crate::Stock::rows_after).
+    MissingProduct,
 }
 
 impl Breach {
@@ -47,6 +53,9 @@ impl Breach {
             Self::Held => "held",
             Self::Reservation => "reservation",
             Self::BlockedReservation => "blocked_reservation",
+            Self::OverdueReservation => "overdue_reservation",
+            Self::LateCommit => "late_commit",
+            Self::MissingProduct => "missing_product",
         }
     }
 
@@ -59,6 +68,8 @@ impl Breach {
             Self::Held,
             Self::Reservation,
             Self::BlockedReservation,
+            Self::OverdueReservation,
+            Self::LateCommit,
         ];
         all.into_iter().find(|breach| breach.as_str() == text)
     }

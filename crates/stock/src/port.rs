@@ -63,6 +63,13 @@ pub trait Port: Send + Sync + fmt::Debug {
     /// Reads the row of a SKU.
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError>;
 
+    /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The default is an error.
+    async fn rows_after(&self, _sku: &str, _limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        Err(StoreError::Config(
+            "this database cannot list its stock".to_owned(),
+        ))
+    }
+
     /// Waits for the locks of rows, and reads the rows under them.
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError>;
 

@@ -4,6 +4,7 @@ use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, Tx};
 
+mod replay;
 mod transfer;
 mod upkeep;
 
@@ -215,15 +216,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
     pub async fn has_outcome(&self, key: &IdempotencyKey) -> Result<bool, StockError> {
-        check_key(Some(key))?;
-        // The database reads outcomes for a batch. This command is never decided.
-        let (sku, threshold) = (String::new(), 0);
-        let mut batch = self.engine.batch([Command {
-            action: Action::SetLowStock { sku, threshold },
-            key: Some(key.clone()),
-        }]);
-        batch.is_retry = true;
-        Ok(!self.engine.port.view(&batch).await?.known.is_empty())
+        Ok(self.outcomes(std::slice::from_ref(key)).await? != [None])
     }
 
     /// Creates an idempotency key for a change without one, so that the change can be repeated after a lost commit.

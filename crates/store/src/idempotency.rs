@@ -26,7 +26,7 @@ pub struct IdempotencyKey {
     pub route: String,
     /// Key of the client, 1 to 255 bytes.
     pub key: String,
-    /// Hash of the request body. It distinguishes a retry from another request with the same key.
+    /// Hash of the request. It distinguishes a retry from another request with the same key.
     pub fingerprint: [u8; 32],
 }
 

@@ -10,8 +10,8 @@ const MAX_AGE: Duration = Duration::from_millis(500);
 /// Largest number of cached SKUs. The cache is emptied when it is full.
 const MAX_SKUS: usize = 10_000;
 
-/// Cache of product statuses by SKU, so that a popular product does not need a catalogue query for each reservation. SKUs without a
-/// product are not cached, so that a new product can be sold at once.
+/// Cache of product statuses by SKU, so that a popular product does not need a catalogue query for each reservation. Only active
+/// products are cached, so that a product can be sold as soon as it is created or activated.
 #[derive(Debug)]
 pub(super) struct StatusCache {
     clock: Clock,
@@ -50,7 +50,7 @@ impl StatusCache {
             by_sku.clear();
         }
         for (sku, status) in skus.iter().zip(statuses) {
-            if let Some(status) = status {
+            if let Some(status @ Status::Active) = status {
                 by_sku.insert((*sku).to_owned(), (now, *status));
             }
         }
@@ -68,7 +68,8 @@ mod tests {
         let cache = StatusCache::new(clock);
         let (active, draft) = (Some(Status::Active), Some(Status::Draft));
         cache.put(&["a", "b", "c"], &[active, draft, None]);
-        assert_eq!(cache.get(&["b", "a"]), Some(vec![draft, active]));
+        assert_eq!(cache.get(&["a"]), Some(vec![active]));
+        assert_eq!(cache.get(&["b", "a"]), None, "`b` may be active by now");
         assert_eq!(cache.get(&["a", "c"]), None, "no product has the SKU `c`");
         hand.advance(MAX_AGE);
         assert_eq!(cache.get(&["a"]), None);

@@ -153,5 +153,25 @@ async fn pieces_that_arrive_after_the_product_was_deleted_are_refused() {
     shop.product("A-1", "active").await;
     let row = shop.stock.row("A-1").await.unwrap().unwrap();
     assert_eq!((row.on_hand, row.version), (0, 2));
-    assert_eq!(shop.stock.audit(10).await.unwrap(), []);
+    assert_eq!(shop.sales.audit(10).await.unwrap(), []);
+}
+
+#[tokio::test]
+async fn a_product_can_be_sold_as_soon_as_it_is_created_or_activated() {
+    let shop = Shop::open().await;
+    reserve(&shop, "A-1").await.unwrap_err();
+    shop.product("A-1", "active").await;
+    add_stock(&shop, "A-1", 5).await.unwrap();
+    reserve(&shop, "A-1").await.unwrap();
+    for status in ["draft", "archived"] {
+        let product = shop.product(status, status).await;
+        add_stock(&shop, status, 5).await.unwrap();
+        reserve(&shop, status).await.unwrap_err();
+        let activate = Edit::Patch(json!({"status": "active"}));
+        shop.catalog
+            .update(None, product.id, &Precondition::Exists, activate)
+            .await
+            .unwrap();
+        reserve(&shop, status).await.unwrap();
+    }
 }

@@ -5,9 +5,9 @@ use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion_http::auth::Scope;
 use stanchion_stock::Adjust;
-use stanchion_testkit::Postgres;
+use stanchion_testkit::{Postgres, eventually};
 
-use crate::world::{Fetch as _, FromWorld, Options, World, open, problem};
+use crate::world::{Fetch as _, FromWorld, Options, SOON, World, open, problem};
 
 /// A server with three products, and a key with all scopes for stock.
 struct Shop {
@@ -89,6 +89,9 @@ impl Shop {
 }
 
 on_both_databases! {
+    a_retry_shows_the_present_state_of_its_reservation
+    all_but_the_first_response_are_marked_as_replayed
+    a_key_covers_the_parsed_body_and_if_match
     pieces_are_received_reserved_sold_and_released
     a_retry_gets_the_first_response_and_changes_nothing
     a_refusal_is_stored_with_its_key
@@ -153,6 +156,76 @@ async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
     let elsewhere = shop.post("/v1/stock/VASE/adjustments", Some("b"), json!({"delta": 5}));
     problem(elsewhere.await, "idempotency-key-reused").await;
     assert_eq!(shop.levels("VASE").await, (0, 0, 0));
+}
+
+async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
+    shop.receive("LAMP", 10).await;
+    let reserve = async |key, ttl: u32| {
+        let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
+        let answer = shop.post("/v1/reservations", Some(key), body).await;
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        answer.json::<Value>().await.unwrap()
+    };
+    let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
+    let path = format!("/v1/reservations/{}/commit", sold["id"].as_str().unwrap());
+    let sold: Value = shop
+        .post(&path, None, json!({}))
+        .await
+        .json()
+        .await
+        .unwrap();
+    assert_eq!(reserve("sold", 600).await, sold);
+    // No background task ends reservations here.
+    eventually("the retry shows the expiry", SOON, || async {
+        let again = reserve("short", 1).await;
+        assert_eq!(again["id"], short["id"]);
+        again["state"] == "expired"
+    })
+    .await;
+    assert_eq!(shop.levels("LAMP").await, (9, 0, 9));
+}
+
+async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
+    shop.receive("LAMP", 10).await;
+    let commit = format!("{}/commit", shop.held("LAMP", 1).await);
+    let release = format!("{}/release", shop.held("LAMP", 1).await);
+    let order = |sku| json!({"lines": [{"sku": sku, "quantity": 1}]});
+    for (key, path, body, status) in [
+        ("a", "/v1/reservations", order("LAMP"), 201),
+        ("b", "/v1/reservations", order("VASE"), 409),
+        ("c", "/v1/stock/LAMP/adjustments", json!({"delta": 1}), 200),
+        ("d", &commit, json!({}), 200),
+        ("e", &release, json!({}), 200),
+    ] {
+        let answers = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;
+        assert!(
+            answers.iter().all(|answer| answer.status() == status),
+            "{answers:?}"
+        );
+        let marks = answers
+            .iter()
+            .filter_map(|answer| answer.headers().get("idempotent-replayed"));
+        assert_eq!(marks.collect::<Vec<_>>(), ["true"; 2], "{path}");
+    }
+}
+
+async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
+    for (tag, body, status) in [
+        ("*", r#"{"delta":1,"reason":"x"}"#, 200),
+        ("*", r#"{ "reason": "x", "delta": 1 }"#, 200),
+        (r#""1.1""#, r#"{"delta":1,"reason":"x"}"#, 422),
+    ] {
+        let request = shop
+            .world
+            .request(Method::POST, "/v1/stock/LAMP/adjustments");
+        let request = request
+            .bearer_auth(&shop.key)
+            .header("idempotency-key", "a")
+            .header("if-match", tag)
+            .header("content-type", "application/json");
+        assert_eq!(request.body(body).fetch().await.status(), status);
+    }
+    assert_eq!(shop.levels("LAMP").await, (1, 0, 1));
 }
 
 async fn a_refusal_is_stored_with_its_key(shop: Shop) {

@@ -2,6 +2,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
+use stanchion_app::Sales;
+use stanchion_catalog::Catalog;
 
 use super::{Session, print, print_json};
 use crate::wiring::{database, stock};
@@ -9,7 +11,8 @@ use crate::wiring::{database, stock};
 /// Check the stock ledger for inconsistencies
 ///
 /// Recalculates all stock levels from the movements and all reservations from their lines, in one snapshot and with
-/// bounded memory. Prints each inconsistency; the exit code is then 1.
+/// bounded memory. Also finds overdue reservations, late commits and stock without a product.
+/// Prints each inconsistency; the exit code is then 1.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion audit --json")]
 pub(crate) struct Arguments {
@@ -23,7 +26,10 @@ pub(crate) struct Arguments {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
-    let findings = stock::stock(session, &store).audit(arguments.limit).await?;
+    let catalog = Catalog::new(&store, session.ids.clone());
+    let stock = stock::stock(session, &store);
+    let sales = Sales::new(store, catalog, stock, session.clock.clone());
+    let findings = sales.audit(arguments.limit).await?;
     for finding in &findings {
         if arguments.json {
             print_json(finding)?;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use rusqlite::Connection;
-use serde_json::Value;
+use serde_json::{Value, json};
 use stanchion_testkit::{Postgres, PostgresOptions, Program, TempDir};
 
 use self::meter::Meter;
@@ -20,7 +20,13 @@ const PEAK_BYTES: u64 = 96 << 20;
 const POSTGRES_PEAK_BYTES: u64 = 128 << 20;
 
 /// Inconsistencies that the files `breaches_*.sql` create.
-const EXPECTED: [(&str, &str); 9] = [
+const EXPECTED: [(&str, &str); 12] = [
+    ("late_commit", "00000000-0000-0000-0000-00000000012d"),
+    ("missing_product", "S-99"),
+    (
+        "overdue_reservation",
+        "00000000-0000-0000-0000-00000000015e",
+    ),
     (
         "blocked_reservation",
         "00000000-0000-0000-0000-000000000096",
@@ -43,6 +49,22 @@ fn movements() -> u64 {
 /// Inserts the number of SKUs into a script. Each SKU has 100 movements.
 fn script(text: &str) -> String {
     text.replace(":skus", &(movements() / 100).to_string())
+}
+
+/// Creates a product for each SKU.
+async fn import_products(program: impl Fn() -> Program, folder: &Path) {
+    let product = |n| {
+        let price = json!({"amount": 1, "currency": "EUR"});
+        json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "price": price})
+            .to_string()
+    };
+    let lines: Vec<String> = (1..=movements() / 100).map(product).collect();
+    // Each import has to end within the deadline of a command.
+    let file = folder.join("products.jsonl");
+    for part in lines.chunks(10_000) {
+        std::fs::write(&file, part.join("\n")).expect("written");
+        succeed(program().arg("import").arg(&file)).await;
+    }
 }
 
 /// Runs the audit and returns the inconsistencies that it finds.
@@ -77,6 +99,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);
     // Temporary files of SQLite are deleted with the folder.
     let program = || stanchion(folder.path()).env("SQLITE_TMPDIR", folder.path());
+    import_products(program, folder.path()).await;
     assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
     run_on_file(&file, include_str!("audits/breaches_sqlite.sql"));
     assert_eq!(breaches(program(), &meter).await, expected());
@@ -94,6 +117,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     postgres.psql("ANALYZE").await;
     let meter = Meter::new("PostgreSQL", movements(), PEAK_BYTES);
     let meter = meter.with_postgres(postgres.pid().expect("it runs"), POSTGRES_PEAK_BYTES);
+    import_products(program, folder.path()).await;
     assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
     postgres
         .psql(include_str!("audits/breaches_postgres.sql"))

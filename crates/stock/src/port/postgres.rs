@@ -172,6 +172,12 @@ impl Port for PostgresLedger {
         self.postgres.timed("stock_row", row).await
     }
 
+    async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let rows = read::rows_after(&mut connection, sku, limit);
+        self.postgres.timed("stock_rows_after", rows).await
+    }
+
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
         let _permit = self.postgres.write_permit().await?;
         let read = async {

@@ -124,6 +124,12 @@ impl Port for SqliteLedger {
         self.sqlite.read("stock_row", read).await
     }
 
+    async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        let sku = sku.to_owned();
+        let read = move |connection: &Connection| read::rows_after(connection, &sku, limit);
+        self.sqlite.read("stock_rows_after", read).await
+    }
+
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
         let write = move |connection: &Connection| read::rows(connection, &skus);
         self.sqlite.write_unhinted("stock_locked_rows", write).await
@@ -172,10 +178,12 @@ impl Port for SqliteLedger {
     }
 
     async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
+        let now = self.clock.now().as_micros();
         let survey = move |connection: &Connection| {
             let mut statement = connection.prepare(AUDIT)?;
-            let rows =
-                statement.query_map([limit], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+            let rows = statement.query_map((limit, now), |row| {
+                Ok((row.get(0)?, row.get(1)?, row.get(2)?))
+            })?;
             rows.map(|row| finding(row?)).collect()
         };
         self.sqlite.survey("stock_audit", survey).await

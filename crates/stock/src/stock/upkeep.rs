@@ -10,7 +10,7 @@ use crate::audit::Finding;
 use crate::command::{Action, Command, End};
 use crate::error::StockError;
 use crate::locked_rows::LOCK_WAIT;
-use crate::model::{Outcome, Reservation, State};
+use crate::model::{Outcome, Reservation, State, StockRow};
 use crate::observe;
 use crate::port::{DueSearch, StickyConnection, corrupt};
 use crate::strategy::attempts::Attempts;
@@ -114,6 +114,14 @@ impl Stock {
     /// [`StockError::Store`].
     pub async fn prune_requests(&self) -> Result<u64, StockError> {
         Ok(self.engine.port.prune_requests().await?)
+    }
+
+    /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The empty text is before all SKUs.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StockError> {
+        Ok(self.engine.port.rows_after(sku, limit).await?)
     }
 
     /// Recomputes every balance from the movements and every reservation from its lines, in one snapshot. Returns up to

@@ -1,6 +1,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
 use serde::Deserialize;
 use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
 use utoipa::ToSchema;
@@ -39,12 +40,15 @@ pub(crate) async fn commit_reservation(
     caller: Caller,
     headers: HeaderMap,
     input: Optional<CommitInput>,
-) -> Result<Json<Reservation>, Problem> {
+) -> Result<Response, Problem> {
     let route = "POST /v1/reservations/{id}/commit";
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let lines = input.value.and_then(|input| input.lines);
     let lines = lines.map(Lines::new).transpose();
     let lines = lines.map_err(|error| StockError::Invalid(Invalid::Lines(error)))?;
-    Ok(Json(app.stock.commit(id, lines, key, None).await?))
+    let change =
+        async |key| Ok(Json(app.stock.commit(id, lines, key, None).await?).into_response());
+    let replay = async |outcome| Ok(Json(Reservation::try_from(outcome)?).into_response());
+    idempotency::once_in_stock(&app, key, change, replay).await
 }

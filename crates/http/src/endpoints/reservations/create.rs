@@ -33,7 +33,7 @@ pub(crate) struct ReservationInput {
 /// Create a reservation
 ///
 /// Reserves all lines or none. The pieces stay reserved until the reservation is committed, released or expired (`expires_at`).
-/// With an `Idempotency-Key`, a retry returns the first response, including a refusal, and changes nothing.
+/// With an `Idempotency-Key`, a retry gets the first status code, including a refusal, and the reservation in its present state.
 #[utoipa::path(post, path = "/v1/reservations", tag = "stock", request_body = ReservationInput,
     params(IdempotencyKey),
     responses(
@@ -57,15 +57,25 @@ pub(crate) async fn create_reservation(
     )?;
     let lines = Lines::new(input.value.lines)
         .map_err(|error| StockError::Invalid(Invalid::Lines(error)))?;
-    let reserve = Reserve {
-        lines,
-        ttl: input.value.ttl_seconds.map(Duration::from_secs),
-        key,
+    let ttl = input.value.ttl_seconds.map(Duration::from_secs);
+    let change = async |key| {
+        let lines = lines.clone();
+        Ok(created(
+            &app.sales.reserve(Reserve { lines, ttl, key }).await?,
+        ))
     };
-    let made = app.sales.reserve(reserve).await?;
-    let mut response = (StatusCode::CREATED, Json(&made)).into_response();
+    let replay = async |outcome| {
+        Ok(created(
+            &app.sales.replay_reservation(outcome, &lines).await?,
+        ))
+    };
+    idempotency::once_in_stock(&app, key, change, replay).await
+}
+
+fn created(made: &Reservation) -> Response {
+    let mut response = (StatusCode::CREATED, Json(made)).into_response();
     if let Ok(location) = HeaderValue::from_str(&format!("/v1/reservations/{}", made.id)) {
         response.headers_mut().insert(LOCATION, location);
     }
-    Ok(response)
+    response
 }

@@ -1,6 +1,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
 use serde::Deserialize;
 use stanchion_stock::Reservation;
 use utoipa::ToSchema;
@@ -33,9 +34,11 @@ pub(crate) async fn release_reservation(
     caller: Caller,
     headers: HeaderMap,
     input: Optional<ReleaseInput>,
-) -> Result<Json<Reservation>, Problem> {
+) -> Result<Response, Problem> {
     let route = "POST /v1/reservations/{id}/release";
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
-    Ok(Json(app.stock.release(id, key, None).await?))
+    let change = async |key| Ok(Json(app.stock.release(id, key, None).await?).into_response());
+    let replay = async |outcome| Ok(Json(Reservation::try_from(outcome)?).into_response());
+    idempotency::once_in_stock(&app, key, change, replay).await
 }

@@ -2,7 +2,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
-use stanchion_stock::Adjust;
+use stanchion_stock::{Adjust, StockRow};
 use utoipa::ToSchema;
 
 use super::representation::{StockView, demanded_version};
@@ -59,13 +59,17 @@ pub(crate) async fn adjust_stock(
 ) -> Result<Response, Problem> {
     let route = "POST /v1/stock/{sku}/adjustments";
     let key = idempotency::key(&caller, route, Some(&sku), &headers, &input.bytes)?;
-    let adjust = Adjust {
-        delta: input.value.delta,
-        reason: input.value.reason,
-        if_version: demanded_version(&app, &headers)?,
-        key,
-        sku,
+    let change = async |key| {
+        let adjust = Adjust {
+            delta: input.value.delta,
+            reason: input.value.reason,
+            if_version: demanded_version(&app, &headers)?,
+            key,
+            sku,
+        };
+        let row = app.sales.adjust(adjust).await?;
+        Ok(StockView::from(row).answer(&app))
     };
-    let row = app.sales.adjust(adjust).await?;
-    Ok(StockView::from(row).answer(&app))
+    let replay = async |outcome| Ok(StockView::from(StockRow::try_from(outcome)?).answer(&app));
+    idempotency::once_in_stock(&app, key, change, replay).await
 }

@@ -5,3 +5,7 @@ UPDATE stanchion_stock.stock SET reserved = reserved - 1 WHERE sku = 'S-2';
 UPDATE stanchion_stock.stock SET version = version + 1 WHERE sku = 'S-3';
 UPDATE stanchion_stock.stock SET reserved = on_hand + 1 WHERE sku = 'S-4';
 UPDATE stanchion_stock.reservations SET state = 'expired' WHERE id = lpad(to_hex(5 * 50 + 2), 32, '0')::uuid;
+UPDATE stanchion_stock.reservations SET settled_at = expires_at WHERE id = lpad(to_hex(6 * 50 + 1), 32, '0')::uuid;
+UPDATE stanchion_stock.reservations SET created_at = 'epoch', expires_at = now() - interval '11 minutes'
+WHERE id = lpad(to_hex(6 * 50 + 50), 32, '0')::uuid;
+UPDATE stanchion_catalog.products SET sku = 'RENAMED' WHERE sku = 'S-99';

@@ -5,3 +5,6 @@ UPDATE stanchion_stock_stock SET reserved = reserved - 1 WHERE sku = 'S-2';
 UPDATE stanchion_stock_stock SET version = version + 1 WHERE sku = 'S-3';
 UPDATE stanchion_stock_stock SET reserved = on_hand + 1 WHERE sku = 'S-4';
 UPDATE stanchion_stock_reservations SET state = 'expired' WHERE id = unhex(printf('%032x', 5 * 50 + 2));
+UPDATE stanchion_stock_reservations SET settled_at_us = expires_at_us WHERE id = unhex(printf('%032x', 6 * 50 + 1));
+UPDATE stanchion_stock_reservations SET expires_at_us = 1 WHERE id = unhex(printf('%032x', 6 * 50 + 50));
+UPDATE stanchion_catalog_products SET sku = 'RENAMED' WHERE sku = 'S-99';

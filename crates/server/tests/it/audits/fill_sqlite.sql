@@ -12,7 +12,7 @@ SELECT unhex(printf('%032x', s * 50 + r)),
     CASE WHEN r = 50 THEN 'held' WHEN r % 2 = 1 THEN 'committed' ELSE 'released' END,
     CASE WHEN r < 50 AND r % 2 = 1 THEN printf('[{"sku":"S-%d","quantity":2,"committed":2}]', s)
         ELSE printf('[{"sku":"S-%d","quantity":2}]', s) END,
-    0, 1, CASE WHEN r < 50 THEN 0 END
+    0, unixepoch('now', '+1 day') * 1000000, CASE WHEN r < 50 THEN 0 END
 FROM skus, holds;
 INSERT INTO stanchion_stock_stock_movements (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, at_us)
 WITH skus (s) AS (SELECT 1 UNION ALL SELECT s + 1 FROM skus WHERE s < :skus),

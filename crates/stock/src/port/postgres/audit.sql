@@ -67,4 +67,10 @@ FROM stanchion_stock.reservations AS r
 CROSS JOIN LATERAL jsonb_to_recordset(r.lines) AS l (sku text, quantity bigint)
 LEFT JOIN stanchion_stock.stock AS s ON s.sku = l.sku
 WHERE r.state = 'held' AND coalesce(s.reserved, 0) < l.quantity
+UNION ALL
+SELECT 'overdue_reservation', id::text, format('still held %s s after its expiry', floor(extract(epoch FROM now() - expires_at)))
+FROM stanchion_stock.reservations WHERE state = 'held' AND expires_at < now() - interval '10 minutes'
+UNION ALL
+SELECT 'late_commit', id::text, format('committed %s s after its expiry', floor(extract(epoch FROM settled_at - expires_at)))
+FROM stanchion_stock.reservations WHERE state = 'committed' AND settled_at >= expires_at
 LIMIT $1

@@ -16,6 +16,7 @@ pub(super) static ROWS: LazyLock<Statement> =
     LazyLock::new(|| Statement::new("stock_rows", include_str!("rows.sql")));
 pub(super) const ROW: &str = include_str!("row.sql");
 pub(super) const RESERVATIONS: &str = include_str!("reservations.sql");
+pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
@@ -102,6 +103,19 @@ pub(super) async fn row(
     }
 }
 
+pub(super) async fn rows_after(
+    connection: &mut PgConnection,
+    sku: &str,
+    limit: u32,
+) -> Result<Vec<StockRow>, StoreError> {
+    let query = sqlx::query(ROWS_AFTER).bind(sku).bind(i64::from(limit));
+    let found = query.fetch_all(connection).await?;
+    found
+        .iter()
+        .filter_map(|row| stock_row(row).transpose())
+        .collect()
+}
+
 pub(super) async fn reservations(
     connection: &mut PgConnection,
     ids: Vec<Uuid>,
@@ -155,6 +169,9 @@ async fn known(connection: &mut PgConnection, batch: &Batch) -> Result<Vec<Known
         .bind(part(|key| &key.key))
         .fetch_all(&mut *connection)
         .await?;
+    if rows.is_empty() {
+        return Ok(Vec::new());
+    }
     let found: Result<Vec<_>, StoreError> = rows.iter().map(request).collect();
     let found = found?;
     let made = found.iter().filter_map(|(_, stored)| stored.made());

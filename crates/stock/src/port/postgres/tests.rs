@@ -1,7 +1,9 @@
 use stanchion_testkit::Postgres as Server;
 
 use super::PRUNE;
-use super::read::{DUE, HELD_UNTIL, LOCKED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS};
+use super::read::{
+    DUE, HELD_UNTIL, LOCKED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
+};
 use super::take::TAKE;
 use super::write::WRITE;
 use crate::port::plans::{ROWS, migrated};
@@ -40,6 +42,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (STOCK_ROWS.postgres(&[]).sql, "stock_pkey"),
         (LOCKED, "stock_pkey"),
         (ROW, "stock_pkey"),
+        (ROWS_AFTER, "stock_pkey"),
         (RESERVATIONS, "reservations_pkey"),
         (REQUESTS, "requests_pkey"),
         (DUE, "reservations_due"),

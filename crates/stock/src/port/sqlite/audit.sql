@@ -47,6 +47,12 @@ WITH combined AS (
     FROM stanchion_stock_reservations AS r, json_each(r.lines) AS l
     WHERE r.state = 'held' AND l.value ->> '$.quantity' > coalesce(
         (SELECT s.reserved FROM stanchion_stock_stock AS s WHERE s.sku = l.value ->> '$.sku'), 0)
+    UNION ALL
+    SELECT 'overdue_reservation', id, format('still held %d s after its expiry', (?2 - expires_at_us) / 1000000)
+    FROM stanchion_stock_reservations WHERE state = 'held' AND expires_at_us < ?2 - 600000000
+    UNION ALL
+    SELECT 'late_commit', id, format('committed %d s after its expiry', (settled_at_us - expires_at_us) / 1000000)
+    FROM stanchion_stock_reservations WHERE state = 'committed' AND settled_at_us >= expires_at_us
 )
 SELECT 'on_hand', sku, format('%d on hand, the movements add up to %d', on_hand, coalesce(moved_on_hand, 0))
 FROM balance

@@ -12,6 +12,7 @@ use crate::port::{DueSearch, corrupt};
 pub(super) const ROW: &str = include_str!("row.sql");
 pub(super) const RESERVATION: &str = include_str!("reservation.sql");
 pub(super) const REQUEST: &str = include_str!("request.sql");
+pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 
@@ -43,17 +44,28 @@ pub(super) fn rows(connection: &Connection, skus: &[String]) -> Result<Vec<Stock
 
 pub(super) fn row(connection: &Connection, sku: &str) -> Result<Option<StockRow>, StoreError> {
     let mut statement = connection.prepare_cached(ROW)?;
-    let row = statement.query_row([sku], |row| {
-        Ok(StockRow {
-            sku: row.get(0)?,
-            on_hand: row.get(1)?,
-            reserved: row.get(2)?,
-            version: row.get(3)?,
-            low_stock: row.get(4)?,
-            updated_at: Timestamp::from_micros(row.get(5)?),
-        })
-    });
-    Ok(row.optional()?)
+    Ok(statement.query_row([sku], stock_row).optional()?)
+}
+
+pub(super) fn rows_after(
+    connection: &Connection,
+    sku: &str,
+    limit: u32,
+) -> Result<Vec<StockRow>, StoreError> {
+    let mut statement = connection.prepare_cached(ROWS_AFTER)?;
+    let rows = statement.query_map((sku, limit), stock_row)?;
+    Ok(rows.collect::<Result<_, _>>()?)
+}
+
+fn stock_row(row: &Row<'_>) -> rusqlite::Result<StockRow> {
+    Ok(StockRow {
+        sku: row.get(0)?,
+        on_hand: row.get(1)?,
+        reserved: row.get(2)?,
+        version: row.get(3)?,
+        low_stock: row.get(4)?,
+        updated_at: Timestamp::from_micros(row.get(5)?),
+    })
 }
 
 pub(super) fn reservation(

@@ -1,7 +1,7 @@
 use rusqlite::Connection;
 use stanchion_store::StoreError;
 
-use super::read::{DUE, REQUEST, RESERVATION, ROW};
+use super::read::{DUE, REQUEST, RESERVATION, ROW, ROWS_AFTER};
 use super::write::{SETTLE, UPDATE};
 use super::{AUDIT, PRUNE};
 use crate::port::plans::{self, ROWS};
@@ -23,7 +23,16 @@ async fn every_statement_uses_an_index() {
     };
     sqlite.write("fill", fill).await.unwrap();
     let explain = |connection: &Connection| -> Result<Vec<(&str, String)>, StoreError> {
-        let statements = [ROW, RESERVATION, REQUEST, DUE, PRUNE, UPDATE, SETTLE];
+        let statements = [
+            ROW,
+            ROWS_AFTER,
+            RESERVATION,
+            REQUEST,
+            DUE,
+            PRUNE,
+            UPDATE,
+            SETTLE,
+        ];
         let plans = statements.map(|sql| Ok((sql, plan(connection, sql)?)));
         plans.into_iter().collect()
     };

@@ -1,0 +1,90 @@
+//! Outcomes of earlier requests.
+
+use stanchion_store::idempotency::IdempotencyKey;
+
+use super::Stock;
+use crate::command::{Action, Command, End};
+use crate::error::StockError;
+use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
+use crate::port::corrupt;
+use crate::request::check_key;
+
+impl Stock {
+    /// Reads the stored outcome of each idempotency key, without locks. A key of another request has [`Refusal::KeyReused`].
+    ///
+    /// # Errors
+    /// [`StockError::Invalid`] or [`StockError::Store`].
+    pub async fn outcomes(
+        &self,
+        keys: &[IdempotencyKey],
+    ) -> Result<Vec<Option<Outcome>>, StockError> {
+        keys.iter().try_for_each(|key| check_key(Some(key)))?;
+        // The database reads outcomes for a batch. These commands are never decided.
+        let commands = keys.iter().map(|key| Command {
+            action: Action::SetLowStock {
+                sku: String::new(),
+                threshold: 0,
+            },
+            key: Some(key.clone()),
+        });
+        let mut batch = self.engine.batch(commands.collect::<Vec<_>>());
+        batch.is_retry = true;
+        let known = self.engine.port.view(&batch).await?.known;
+        let outcome = |key: &IdempotencyKey| {
+            let scope = (&key.key, &key.caller, &key.route);
+            let first = known
+                .iter()
+                .find(|one| (&one.key.key, &one.key.caller, &one.key.route) == scope)?;
+            Some(if first.key.fingerprint == key.fingerprint {
+                first.outcome.clone()
+            } else {
+                Outcome::Refused(Refusal::KeyReused)
+            })
+        };
+        Ok(keys.iter().map(outcome).collect())
+    }
+
+    /// Returns the present state of a reservation. It is ended first if it has expired by the database's clock.
+    ///
+    /// # Errors
+    /// As for [`Stock::release`].
+    pub async fn refresh(&self, reservation: &Reservation) -> Result<Reservation, StockError> {
+        let id = reservation.id;
+        let reserved = reservation.reserved_lines().map_err(corrupt)?;
+        let action = Action::Settle {
+            id,
+            reserved,
+            end: End::Expire,
+        };
+        let batch = self.engine.batch([Command { action, key: None }]);
+        let mut view = self.engine.port.view(&batch).await?;
+        let found = view
+            .reservations
+            .pop()
+            .ok_or(Refusal::NoReservation { id })?;
+        if found.state != State::Held || view.now < found.expires_at {
+            return Ok(found);
+        }
+        // Only the lock of the rows shows whether a commit came just in time.
+        match self.settle(id, End::Expire, None, None).await {
+            Err(StockError::Refused(Refusal::Settled { reservation })) => Ok(reservation),
+            ended => ended,
+        }
+    }
+}
+
+impl TryFrom<Outcome> for Reservation {
+    type Error = StockError;
+
+    fn try_from(outcome: Outcome) -> Result<Self, StockError> {
+        super::reservation(outcome)
+    }
+}
+
+impl TryFrom<Outcome> for StockRow {
+    type Error = StockError;
+
+    fn try_from(outcome: Outcome) -> Result<Self, StockError> {
+        super::row(outcome)
+    }
+}
