@@ -27,6 +27,22 @@ groups:
           summary: Jobs of {{ $labels.queue }} became dead letters ({{ $labels.reason }})
           runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
 
+      - alert: JobsRetrying
+        expr: max by (queue) (sum by (instance, queue) (stanchion_jobs_retrying)) > 0
+        for: 30m
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: "{{ $value }} jobs of {{ $labels.queue }} wait for a retry"
+          runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-retried
+
+      - alert: JobsDeadLettersRemain
+        expr: max by (queue) (sum by (instance, queue) (stanchion_jobs_dead_letters)) > 0
+        for: 1d
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: "{{ $value }} jobs of {{ $labels.queue }} are still dead letters"
+          runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+
       - alert: JobsLeasesLost
         # increase() ignores the first value of a new counter, so the second expression covers it.
         expr: sum by (queue) (increase(stanchion_jobs_lease_losses_total{seen_by="rescuer"}[10m])) > 5 or sum by (queue) (stanchion_jobs_lease_losses_total{seen_by="rescuer"} unless stanchion_jobs_lease_losses_total{seen_by="rescuer"} offset 10m) > 5

@@ -156,3 +156,33 @@ tests:
             exp_annotations:
               summary: a wants 2 workers and none is running
               runbook_url: https://stanchion.example/handbook/jobs.html#workers-die
+
+  - name: jobs that wait for a retry raise an alert for their queue only
+    interval: 4m
+    input_series:
+      - {series: 'stanchion_jobs_retrying{instance="a", queue="mail", priority="4"}', values: '2x360'}
+      - {series: 'stanchion_jobs_retrying{instance="a", queue="pictures", priority="4"}', values: '0x360'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: JobsRetrying}
+      - eval_time: 30m
+        alertname: JobsRetrying
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, queue: mail}
+            exp_annotations:
+              summary: 2 jobs of mail wait for a retry
+              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-retried
+
+  - name: jobs that are still dead letters raise an alert for their queue only
+    interval: 4m
+    input_series:
+      - {series: 'stanchion_jobs_dead_letters{instance="a", queue="mail", priority="4"}', values: '2x360'}
+      - {series: 'stanchion_jobs_dead_letters{instance="a", queue="pictures", priority="4"}', values: '0x360'}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: JobsDeadLettersRemain}
+      - eval_time: 1d
+        alertname: JobsDeadLettersRemain
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, queue: mail}
+            exp_annotations:
+              summary: 2 jobs of mail are still dead letters
+              runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters

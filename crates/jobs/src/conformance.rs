@@ -18,8 +18,8 @@ use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_store::Store;
 
 use crate::model::{
-    Args, Claimed, Fence, JobId, JobRow, Kind, LeaseId, NewJob, Outcome, Priority, QueueName,
-    Reason, Settlement, Worker,
+    Args, Claimed, Fence, InputHash, JobId, JobRow, Kind, LeaseId, NewJob, Outcome, Priority,
+    QueueName, Reason, Settlement, Worker,
 };
 use crate::port::{Claim, Holder, Ledger, Quota, RescueRules, Rescued, Verdict};
 use crate::states::State;
@@ -78,6 +78,9 @@ macro_rules! conformance_cases {
             rescues::an_expired_lease_is_valid_until_it_is_rescued,
             rescues::a_prolonged_lease_is_not_rescued,
             rescues::a_slow_rescue_changes_nothing,
+            rescues::a_rescue_ends_only_leases_in_its_scope,
+            poison::a_job_without_named_content_shares_no_quarantine,
+            poison::a_quarantine_ends_after_its_retention,
             poison::only_inputs_of_started_jobs_are_suspected,
             poison::a_suspected_input_runs_alone_and_is_cleared,
             poison::a_suspected_input_is_cleared_by_any_end_without_a_crash,
@@ -102,12 +105,15 @@ macro_rules! conformance_cases {
             dead_letters::old_history_is_deleted_in_limited_batches,
             lists::pages_contain_every_job_once,
             lists::filters_are_exact,
+            lists::retrying_jobs_are_counted_separately_and_can_run_now,
+            lists::a_wait_does_not_include_earlier_attempts,
             lists::the_depth_counts_waiting_running_and_parked_jobs,
             lists::recent_jobs_have_their_times,
             lists::ended_jobs_are_counted_once_by_queue,
             lists::holders_are_listed_with_the_number_of_their_jobs,
             schedules::a_tick_is_fired_once_by_two_servers,
             schedules::a_tick_before_the_last_one_is_not_fired,
+            schedules::a_schedule_that_is_ahead_of_the_clock_starts_again,
         }
     };
 }
@@ -151,10 +157,13 @@ impl Subject {
         JobId(self.ids.next())
     }
 
-    /// Creates a job of kind `work` in queue `main`.
+    /// Creates a job of kind `work` in queue `main`. Its arguments name its input.
     fn work(&self, args: &str) -> NewJob {
         let args = Args::of(&args).expect("arguments");
-        NewJob::new(self.id(), kind("work"), queue("main"), args)
+        NewJob {
+            input: InputHash::of(&kind("work"), &args),
+            ..NewJob::new(self.id(), kind("work"), queue("main"), args)
+        }
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) {

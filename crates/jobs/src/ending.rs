@@ -40,6 +40,9 @@ pub(crate) enum StopReason {
     TimedOut,
 }
 
+/// Next step in the message of a dead letter with the reason `poison`.
+pub(crate) const QUARANTINE_ADVICE: &str = "to clear the quarantine, requeue this job: `stanchion jobs requeue ID` or `POST /v1/jobs/{id}/retry`";
+
 /// Longest delay that a handler can ask for.
 const MAX_DELAY: Duration = Duration::from_hours(30 * 24);
 
@@ -135,7 +138,7 @@ impl Decision<'_> {
 }
 
 fn poisoned(crashes: u32) -> Outcome {
-    let message = format!("{crashes} processes died on this input");
+    let message = format!("{crashes} processes died on this input; {QUARANTINE_ADVICE}");
     dead(Reason::Poison, message)
 }
 

@@ -131,7 +131,7 @@ fn tally(
     passed: &[Throughput],
 ) -> BTreeMap<QueueName, Load> {
     let mut loads: BTreeMap<QueueName, Load> = BTreeMap::new();
-    for figures in figures {
+    for figures in figures.iter().filter(|depth| depth.unfinished() > 0) {
         let load = loads.entry(figures.queue.clone()).or_default();
         load.backlog += figures.backlog;
         load.in_flight += figures.in_flight;
@@ -175,6 +175,8 @@ mod tests {
             scheduled: 7,
             in_flight,
             parked: 7,
+            retrying: 7,
+            dead: 7,
         }
     }
 

@@ -17,7 +17,7 @@ const MAX_LABELS: usize = 100;
 const OTHERS: &str = "(other)";
 
 /// Values of the label `call`.
-const CALLS: [&str; 13] = [
+const CALLS: [&str; 14] = [
     "claim",
     "claim_suspected",
     "depth",
@@ -28,6 +28,7 @@ const CALLS: [&str; 13] = [
     "renew",
     "requeue_skipped",
     "rescue",
+    "rewind",
     "settle",
     "start",
     "unpark",
@@ -58,13 +59,13 @@ pub(crate) fn failed(call: &'static str) {
 }
 
 /// `stanchion_jobs_claim_seconds` and `stanchion_jobs_claim_jobs`: duration of a claim and number of its jobs;
-/// `stanchion_jobs_wait_seconds`: time from `run_at` to the claim.
+/// `stanchion_jobs_wait_seconds`: time from [`Claimed::waiting_since`] to the claim.
 pub(crate) fn claimed(took: Duration, jobs: &[Claimed]) {
     histogram!("stanchion_jobs_claim_seconds").record(took);
     let count = u32::try_from(jobs.len()).unwrap_or(u32::MAX);
     histogram!("stanchion_jobs_claim_jobs").record(f64::from(count));
     for job in jobs {
-        let wait = job.claimed_at.since(job.run_at);
+        let wait = job.claimed_at.since(job.waiting_since);
         let labels = labels(&job.queue, job.priority);
         histogram!("stanchion_jobs_wait_seconds", &labels).record(wait);
     }
@@ -203,28 +204,40 @@ impl Default for QueueGauges {
     }
 }
 
-const GAUGES: [&str; 5] = [
+const GAUGES: [&str; 7] = [
     "stanchion_jobs_backlog",
     "stanchion_jobs_oldest_age_seconds",
     "stanchion_jobs_scheduled",
     "stanchion_jobs_in_flight",
     "stanchion_jobs_parked",
+    "stanchion_jobs_retrying",
+    "stanchion_jobs_dead_letters",
 ];
 
 impl QueueGauges {
     /// Sets the [`GAUGES`] by queue and priority.
     pub(crate) fn set(&mut self, depths: &[QueueDepth]) {
         let shown = std::mem::take(&mut self.shown).into_iter();
-        let mut all: HashMap<Labels, [f64; 5]> = shown.map(|key| (key, [0.0; 5])).collect();
+        let mut all: HashMap<Labels, [f64; 7]> = shown.map(|key| (key, [0.0; 7])).collect();
         for depth in depths {
             let key = (self.labels.label(&depth.queue), depth.priority);
             self.shown.insert(key.clone());
-            let [backlog, oldest_age, scheduled, in_flight, parked] = all.entry(key).or_default();
+            let [
+                backlog,
+                oldest_age,
+                scheduled,
+                in_flight,
+                parked,
+                retrying,
+                dead,
+            ] = all.entry(key).or_default();
             *backlog += depth.backlog as f64;
             *oldest_age = oldest_age.max(depth.oldest_age.as_secs_f64());
             *scheduled += depth.scheduled as f64;
             *in_flight += depth.in_flight as f64;
             *parked += depth.parked as f64;
+            *retrying += depth.retrying as f64;
+            *dead += depth.dead as f64;
         }
         for ((queue, priority), values) in all {
             let labels = [("queue", queue), ("priority", priority.to_string())];
@@ -257,6 +270,8 @@ mod tests {
             scheduled: 0,
             in_flight: 1,
             parked: 0,
+            retrying: 0,
+            dead: 0,
         }
     }
 
@@ -295,6 +310,21 @@ mod tests {
             r#"stanchion_jobs_backlog{queue="b",priority="4"} 5"#,
         ];
         shows(&recorder, &mut gauges, &[depth("b", 5)], second);
+    }
+
+    #[test]
+    fn retrying_jobs_and_dead_letters_have_their_own_gauges() {
+        let recorder = PrometheusBuilder::new().build_recorder();
+        let depth = QueueDepth {
+            retrying: 2,
+            dead: 5,
+            ..depth("a", 0)
+        };
+        let lines = [
+            r#"stanchion_jobs_retrying{queue="a",priority="4"} 2"#,
+            r#"stanchion_jobs_dead_letters{queue="a",priority="4"} 5"#,
+        ];
+        shows(&recorder, &mut gauges(), &[depth], lines);
     }
 
     #[test]

@@ -23,8 +23,8 @@ use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreE
 
 pub(crate) use ending::is_rejection;
 pub use ledger::{
-    Cancelled, Filter, Ledger, Page, Requeue, Requeued, RescueRules, Rescued, Retention,
-    RunningAttempt, Sample, Selection, SkipReason, Throughput,
+    Cancelled, Filter, Ledger, Page, Requeue, Requeued, RescueRules, RescueScope, Rescued,
+    Retention, RunningAttempt, Sample, Selection, SkipReason, Throughput,
 };
 pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, Queue, QueueDepth, Quota, Verdict};
 
@@ -34,11 +34,18 @@ pub const TOPIC: &str = "job";
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "jobs",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "leases_and_counts",
+            sql: include_str!("../migrations/sqlite/0002_leases_and_counts.sql"),
+        },
+    ],
     postgres: &[
         Migration {
             version: 1,
@@ -59,6 +66,11 @@ pub const MIGRATIONS: Migrations = Migrations {
             version: 4,
             name: "inserts",
             sql: include_str!("../migrations/postgres/0004_inserts.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "leases_and_counts",
+            sql: include_str!("../migrations/postgres/0005_leases_and_counts.sql"),
         },
     ],
 };

@@ -15,7 +15,7 @@ pub struct QueueStats {
     pub depth: QueueDepth,
     /// Number of completed jobs from which the times were taken.
     pub samples: u32,
-    /// Time from `run_at` to the start of the last attempt; `None` without samples.
+    /// Wait before the last attempt; `None` without samples.
     pub wait: Option<Quantiles>,
     /// Duration of the last attempt; `None` without samples.
     pub run: Option<Quantiles>,
@@ -85,6 +85,8 @@ fn empty(queue: &QueueName, priority: Priority) -> QueueDepth {
         scheduled: 0,
         in_flight: 0,
         parked: 0,
+        retrying: 0,
+        dead: 0,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Workers in other processes, in any language, which claim and report over a protocol of the host such as HTTP.
 
+mod queue_state;
 mod reports;
 
 use std::collections::HashMap;
@@ -22,8 +23,8 @@ use crate::model::{
 };
 use crate::observe;
 use crate::port::{Heartbeat, Holder, LeaseStatus, Ledger, RescueRules, Verdict};
-use crate::share::Shares;
 use crate::states::State;
+use queue_state::QueueState;
 use reports::{Parts, Renewal, Reports};
 
 /// Maximum number of jobs for one request.
@@ -52,6 +53,8 @@ pub struct RemoteConfig {
     pub max_waiting: usize,
     /// Time after which a waiting job counts as one priority more urgent.
     pub ageing: Duration,
+    /// Time for which suspected and parked jobs wait for a suitable worker. Afterwards other workers get them.
+    pub patience: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
     /// Queues that appear empty at present.
@@ -66,6 +69,7 @@ impl Default for RemoteConfig {
             longest_wait: Duration::from_secs(10),
             max_waiting: 256,
             ageing: Duration::from_mins(1),
+            patience: Duration::from_mins(1),
             rules: RescueRules::default(),
             paused: PausedQueues::default(),
         }
@@ -85,9 +89,11 @@ pub struct ClaimRequest {
     pub lease: Option<Duration>,
     /// Time to wait for the first job; the limit is [`RemoteConfig::longest_wait`].
     pub wait: Duration,
-    /// Whether the worker's process runs no other job. It may then get a suspected job, and no other job with it.
+    /// Whether the worker's process runs no other job. Otherwise it gets a suspected job only after
+    /// [`RemoteConfig::patience`]. No other job comes with a suspected one.
     pub alone: bool,
-    /// Kinds that the worker knows. Parked jobs of these kinds return to the queue.
+    /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is empty, parked jobs of all
+    /// kinds return once in each [`RemoteConfig::patience`].
     pub kinds: Vec<Kind>,
 }
 
@@ -103,7 +109,7 @@ struct Inner {
     ledger: Arc<dyn Ledger>,
     reports: Reports,
     config: RemoteConfig,
-    shares: Mutex<HashMap<QueueName, Arc<Mutex<Shares>>>>,
+    queues: Mutex<HashMap<QueueName, Arc<QueueState>>>,
     waiting: Semaphore,
     stop: CancellationToken,
     clock: Clock,
@@ -129,8 +135,8 @@ impl RemoteWorkers {
         let ids = Ids::new(clock.clone(), entropy);
         Self(Arc::new(Inner {
             ledger,
-            reports: Reports::new(parts),
-            shares: Mutex::default(),
+            reports: Reports::new(parts, config.lease),
+            queues: Mutex::default(),
             waiting: Semaphore::new(config.max_waiting),
             config,
             stop,
@@ -167,6 +173,8 @@ impl RemoteWorkers {
 
     /// Extends the lease and stores the progress. If the attempt has exceeded its timeout, it ends as timed out instead.
     ///
+    /// Without `lease`, the lease keeps its duration.
+    ///
     /// # Errors
     /// [`JobsError::NoJob`], [`JobsError::Lost`]; errors of the database.
     pub async fn heartbeat(
@@ -176,7 +184,6 @@ impl RemoteWorkers {
         lease: Option<Duration>,
     ) -> Result<LeaseStatus, JobsError> {
         let heartbeat = Heartbeat { fence, progress };
-        let lease = lease.unwrap_or(self.0.config.lease);
         match self.0.reports.renew(heartbeat, lease).await? {
             Renewal::Status(LeaseStatus::Lost) => Err(self.lost(fence).await),
             Renewal::Status(status) => Ok(status),
@@ -225,10 +232,7 @@ impl RemoteWorkers {
         let mut listener = inner.ledger.listen();
         let wait = request.wait.min(inner.config.longest_wait);
         let until = inner.clock.monotonic().saturating_add(wait);
-        if !request.kinds.is_empty() {
-            let (queues, kinds) = (vec![request.queue.clone()], request.kinds.clone());
-            inner.ledger.unpark(queues, kinds, MAX_UNPARKED).await?;
-        }
+        self.unpark(request).await?;
         let mut permit = None;
         loop {
             let claimed = self.claim_now(request).await?;
@@ -248,24 +252,41 @@ impl RemoteWorkers {
         }
     }
 
-    /// Claims a suspected job for a worker that runs nothing else, or otherwise jobs by their shares.
+    /// Returns parked jobs to the queue that the worker may know.
+    async fn unpark(&self, request: &ClaimRequest) -> Result<(), JobsError> {
+        let (ledger, queue) = (&self.0.ledger, &request.queue);
+        if !request.kinds.is_empty() {
+            ledger
+                .unpark(vec![queue.clone()], request.kinds.clone(), MAX_UNPARKED)
+                .await?;
+        } else if self.state(queue).begins_unpark(self.0.clock.monotonic()) {
+            // Each kind gets a part, because the jobs of one kind may be parked again each time.
+            let kinds = ledger.parked_kinds(queue.clone(), MAX_KINDS as u32).await?;
+            let part = MAX_UNPARKED / u32::try_from(kinds.len()).unwrap_or(1).max(1);
+            for kind in kinds {
+                ledger.unpark(vec![queue.clone()], vec![kind], part).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Claims a suspected job, or otherwise jobs by their shares.
     async fn claim_now(&self, request: &ClaimRequest) -> Result<Vec<Claimed>, JobsError> {
         let queues = self
             .0
             .config
             .paused
             .others(std::slice::from_ref(&request.queue));
-        if request.alone
-            && !queues.is_empty()
+        if !queues.is_empty()
             && let Some(suspected) = self.claim_suspected(request).await?
         {
             return Ok(vec![suspected]);
         }
-        let shares = self.shares(&request.queue);
+        let state = self.state(&request.queue);
         let claims = Claims {
             ledger: &*self.0.ledger,
             clock: &self.0.clock,
-            shares: &shares,
+            shares: &state.shares,
             queues: &queues,
         };
         let (most, mut claimed) = (request.most.min(MAX_CLAIM), Vec::new());
@@ -282,7 +303,10 @@ impl RemoteWorkers {
     async fn claim_suspected(&self, request: &ClaimRequest) -> Result<Option<Claimed>, JobsError> {
         let ledger = &self.0.ledger;
         let queues = vec![request.queue.clone()];
-        if !ledger.has_suspected(queues.clone()).await? {
+        let is_waiting = ledger.has_suspected(queues.clone()).await?;
+        let state = self.state(&request.queue);
+        let is_overdue = state.is_suspected_overdue(is_waiting, self.0.clock.monotonic());
+        if !(is_overdue || is_waiting && request.alone) {
             return Ok(None);
         }
         for _ in 0..MAX_SUSPECTED {
@@ -333,16 +357,14 @@ impl RemoteWorkers {
         }
     }
 
-    fn shares(&self, queue: &QueueName) -> Arc<Mutex<Shares>> {
-        let mut all = self.0.shares.lock().unwrap_or_else(PoisonError::into_inner);
+    fn state(&self, queue: &QueueName) -> Arc<QueueState> {
+        let mut all = self.0.queues.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() >= MAX_QUEUES && !all.contains_key(queue) {
             let removed = all.keys().next().cloned();
             removed.and_then(|removed| all.remove(&removed));
         }
-        let new = || {
-            let shares = Shares::new(std::slice::from_ref(queue), self.0.config.ageing);
-            Arc::new(Mutex::new(shares))
-        };
+        let now = self.0.clock.monotonic();
+        let new = || Arc::new(QueueState::new(queue, &self.0.config, now));
         Arc::clone(all.entry(queue.clone()).or_insert_with(new))
     }
 

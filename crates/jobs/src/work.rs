@@ -34,7 +34,8 @@ pub trait Job: Send + Sync + 'static {
         Weight::default()
     }
 
-    /// Hash of the input, such as the hash of a file. The default is the hash of kind and arguments.
+    /// Hash of the input, such as the hash of a file. Jobs with the same hash are quarantined together. By default a
+    /// quarantine affects one job only.
     #[must_use]
     fn input(_args: &Self::Args) -> Option<InputHash> {
         None

@@ -63,7 +63,10 @@ pub(super) async fn dead_letters_are_requeued_by_filter_within_a_limit(subject: 
 
 pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: Subject) {
     let args = Args::parse(r#"{"size": 1, "name": "x"}"#).expect("JSON");
-    let job = NewJob::new(subject.id(), kind("work"), queue("main"), args);
+    let job = NewJob {
+        input: InputHash::of(&kind("work"), &args),
+        ..NewJob::new(subject.id(), kind("work"), queue("main"), args)
+    };
     let id = subject.dead_letter(job, Reason::Timeout).await;
     let edit = Args::parse(r#"{"size": 2, "name": null}"#).expect("JSON");
     let requeue = Requeue {
@@ -173,6 +176,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     subject.port.cancel(cancelled).await.expect("cancelled");
     let waiting = subject.enqueue_one("waiting").await;
     let young = Retention {
+        suspected: LONG,
         done: LONG,
         dead: LONG,
     };
@@ -180,6 +184,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     let now = subject.port.now().await.expect("a clock");
     subject.wait_past(now).await;
     let old = Retention {
+        suspected: LONG,
         done: Duration::ZERO,
         dead: LONG,
     };
@@ -194,6 +199,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     assert_eq!(subject.state(letter).await, State::Dead);
     assert_eq!(subject.state(waiting).await, State::Waiting);
     let old = Retention {
+        suspected: LONG,
         done: LONG,
         dead: Duration::ZERO,
     };

@@ -129,6 +129,8 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         scheduled,
         in_flight,
         parked,
+        retrying: 0,
+        dead: u64::from(queue_name == "main"),
     };
     let found = subject.port.depth(100).await.expect("an answer");
     let expected = [
@@ -261,4 +263,49 @@ pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Su
         subject.end(claimed.fence, Outcome::Completed).await;
     }
     assert_eq!(names(holders().await), expected[..1]);
+}
+
+pub(super) async fn retrying_jobs_are_counted_separately_and_can_run_now(subject: Subject) {
+    let failed = subject.enqueue_one("failed").await;
+    let claimed = subject.claim_one().await;
+    assert!(!subject.port.run_now(failed).await.expect("an answer"));
+    subject.end(claimed.fence, super::retry(LONG)).await;
+    let later = NewJob {
+        run_at: RunAt::After(LONG),
+        ..subject.work("later")
+    };
+    let ids = [failed, later.id];
+    subject.enqueue(vec![later]).await;
+    for count_to in [1, 100] {
+        let depth = &subject.port.depth(count_to).await.expect("an answer")[0];
+        assert_eq!((depth.backlog, depth.scheduled, depth.retrying), (0, 1, 1));
+    }
+    let queues = vec![(queue("main"), claimed.priority)];
+    assert_eq!(subject.port.rewind(queues, 9).await.expect("an answer"), 0);
+    for id in ids {
+        assert!(subject.other.run_now(id).await.expect("an answer"));
+        let claimed = subject.claim_one().await;
+        assert_eq!(claimed.fence.job, id);
+        subject.end(claimed.fence, dead(Reason::Error)).await;
+    }
+    let depth = &subject.port.depth(100).await.expect("an answer")[0];
+    assert_eq!((depth.unfinished(), depth.dead), (0, 2));
+}
+
+pub(super) async fn a_wait_does_not_include_earlier_attempts(subject: Subject) {
+    subject.enqueue_one("a").await;
+    let first = subject.claim_one().await;
+    let ran_until = first.claimed_at.saturating_add(Duration::from_millis(20));
+    // SQLite rounds the end of an attempt to milliseconds.
+    subject
+        .wait_past(ran_until.saturating_add(Duration::from_millis(2)))
+        .await;
+    subject.end(first.fence, Outcome::GiveBack).await;
+    let age = subject.port.depth(9).await.expect("an answer")[0].oldest_age;
+    assert!(age <= subject.port.now().await.expect("a clock").since(ran_until));
+    let second = subject.claim_one().await;
+    assert!(second.waiting_since >= ran_until);
+    subject.end(second.fence, Outcome::Completed).await;
+    let recent = subject.port.recent(1).await.expect("samples");
+    assert_eq!(recent[0].run_at, second.waiting_since);
 }

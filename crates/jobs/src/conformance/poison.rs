@@ -1,10 +1,27 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead, ids, queue};
-use crate::model::{Claimed, Outcome, Reason};
+use crate::model::{Claimed, NewJob, Outcome, Reason};
+use crate::port::Retention;
 use crate::states::State;
 
 impl Subject {
+    /// Enqueues a job and lets two processes die on it.
+    async fn quarantine(&self, job: NewJob) {
+        let id = job.id;
+        self.enqueue(vec![job]).await;
+        self.crash(&[self.claim_for(SHORT).await]).await;
+        let alone = self
+            .claim_suspected(SHORT)
+            .await
+            .expect("the suspected job");
+        self.start(&alone).await;
+        self.crash(&[alone]).await;
+        let letter = self.job(id).await;
+        assert_eq!(letter.reason, Some(Reason::Poison));
+        assert!(letter.message.expect("a message").contains("jobs requeue"));
+    }
+
     /// Simulates the death of a process: the leases expire and are rescued.
     async fn crash(&self, claimed: &[Claimed]) {
         for one in claimed {
@@ -261,4 +278,30 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
         .await
         .expect("the suspected job");
     assert!(!has_suspected().await);
+}
+
+pub(super) async fn a_job_without_named_content_shares_no_quarantine(subject: Subject) {
+    let nightly = || {
+        let job = subject.work("nightly");
+        NewJob::new(job.id, job.kind, job.queue, job.args)
+    };
+    let first = nightly();
+    subject.quarantine(first.clone()).await;
+    subject
+        .enqueue(vec![nightly(), first.with_id(subject.id())])
+        .await;
+    assert_eq!(subject.claim(9, LONG).await.len(), 2);
+}
+
+pub(super) async fn a_quarantine_ends_after_its_retention(subject: Subject) {
+    subject.quarantine(subject.work("picture")).await;
+    for (suspected, claimed) in [(LONG, 0), (Duration::ZERO, 1)] {
+        let keep = Retention {
+            suspected,
+            ..Retention::default()
+        };
+        subject.port.prune(keep, 9).await.expect("an answer");
+        subject.enqueue_one("picture").await;
+        assert_eq!(subject.claim(9, LONG).await.len(), claimed);
+    }
 }

@@ -2,9 +2,9 @@ use std::time::Duration;
 
 use crate::error::JobsError;
 
-use super::{LONG, SHORT, Subject, ids};
+use super::{LONG, SHORT, Subject, ids, queue};
 use crate::model::{NewJob, Outcome, Policy, Reason};
-use crate::port::{Heartbeat, LeaseStatus, RescueRules};
+use crate::port::{Heartbeat, LeaseStatus, RescueRules, RescueScope};
 use crate::states::State;
 
 pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: Subject) {
@@ -146,4 +146,23 @@ pub(super) async fn a_slow_rescue_changes_nothing(subject: Subject) {
     let late = subject.port.rescue(hasty, 10).await;
     assert!(matches!(late, Err(JobsError::SlowRescue)), "{late:?}");
     assert_eq!(subject.rescue().await.len(), 1);
+}
+
+pub(super) async fn a_rescue_ends_only_leases_in_its_scope(subject: Subject) {
+    subject.enqueue_one("a").await;
+    let claimed = subject.claim_for(SHORT).await;
+    subject.wait_for_expiry(&claimed).await;
+    let rescue = async |name, uptime| {
+        let scope = RescueScope {
+            queues: Some(vec![queue(name)]),
+            uptime,
+        };
+        // A new ledger searches from the start.
+        let port = subject.port.reopen(LONG).await.expect("a ledger");
+        let rescued = port.rescue_within(scope, RescueRules::default(), 9).await;
+        rescued.expect("an answer").len()
+    };
+    assert_eq!(rescue("main", Duration::ZERO).await, 0);
+    assert_eq!(rescue("main2", LONG).await, 0);
+    assert_eq!(rescue("main", SHORT).await, 1);
 }

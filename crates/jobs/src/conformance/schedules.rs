@@ -46,3 +46,19 @@ pub(super) async fn a_tick_before_the_last_one_is_not_fired(subject: Subject) {
     assert!(fire("a", 201).await);
     assert_eq!(subject.claim(99, LONG).await.len(), 3);
 }
+
+pub(super) async fn a_schedule_that_is_ahead_of_the_clock_starts_again(subject: Subject) {
+    let now = subject.port.now().await.expect("a clock");
+    let fire = async |after| {
+        let fired = subject
+            .port
+            .fire("a", now.saturating_add(after), subject.work("tick"));
+        fired.await.expect("an answer").is_some()
+    };
+    assert!(fire(2 * LONG).await);
+    assert_eq!(
+        subject.other.last_fired("a", now).await.expect("an answer"),
+        now
+    );
+    assert!(fire(LONG).await);
+}

@@ -1,14 +1,18 @@
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::value::{RawValue, to_raw_value};
 
-use super::Kind;
+use super::{JobId, Kind};
 use crate::error::Invalid;
 
 /// Maximum size of a job's arguments in bytes. Put larger data into the object store and its key into the arguments.
 pub const MAX_ARGS_BYTES: usize = 64 * 1024;
+/// Maximum nesting of objects in a patch.
+const MAX_PATCH_DEPTH: u32 = 128;
 
 /// Arguments of a job: JSON text of at most [`MAX_ARGS_BYTES`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +38,28 @@ impl Args {
         let parsed: Result<IgnoredAny, _> = serde_json::from_str(&args.0);
         parsed.map_err(|error| Invalid::Args(error.to_string()))?;
         Ok(args)
+    }
+
+    /// Takes JSON without the white space between its tokens. Numbers keep all their digits.
+    ///
+    /// # Errors
+    /// [`Invalid::ArgsTooLarge`].
+    pub fn compact(json: &RawValue) -> Result<Self, Invalid> {
+        let (mut in_string, mut is_escaped) = (false, false);
+        let mut text = json.get().to_owned();
+        text.retain(|character| {
+            in_string ^= character == '"' && !is_escaped;
+            is_escaped = character == '\\' && !is_escaped;
+            in_string || !character.is_ascii_whitespace()
+        });
+        Self::bounded(text)
+    }
+
+    /// Applies a JSON Merge Patch (RFC 7396). Numbers keep all their digits.
+    pub(crate) fn patched(&self, patch: &Self) -> Result<Self, Invalid> {
+        let merged =
+            serde_json::from_str(&patch.0).and_then(|patch| merge(&self.0, patch, MAX_PATCH_DEPTH));
+        Self::compact(&merged.map_err(|error| Invalid::Args(error.to_string()))?)
     }
 
     fn bounded(text: String) -> Result<Self, Invalid> {
@@ -64,14 +90,42 @@ impl Args {
     }
 }
 
+/// Merges texts, because `serde_json::Value` rounds numbers to 64 bits.
+fn merge(target: &str, patch: &RawValue, depth: u32) -> serde_json::Result<Box<RawValue>> {
+    if !patch.get().starts_with('{') {
+        return Ok(patch.to_owned());
+    }
+    if depth == 0 {
+        return Err(serde::de::Error::custom("the patch is nested too deeply"));
+    }
+    let mut members: BTreeMap<String, Box<RawValue>> = BTreeMap::new();
+    if target.trim_start().starts_with('{') {
+        members = serde_json::from_str(target)?;
+    }
+    let changes: BTreeMap<String, &RawValue> = serde_json::from_str(patch.get())?;
+    for (name, change) in changes {
+        let old = members.remove(&name).unwrap_or_default();
+        if change.get() != "null" {
+            members.insert(name, merge(old.get(), change, depth - 1)?);
+        }
+    }
+    to_raw_value(&members)
+}
+
 /// Hash of a job's input. Jobs with the same hash are expected to crash for the same reason.
 ///
-/// The default is the hash of kind and arguments. A job that processes a file should use the hash of the file.
+/// By default each job has its own hash. A job that processes a file should use the hash of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct InputHash(pub [u8; 32]);
 
 impl InputHash {
-    /// Hashes a kind with its arguments.
+    /// Returns the hash that belongs to one job only.
+    #[must_use]
+    pub fn of_job(id: JobId) -> Self {
+        Self(*blake3::hash(id.0.as_bytes()).as_bytes())
+    }
+
+    /// Hashes a kind with its arguments, for jobs whose arguments are their whole input.
     #[must_use]
     pub fn of(kind: &Kind, args: &Args) -> Self {
         Self(kind.hash_with(args.as_str().as_bytes()))
@@ -90,5 +144,30 @@ impl FromStr for InputHash {
     /// Parses 64 hexadecimal digits.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Ok(Self(*blake3::Hash::from_hex(text)?.as_bytes()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_patch_changes_only_its_members() {
+        for (args, patch, expected) in [
+            (r#"{"a":1.10,"b":2}"#, r#"{"b": null}"#, r#"{"a":1.10}"#),
+            (
+                r#"{"a":{"b":1}}"#,
+                r#"{"a":{"c":1e2}}"#,
+                r#"{"a":{"b":1,"c":1e2}}"#,
+            ),
+            ("[1]", r#"{"a":{"b":null}}"#, r#"{"a":{}}"#),
+            ("{}", r#" [ "a \" b\\" , null ]"#, r#"["a \" b\\",null]"#),
+        ] {
+            let [args, patch] = [args, patch].map(|text| Args::parse(text).unwrap());
+            assert_eq!(args.patched(&patch).unwrap().as_str(), expected);
+        }
+        let deep = format!("{}1{}", r#"{"a":"#.repeat(200), "}".repeat(200));
+        let deep = Args::parse(&deep).unwrap();
+        assert!(deep.patched(&deep).is_err());
     }
 }

@@ -42,6 +42,8 @@ pub struct Claimed {
     pub created_at: Timestamp,
     /// Time from which the job could be claimed.
     pub run_at: Timestamp,
+    /// Start of the wait for this attempt: `run_at`, or the end of the previous attempt if that is later.
+    pub waiting_since: Timestamp,
     /// Time of the claim by the database clock.
     pub claimed_at: Timestamp,
 }
@@ -71,6 +73,7 @@ impl Claimed {
             traceparent: None,
             created_at: Timestamp::default(),
             run_at: Timestamp::default(),
+            waiting_since: Timestamp::default(),
             claimed_at: Timestamp::default(),
         }
     }

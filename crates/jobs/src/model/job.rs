@@ -40,7 +40,7 @@ impl NewJob {
     pub fn new(id: JobId, kind: Kind, queue: QueueName, args: Args) -> Self {
         Self {
             id,
-            input: InputHash::of(&kind, &args),
+            input: InputHash::of_job(id),
             kind,
             queue,
             priority: Priority::NORMAL,
@@ -50,6 +50,16 @@ impl NewJob {
             unique: None,
             traceparent: None,
         }
+    }
+
+    /// Copies the job with another id. The copy shares the input only if that is named content.
+    #[must_use]
+    pub fn with_id(&self, id: JobId) -> Self {
+        let mut copy = Self { id, ..self.clone() };
+        if self.input == InputHash::of_job(self.id) {
+            copy.input = InputHash::of_job(id);
+        }
+        copy
     }
 
     /// Checks the bounds of `policy` and `run_at`.
@@ -236,4 +246,13 @@ pub struct JobRow {
     pub message: Option<String>,
     /// Attempts that did not complete the job, the oldest first; at most [`super::MAX_ATTEMPTS_KEPT`].
     pub attempts: Vec<Attempt>,
+}
+
+impl JobRow {
+    /// Returns the reason of the job's end, or otherwise that of its last unsuccessful attempt.
+    #[must_use]
+    pub fn last_reason(&self) -> Option<Reason> {
+        self.reason
+            .or(self.attempts.last().map(|attempt| attempt.reason))
+    }
 }

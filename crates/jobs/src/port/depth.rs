@@ -7,7 +7,8 @@ use crate::model::{Priority, QueueName};
 /// Number of jobs of a queue and priority in one state.
 #[derive(Clone, Debug)]
 pub(crate) struct Count {
-    /// `ready`, `scheduled`, `running` or `parked`.
+    /// `ready`, `scheduled`, `retrying`, `running`, `parked` or `dead`. `scheduled` includes `retrying`, so that an index
+    /// alone can count it. Both are therefore counted up to twice the limit.
     pub(crate) state: String,
     pub(crate) queue: QueueName,
     pub(crate) priority: Priority,
@@ -30,6 +31,8 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
             scheduled: 0,
             in_flight: 0,
             parked: 0,
+            retrying: 0,
+            dead: 0,
         });
         let jobs = count.jobs.unsigned_abs();
         match count.state.as_str() {
@@ -39,11 +42,17 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
                 let age = Duration::from_micros(u64::try_from(age_us).unwrap_or_default());
                 depth.oldest_age = depth.oldest_age.max(age);
             }
-            "scheduled" => depth.scheduled = (depth.scheduled + jobs).min(limit),
+            "scheduled" => depth.scheduled += jobs,
+            "retrying" => depth.retrying += jobs,
+            "dead" => depth.dead += jobs,
             "running" => depth.in_flight += jobs,
             _ => depth.parked = (depth.parked + jobs).min(limit),
         }
     }
-    let is_used = |one: &QueueDepth| one.backlog + one.scheduled + one.in_flight + one.parked > 0;
+    for depth in merged.values_mut() {
+        depth.scheduled = depth.scheduled.saturating_sub(depth.retrying).min(limit);
+        depth.retrying = depth.retrying.min(limit);
+    }
+    let is_used = |one: &QueueDepth| one.unfinished() + one.dead > 0;
     merged.into_values().filter(is_used).collect()
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 
 use super::{Verdict, corrupt};
+use crate::ending::QUARANTINE_ADVICE;
 use crate::model::{Fence, Outcome, Reason, Settlement, UniqueScope, message};
 use crate::rescue::Rescue;
 use crate::states::State;
@@ -91,7 +92,10 @@ impl Ending {
             is_failure: false,
             is_lost: true,
             reason: Some(rescue.reason.unwrap_or(Reason::LostLease)),
-            message: Some("the lease ran out".to_owned()),
+            message: Some(match rescue.reason {
+                Some(Reason::Poison) => format!("the lease ran out again; {QUARANTINE_ADVICE}"),
+                _ => "the lease ran out".to_owned(),
+            }),
             is_crash: rescue.suspected,
             crash_counts: rescue.is_crash,
             clears_input: false,

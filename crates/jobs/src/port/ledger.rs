@@ -13,6 +13,9 @@ use crate::model::{
 };
 use crate::states::State;
 
+/// Lead of a stored time that [`Ledger::rewind`] tolerates.
+pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
+
 /// A queue whose jobs are rows of a database: they can be listed, cancelled, requeued and changed in the caller's
 /// transaction.
 ///
@@ -64,7 +67,34 @@ pub trait Ledger: Queue {
     ///
     /// # Errors
     /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::patience`]. Nothing was changed then.
-    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError>;
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError>;
+
+    /// Ends expired leases of all queues and durations, as [`Ledger::rescue_within`] does.
+    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError> {
+        self.rescue_within(RescueScope::default(), rules, limit)
+            .await
+    }
+
+    /// Corrects jobs that were changed while the clock was more than ten seconds ahead, and returns their number.
+    ///
+    /// Up to `limit` leases start again. Among the next `limit` jobs of each queue and priority, retries and jobs without a delay
+    /// become due.
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError>;
+
+    /// Makes a waiting job due. Returns `false` if the job is missing or in another state.
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError>;
+
+    /// Lists up to `limit` kinds of the parked jobs of a queue.
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError>;
 
     /// Extends up to `limit` expired leases until `lease` from now, and returns their number. Use it after an outage, in which
     /// no worker could renew its leases.
@@ -120,7 +150,7 @@ pub trait Ledger: Queue {
     async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError>;
 
     /// Deletes up to `limit` ended jobs that are older than their retention, and returns their number. Also deletes suspected
-    /// inputs without a crash within the retention of dead letters.
+    /// inputs without a crash within [`Retention::suspected`].
     async fn prune(&self, keep: Retention, limit: u32) -> Result<u64, StoreError>;
 
     /// Enqueues the job of a schedule for a tick. Returns `None` if any server has fired that tick or a later one.
@@ -132,6 +162,7 @@ pub trait Ledger: Queue {
     ) -> Result<Option<Enqueued>, StoreError>;
 
     /// The last fired tick of a schedule. A new schedule starts at `begin` for all servers, so that only later ticks are due.
+    /// So does a schedule whose last tick is more than a minute ahead of the clock.
     async fn last_fired(&self, schedule: &str, begin: Timestamp) -> Result<Timestamp, StoreError>;
 
     /// The time by the database's clock.
@@ -155,6 +186,8 @@ pub struct RunningAttempt {
     pub created_at: Timestamp,
     /// Start of the attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,
+    /// Duration of the lease; `None` if an older server granted it.
+    pub lease: Option<Duration>,
 }
 
 /// Limits for the rescue of jobs, in addition to the policy of each job.
@@ -179,6 +212,24 @@ impl Default for RescueRules {
         Self {
             crashes_to_quarantine: 2,
             patience: Duration::MAX,
+        }
+    }
+}
+
+/// Expired leases that a rescue may end. The default is all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RescueScope {
+    /// Queues of the jobs; `None` for all.
+    pub queues: Option<Vec<QueueName>>,
+    /// Time since the last outage. Longer leases stay, because the next heartbeat of their holders may not be due yet.
+    pub uptime: Duration,
+}
+
+impl Default for RescueScope {
+    fn default() -> Self {
+        Self {
+            queues: None,
+            uptime: Duration::MAX,
         }
     }
 }
@@ -259,7 +310,7 @@ pub struct Sample {
     pub priority: Priority,
     /// Time of the enqueue.
     pub created_at: Timestamp,
-    /// Time at which the last attempt was due.
+    /// Time at which the last attempt was due, but not before the end of the previous one.
     pub run_at: Timestamp,
     /// Start of the last attempt.
     pub started_at: Option<Timestamp>,
@@ -310,8 +361,10 @@ pub enum SkipReason {
 pub struct Retention {
     /// Retention of completed and cancelled jobs.
     pub done: Duration,
-    /// Retention of dead letters and suspected inputs.
+    /// Retention of dead letters.
     pub dead: Duration,
+    /// Time after its last crash for which an input stays suspected or quarantined.
+    pub suspected: Duration,
 }
 
 impl Retention {
@@ -330,6 +383,7 @@ impl Default for Retention {
         Self {
             done: Duration::from_hours(24),
             dead: Duration::from_hours(30 * 24),
+            suspected: Duration::from_hours(24),
         }
     }
 }

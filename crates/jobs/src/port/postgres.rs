@@ -4,6 +4,7 @@ mod enqueue;
 mod prune;
 mod read;
 mod requeue;
+mod reschedule;
 mod row;
 mod scan_ranges;
 mod settle;
@@ -21,8 +22,8 @@ use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Tx, TxK
 use super::ending::needs_hint;
 use super::{
     Cancelled, Claim, Filter, Heartbeat, Holder, LeaseStatus, Ledger, Page, Queue, QueueDepth,
-    Requeue, Requeued, RescueRules, Rescued, Retention, RunningAttempt, Sample, Throughput,
-    Verdict, foreign_transaction,
+    Requeue, Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample,
+    Throughput, Verdict, foreign_transaction,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -239,14 +240,20 @@ impl Ledger for PostgresJobs {
         .await
     }
 
-    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError> {
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError> {
         let clock = self.store.clock();
         let began = clock.monotonic();
         let run = |starts: Vec<Position>| {
             self.commit("jobs_rescue", async move {
                 let mut tx = self.postgres.begin().await?;
                 let from = start_time(&starts);
-                let (searched_at, lost) = settle::expired(&mut tx, rules, from, limit).await?;
+                let (searched_at, lost) =
+                    settle::expired(&mut tx, &scope, rules, from, limit).await?;
                 if !rules.is_in_time(began, clock.monotonic()) {
                     // A dropped transaction would keep its locks for a moment, and the next rescue would skip the jobs.
                     tx.rollback().await?;
@@ -266,6 +273,36 @@ impl Ledger for PostgresJobs {
         let rescued = rescued.ok_or(JobsError::SlowRescue)?;
         self.hint_if(!rescued.is_empty());
         Ok(rescued)
+    }
+
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let now = self.now().await?;
+        self.ranges.rewind(now);
+        let rewind = async |mut connection: Connection| {
+            reschedule::rewind(&mut connection, now, &queues, limit).await
+        };
+        let rewound = self.write("jobs_rewind", rewind).await?;
+        self.hint_if(rewound > 0);
+        Ok(rewound)
+    }
+
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
+        let run_now =
+            async |mut connection: Connection| reschedule::run_now(&mut connection, id).await;
+        let is_due = self.write("jobs_run_now", run_now).await?;
+        self.hint_if(is_due);
+        Ok(is_due)
+    }
+
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError> {
+        self.read("jobs_parked_kinds", async |mut connection| {
+            reschedule::parked_kinds(&mut connection, &queue, limit).await
+        })
+        .await
     }
 
     async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError> {

@@ -58,7 +58,7 @@ pub trait Queue: Send + Sync + fmt::Debug {
     /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had started.
     async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError>;
 
-    /// Number of jobs by queue and priority. Queues without waiting, parked or running jobs are omitted. Waiting and parked
+    /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are omitted. All but running
     /// jobs are counted up to `count_to`.
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError>;
 }
@@ -136,12 +136,24 @@ pub struct QueueDepth {
     pub priority: Priority,
     /// Jobs that are due, counted up to the limit of the call.
     pub backlog: u64,
-    /// Time since the oldest job of the backlog became due.
+    /// Longest wait in the backlog, without the time of earlier attempts.
     pub oldest_age: Duration,
-    /// Jobs that become due later, counted up to the limit of the call.
+    /// Jobs without a failure that become due later, counted up to the limit of the call.
     pub scheduled: u64,
     /// Jobs that workers hold.
     pub in_flight: u64,
     /// Parked jobs, counted up to the limit of the call.
     pub parked: u64,
+    /// Jobs that have failed and become due later, counted up to the limit of the call.
+    pub retrying: u64,
+    /// Dead letters, counted up to the limit of the call.
+    pub dead: u64,
+}
+
+impl QueueDepth {
+    /// Returns the number of jobs that have not ended.
+    #[must_use]
+    pub fn unfinished(&self) -> u64 {
+        self.backlog + self.scheduled + self.retrying + self.in_flight + self.parked
+    }
 }

@@ -1,6 +1,5 @@
 use std::collections::HashMap;
 
-use serde_json::Value;
 use stanchion_store::StoreError;
 
 use super::{Requeue, Requeued, SkipReason, corrupt};
@@ -61,7 +60,7 @@ pub(crate) fn plan(
 fn edit(letter: &DeadLetter, patch: Option<&Args>) -> Result<Option<RequeuedLetter>, StoreError> {
     let args = match patch {
         None => letter.args.clone(),
-        Some(patch) => match merge(&letter.args, patch) {
+        Some(patch) => match letter.args.patched(patch) {
             Ok(args) => args,
             Err(Invalid::ArgsTooLarge { .. }) => return Ok(None),
             Err(error) => return Err(corrupt(error)),
@@ -77,14 +76,4 @@ fn edit(letter: &DeadLetter, patch: Option<&Args>) -> Result<Option<RequeuedLett
         },
         args,
     }))
-}
-
-fn merge(args: &Args, patch: &Args) -> Result<Args, Invalid> {
-    let read = |args: &Args| -> Result<Value, Invalid> {
-        args.read()
-            .map_err(|error| Invalid::Args(error.to_string()))
-    };
-    let mut value = read(args)?;
-    json_patch::merge(&mut value, &read(patch)?);
-    Args::of(&value)
 }

@@ -2,6 +2,7 @@ mod claim;
 mod enqueue;
 mod history;
 mod read;
+mod reschedule;
 mod row;
 mod settle;
 #[cfg(test)]
@@ -18,12 +19,13 @@ use stanchion_store::{Listener, Sqlite, Store, StoreError, Tx, TxKind};
 use super::ending::needs_hint;
 use super::{
     Cancelled, Claim, Filter, Heartbeat, Holder, LeaseStatus, Ledger, Page, Queue, QueueDepth,
-    Requeue, Requeued, RescueRules, Rescued, Retention, RunningAttempt, Sample, Throughput,
-    Verdict, foreign_transaction,
+    Requeue, Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample,
+    Throughput, Verdict, foreign_transaction,
 };
 use crate::error::JobsError;
 use crate::model::{
-    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, QueueName, RunAt, Settlement, Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
+    Worker,
 };
 
 const FIRE: &str = include_str!("sqlite/fire.sql");
@@ -108,7 +110,7 @@ impl Queue for SqliteJobs {
         lease: Duration,
     ) -> Result<Vec<LeaseStatus>, StoreError> {
         self.write("jobs_renew", move |connection, now| {
-            claim::renew(connection, now.saturating_add(lease), &heartbeats)
+            claim::renew(connection, now, lease, &heartbeats)
         })
         .await
     }
@@ -191,18 +193,48 @@ impl Ledger for SqliteJobs {
             .await
     }
 
-    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError> {
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError> {
         let (clock, began) = (self.clock.clone(), self.clock.monotonic());
         let rescue = move |connection: &Connection, now| {
             if !rules.is_in_time(began, clock.monotonic()) {
                 return Ok(None);
             }
-            settle::rescue(connection, now, rules, limit).map(Some)
+            settle::rescue(connection, now, &scope, rules, limit).map(Some)
         };
         let rescued = self.write("jobs_rescue", rescue).await?;
         let rescued = rescued.ok_or(JobsError::SlowRescue)?;
         self.hint_if(!rescued.is_empty());
         Ok(rescued)
+    }
+
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let rewind =
+            move |connection: &Connection, now| reschedule::rewind(connection, now, &queues, limit);
+        let rewound = self.write("jobs_rewind", rewind).await?;
+        self.hint_if(rewound > 0);
+        Ok(rewound)
+    }
+
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
+        let run_now = move |connection: &Connection, now| reschedule::run_now(connection, now, id);
+        let is_due = self.write("jobs_run_now", run_now).await?;
+        self.hint_if(is_due);
+        Ok(is_due)
+    }
+
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError> {
+        let read =
+            move |connection: &Connection| reschedule::parked_kinds(connection, &queue, limit);
+        self.sqlite.read("jobs_parked_kinds", read).await
     }
 
     async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError> {
@@ -304,9 +336,12 @@ impl Ledger for SqliteJobs {
 
     async fn last_fired(&self, schedule: &str, begin: Timestamp) -> Result<Timestamp, StoreError> {
         let schedule = schedule.to_owned();
-        let last_fired = move |connection: &Connection, _| {
+        let last_fired = move |connection: &Connection, now: Timestamp| {
             let mut fired = connection.prepare_cached(FIRED)?;
-            let fired = fired.query_row((&schedule, begin.as_micros()), |row| row.get(0))?;
+            let fired = fired
+                .query_row((&schedule, begin.as_micros(), now.as_micros()), |row| {
+                    row.get(0)
+                })?;
             Ok(Timestamp::from_micros(fired))
         };
         self.write("jobs_last_fired", last_fired).await

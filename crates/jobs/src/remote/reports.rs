@@ -23,7 +23,7 @@ const MAX_REPEATED: usize = 8;
 #[derive(Debug)]
 pub(super) struct Reports {
     ends: Batcher<(Fence, AttemptEnd), Result<Verdict, StoreError>>,
-    heartbeats: Batcher<(Heartbeat, Duration), Result<Renewal, StoreError>>,
+    heartbeats: Batcher<(Heartbeat, Option<Duration>), Result<Renewal, StoreError>>,
 }
 
 /// Result of a heartbeat.
@@ -44,12 +44,12 @@ pub(super) struct Parts {
 }
 
 impl Reports {
-    pub(super) fn new(parts: Parts) -> Self {
+    pub(super) fn new(parts: Parts, default_lease: Duration) -> Self {
         let ledger = Arc::clone(&parts.ledger);
         Self {
             ends: Batcher::new(FULL_BATCH, move |ends| end_all(parts.clone(), ends)),
             heartbeats: Batcher::new(FULL_BATCH, move |heartbeats| {
-                renew_all(Arc::clone(&ledger), heartbeats)
+                renew_all(Arc::clone(&ledger), default_lease, heartbeats)
             }),
         }
     }
@@ -64,11 +64,11 @@ impl Reports {
         results.unwrap_or_else(|| vec![Err(interrupted()); count])
     }
 
-    /// Renews a lease until `lease` from now.
+    /// Renews a lease until `lease` from now, or by its own duration.
     pub(super) async fn renew(
         &self,
         heartbeat: Heartbeat,
-        lease: Duration,
+        lease: Option<Duration>,
     ) -> Result<Renewal, StoreError> {
         let results = self.heartbeats.call(vec![(heartbeat, lease)]).await;
         let result = results.and_then(|mut results| results.pop());
@@ -125,7 +125,8 @@ async fn end_all(parts: Parts, ends: Vec<(Fence, AttemptEnd)>) -> Vec<Result<Ver
 
 async fn renew_all(
     ledger: Arc<dyn Ledger>,
-    heartbeats: Vec<(Heartbeat, Duration)>,
+    default_lease: Duration,
+    heartbeats: Vec<(Heartbeat, Option<Duration>)>,
 ) -> Vec<Result<Renewal, StoreError>> {
     let count = heartbeats.len();
     let fences = heartbeats.iter().map(|(heartbeat, _)| heartbeat.fence);
@@ -150,6 +151,8 @@ async fn renew_all(
     let mut by_lease: BTreeMap<Duration, (Vec<usize>, Vec<Heartbeat>)> = BTreeMap::new();
     for (at, (heartbeat, lease)) in heartbeats.into_iter().enumerate() {
         if !has_timed_out(heartbeat.fence) {
+            let own = running.get(&heartbeat.fence).and_then(|one| one.lease);
+            let lease = lease.or(own).unwrap_or(default_lease);
             let (places, heartbeats) = by_lease.entry(lease).or_default();
             places.push(at);
             heartbeats.push(heartbeat);

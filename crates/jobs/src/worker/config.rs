@@ -40,6 +40,9 @@ pub struct WorkerConfig {
     pub ageing: Duration,
     /// Rules for jobs whose lease has expired.
     pub rules: RescueRules,
+    /// Whether the worker also ends expired leases of other queues. Switch it off if their workers send heartbeats to another
+    /// process, because this one cannot notice an outage of that process.
+    pub rescues_all_queues: bool,
     /// Time for which ended jobs are kept.
     pub retention: Retention,
     /// Intervals of the maintenance.
@@ -94,6 +97,7 @@ impl WorkerConfig {
             cancel_grace: Duration::from_secs(5),
             ageing: Duration::from_mins(1),
             rules: RescueRules::default(),
+            rescues_all_queues: true,
             retention: Retention::default(),
             maintenance: Maintenance::default(),
             link_trace: None,

@@ -15,7 +15,7 @@ use crate::ending::StopReason;
 use crate::error::JobsError;
 use crate::leases::HeldLeases;
 use crate::observe;
-use crate::port::{LeaseStatus, Ledger, RescueRules};
+use crate::port::{LeaseStatus, Ledger, RescueRules, RescueScope};
 
 /// Maximum number of leases that one call renews.
 const MAX_RENEWED: usize = 1000;
@@ -63,6 +63,8 @@ struct Search {
     last: Option<Moment>,
     /// Whether holders may have been unable to renew their leases since the last search.
     is_outage: bool,
+    /// Monotonic time of the first search after the start, a transient error or a jump of the clock.
+    up_since: Option<Duration>,
     /// Number of outages since the last successful search without one.
     outages: u32,
 }
@@ -119,8 +121,8 @@ impl Drop for LeaseKeeper {
 
 impl Keeper {
     async fn run(&self) {
-        let (ledger, was_out) = self.connect().await;
-        tokio::join!(self.renew(&*ledger), self.rescue(&*ledger, was_out));
+        let ledger = self.connect().await;
+        tokio::join!(self.renew(&*ledger), self.rescue(&*ledger));
     }
 
     /// Returns the maximum duration of a call, so that a lease can be renewed again before it expires.
@@ -128,15 +130,13 @@ impl Keeper {
         self.config.renew_every()
     }
 
-    /// Connects, and returns whether the database was unavailable at first.
-    async fn connect(&self) -> (Arc<dyn Ledger>, bool) {
-        let mut was_out = false;
+    /// Connects, and waits for the database if necessary.
+    async fn connect(&self) -> Arc<dyn Ledger> {
         loop {
             match self.ledger.reopen(self.call_timeout()).await {
-                Ok(ledger) => return (ledger, was_out),
+                Ok(ledger) => return ledger,
                 Err(error) => {
                     tracing::warn!(%error, "cannot connect to renew leases");
-                    was_out = true;
                     tokio::time::sleep(self.call_timeout()).await;
                 }
             }
@@ -187,10 +187,12 @@ impl Keeper {
     }
 
     /// Searches for expired leases.
-    async fn rescue(&self, ledger: &dyn Ledger, was_out: bool) {
+    async fn rescue(&self, ledger: &dyn Ledger) {
         let mut search = Search {
             last: None,
-            is_outage: was_out,
+            // This process may be the only one that receives heartbeats, so its start is the end of an outage.
+            is_outage: true,
+            up_since: None,
             outages: 0,
         };
         loop {
@@ -207,6 +209,10 @@ impl Keeper {
                         JobsError::Store(error) => error.is_transient(),
                         error => matches!(error, JobsError::SlowRescue),
                     };
+                    // A database that is always slow would otherwise keep long leases forever.
+                    if is_outage && !matches!(error, JobsError::SlowRescue) {
+                        search.up_since = None;
+                    }
                     let was_outage = std::mem::replace(&mut search.is_outage, is_outage);
                     search.outages += u32::from(is_outage && !was_outage);
                 }
@@ -225,7 +231,9 @@ impl Keeper {
         if last.is_some_and(|last| now.has_jumped(last, self.call_timeout())) {
             tracing::warn!("the database clock has jumped; leases are prolonged");
             search.is_outage = true;
+            search.up_since = None;
         }
+        let up_since = *search.up_since.get_or_insert(self.clock.monotonic());
         if search.is_outage {
             return Ok(self.prolong(ledger).await?);
         }
@@ -235,7 +243,11 @@ impl Keeper {
             patience: self.call_timeout().saturating_mul(factor),
             ..self.config.rules
         };
-        let rescued = ledger.rescue(rules, MAX_RESCUED).await?;
+        let scope = RescueScope {
+            queues: (!self.config.rescues_all_queues).then(|| self.config.queues.clone()),
+            uptime: host.saturating_sub(up_since),
+        };
+        let rescued = ledger.rescue_within(scope, rules, MAX_RESCUED).await?;
         observe::rescued(&rescued);
         Ok(u64::try_from(rescued.len()).unwrap_or(u64::MAX))
     }

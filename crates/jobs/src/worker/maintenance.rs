@@ -5,8 +5,9 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 
 use super::shared::Shared;
-use crate::model::{JobId, Kind, NewJob};
+use crate::model::{JobId, Kind};
 use crate::observe::{self, QueueGauges};
+use crate::port::QueueDepth;
 use crate::schedule::Schedule;
 
 /// Maximum number of jobs that one call changes.
@@ -81,18 +82,15 @@ async fn run_schedule(shared: &Shared, schedule: &mut Schedule) -> Result<(), St
     let ledger = shared.ledger();
     let now = ledger.now().await?;
     let fired = match schedule.fired {
-        Some(fired) => fired,
-        // A new schedule starts now, so earlier times are not due.
-        None => ledger.last_fired(schedule.name(), now).await?,
+        Some(fired) if fired <= now => fired,
+        // A new schedule starts now, so earlier times are not due. So does one that fired while the clock was ahead.
+        _ => ledger.last_fired(schedule.name(), now).await?,
     };
     schedule.fired = Some(fired);
     let Some(tick) = schedule.cron().due(fired, now) else {
         return Ok(());
     };
-    let job = NewJob {
-        id: JobId(shared.runner.ids.next()),
-        ..schedule.job().clone()
-    };
+    let job = schedule.job().with_id(JobId(shared.runner.ids.next()));
     if ledger.fire(schedule.name(), tick, job).await?.is_some() {
         observe::fired();
         tracing::debug!(schedule = schedule.name(), %tick, "enqueued a scheduled job");
@@ -104,14 +102,36 @@ async fn run_schedule(shared: &Shared, schedule: &mut Schedule) -> Result<(), St
 async fn measure(shared: &Shared) {
     let every = shared.config().maintenance.metrics;
     let mut gauges = QueueGauges::default();
+    let mut next_rewind = Duration::ZERO;
     loop {
         let began = shared.now();
         let depths = shared.ledger().depth(COUNT_TO).await;
-        log("depth", depths.map(|depths| gauges.set(&depths)));
+        let depths = log("depth", depths).inspect(|depths| gauges.set(depths));
+        if began >= next_rewind {
+            next_rewind = began.saturating_add(shared.config().maintenance.cleanup);
+            rewind(shared, depths.unwrap_or_default()).await;
+        }
         let pause = (shared.now() - began).saturating_mul(MEASURE_PAUSE_FACTOR);
         let pause = pause.clamp(Duration::from_millis(100), LONGEST_MEASURE_PAUSE);
         tokio::time::sleep(pause.max(every)).await;
     }
+}
+
+/// Corrects jobs that were changed while the clock was ahead.
+async fn rewind(shared: &Shared, mut depths: Vec<QueueDepth>) {
+    depths.retain(|depth| depth.scheduled + depth.retrying > 0);
+    let rewind = || async {
+        let queues = depths.iter().map(|one| (one.queue.clone(), one.priority));
+        let jobs = shared.ledger().rewind(queues.collect(), BATCH).await?;
+        if jobs > 0 {
+            tracing::warn!(
+                jobs,
+                "the database clock was set back; corrected the times of jobs"
+            );
+        }
+        Ok(jobs)
+    };
+    log("rewind", in_batches(rewind).await);
 }
 
 fn log<T>(task: &'static str, result: Result<T, StoreError>) -> Option<T> {

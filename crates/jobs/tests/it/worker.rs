@@ -4,6 +4,7 @@ mod alone;
 mod attempts;
 pub(crate) mod bench;
 mod cancels;
+mod clocks;
 mod effects;
 pub(crate) mod faults;
 mod leases;
@@ -67,6 +68,9 @@ on_both! {
     faults::a_worker_continues_after_failed_claims,
     remote::concurrent_reports_share_their_commits,
     remote::a_rejected_report_does_not_affect_others,
+    remote::a_new_server_waits_a_whole_lease_for_heartbeats,
+    remote::a_heartbeat_keeps_the_duration_of_its_lease,
+    remote::a_busy_worker_without_kinds_gets_suspected_and_parked_jobs,
     alone::a_suspected_job_runs_alone,
     alone::the_second_crash_quarantines_an_input_and_no_other,
     alone::a_suspected_job_that_another_worker_takes_blocks_no_claims,

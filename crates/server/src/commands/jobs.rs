@@ -2,6 +2,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use clap::{ArgGroup, Args as Flags, Subcommand};
+use serde::Serialize;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use stanchion_jobs::port::{Cancelled, Filter, Requeue, Requeued, Selection, SkipReason};
 use stanchion_jobs::{
@@ -63,7 +65,7 @@ enum Action {
 
 #[derive(Debug, Flags)]
 struct RequeueFlags {
-    /// Id of a dead letter
+    /// Id of a dead letter, or of a scheduled or retrying job that should run now
     #[arg(conflicts_with_all = ["queue", "kind", "reason", "input", "all", "dry_run"])]
     id: Option<JobId>,
     #[command(flatten)]
@@ -193,6 +195,9 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
 }
 
 async fn requeue_one(jobs: &Jobs, id: JobId, edit: Option<Args>, json: bool) -> anyhow::Result<()> {
+    if edit.is_none() && jobs.ledger().run_now(id).await? {
+        return print_job(&jobs.get(id).await?, json);
+    }
     let requeue = Requeue {
         selection: Selection::Ids(vec![id]),
         edit,
@@ -282,7 +287,7 @@ fn describe(reason: &SkipReason) -> String {
 }
 
 fn line(row: &JobRow) -> String {
-    let end = row.reason.map_or("", Reason::as_str);
+    let end = row.last_reason().map_or("", Reason::as_str);
     format!(
         "{}  {:<9}  {}/{}  {}  attempt {}  {end}",
         row.id,
@@ -294,15 +299,23 @@ fn line(row: &JobRow) -> String {
     )
 }
 
-fn view(row: &JobRow) -> anyhow::Result<Value> {
-    let args: Value = row.args.read().context("the arguments of a job")?;
-    Ok(json!({
+/// JSON form of a job. The arguments stay text, because `Value` rounds numbers.
+#[derive(Serialize)]
+struct JobView {
+    args: Box<RawValue>,
+    #[serde(flatten)]
+    others: Value,
+}
+
+fn view(row: &JobRow) -> anyhow::Result<JobView> {
+    let args: Box<RawValue> = row.args.read().context("the arguments of a job")?;
+    let args = Args::compact(&args)?.read()?;
+    let others = json!({
         "id": row.id,
         "kind": row.kind,
         "queue": row.queue,
         "priority": row.priority,
         "state": row.state,
-        "args": args,
         "input": row.input.to_string(),
         "attempt": row.attempt,
         "failures": row.failures,
@@ -315,9 +328,11 @@ fn view(row: &JobRow) -> anyhow::Result<Value> {
         "started_at": row.started_at,
         "finished_at": row.finished_at,
         "reason": row.reason,
+        "last_reason": row.last_reason(),
         "message": row.message,
         "attempts": row.attempts,
-    }))
+    });
+    Ok(JobView { args, others })
 }
 
 fn parse_state(text: &str) -> Result<stanchion_jobs::State, String> {

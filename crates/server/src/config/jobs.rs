@@ -20,6 +20,8 @@ stanchion_kernel::section! {
         ageing_seconds: u64 = 60, Integer(1..=86_400);
         /// Number of worker crashes after which an input is quarantined.
         crashes_to_condemn: u32 = 2, Integer(1..=100);
+        /// Time after its last crash for which an input stays suspected or quarantined.
+        quarantine_seconds: u64 = 86_400, Integer(60..=31_536_000);
         /// Retention time of completed and cancelled jobs.
         keep_done_seconds: u64 = 86_400, Integer(60..=31_536_000);
         /// Retention time of dead letters.

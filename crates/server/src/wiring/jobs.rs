@@ -36,8 +36,10 @@ pub(crate) struct Queues {
 /// Tasks of a worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Duty {
-    /// Runs jobs and maintains the queue.
+    /// Runs jobs. It leaves the leases of workers over HTTP to servers, because it cannot notice their outage.
     Work,
+    /// Runs jobs and maintains the queue for all workers.
+    WorkAndMaintenance,
     /// Maintains the queue for all workers: retries the jobs of dead workers, deletes old jobs and collects metrics.
     Maintenance,
 }
@@ -104,7 +106,7 @@ impl Queues {
         stop: CancellationToken,
     ) -> anyhow::Result<JoinHandle<()>> {
         let duty = if session.config.jobs.inside {
-            Duty::Work
+            Duty::WorkAndMaintenance
         } else {
             Duty::Maintenance
         };
@@ -124,13 +126,14 @@ impl Queues {
         stop: CancellationToken,
     ) -> anyhow::Result<JoinHandle<()>> {
         let (handlers, queues) = match duty {
-            Duty::Work => own_work(&self.pictures)?,
+            Duty::Work | Duty::WorkAndMaintenance => own_work(&self.pictures)?,
             Duty::Maintenance => (Handlers::new(), Vec::new()),
         };
         let name = Worker::new(name).context("the name of the worker is invalid")?;
         let config = WorkerConfig {
             paused: self.paused.clone(),
             link_trace: telemetry.adopt_job(),
+            rescues_all_queues: duty != Duty::Work,
             ..worker_config(&session.config.jobs, name, queues)
         };
         let ledger = self.jobs.ledger().clone();
@@ -180,6 +183,7 @@ pub(super) fn worker_config(
         retention: Retention {
             done: Duration::from_secs(section.keep_done_seconds),
             dead: Duration::from_secs(section.keep_dead_seconds),
+            suspected: Duration::from_secs(section.quarantine_seconds),
         },
         ..WorkerConfig::new(name, queues)
     }

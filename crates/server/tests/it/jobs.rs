@@ -46,6 +46,16 @@ impl JobsClient {
         made["id"].as_str().expect("an id").to_owned()
     }
 
+    /// Enqueues a greeting whose name is JSON text.
+    pub(crate) async fn enqueue_text(&self, name: &str) {
+        let body = format!(r#"{{"kind":"greet","queue":"mail","args":{{"name":{name}}}}}"#);
+        let request = self.server.with(&self.key, Method::POST, "/v1/jobs");
+        let request = request
+            .header("content-type", "application/json")
+            .body(body);
+        assert_eq!(request.send().await.expect("an answer").status(), 201);
+    }
+
     pub(crate) async fn job(&self, id: &str) -> Value {
         let path = format!("/v1/jobs/{id}");
         let request = self.server.with(&self.key, Method::GET, &path);
@@ -184,5 +194,32 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
     for id in &dead {
         assert_eq!(client.job(id).await["state"], "waiting");
     }
+    client.server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
+    let (client, number) = (
+        JobsClient::open().await,
+        "123456789012345678901234567890.10",
+    );
+    client.enqueue_text(number).await;
+    let claim = || {
+        client.post(
+            "/v1/queues/mail/claim",
+            json!({"worker": "test", "lease_seconds": 600}),
+        )
+    };
+    let job = &claim().await["jobs"][0];
+    let id = job["id"].as_str().expect("an id");
+    let failure = json!({"attempt": 1, "lease": job["lease"], "reason": "error", "retry_after_seconds": 3600});
+    client.post(&format!("/v1/jobs/{id}/fail"), failure).await;
+    assert!(succeed(client.command(&["list"])).await.contains("error"));
+    assert!(
+        succeed(client.command(&["retry", id, "--json"]))
+            .await
+            .contains(number)
+    );
+    assert_eq!(claim().await["jobs"][0]["id"], id);
     client.server.stop().await;
 }

@@ -63,6 +63,13 @@ function pauseMs(failures, error) {
   return Math.min(Math.max(own, error.retryAfterMs ?? 0), LONGEST_PAUSE_MS);
 }
 
+/** Parses JSON. A number that would lose digits becomes a string, for BigInt or a decimal library. */
+function parseExactly(json) {
+  const digits = (number) => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
+  const isExact = (token) => token.startsWith('"') || digits(String(Number(token))) === digits(token);
+  return JSON.parse(json.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) => (isExact(token) ? token : `"${token}"`)));
+}
+
 class Server {
   constructor(url, key) {
     this.url = url.replace(/\/$/, "");
@@ -83,7 +90,7 @@ class Server {
       const problem = await response.json().catch(() => null);
       throw new ErrorResponse(response.status, problem, response.headers.get("retry-after"));
     }
-    const found = (await response.json())?.[member];
+    const found = parseExactly(await response.text())?.[member];
     if (found === undefined) {
       throw new Error(`no valid response: ${member} is missing`);
     }

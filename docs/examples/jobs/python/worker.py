@@ -15,6 +15,7 @@ idempotency key for other services, as the handler `greet` shows.
 """
 
 import argparse
+import decimal
 import http.client
 import itertools
 import json
@@ -91,6 +92,12 @@ class Stop:
             raise Stopped
 
 
+def exact(text):
+    """Parses a JSON number with a fraction. The result is a Decimal if a float would lose digits."""
+    number = decimal.Decimal(text)
+    return float(text) if decimal.Decimal(repr(float(text))) == number else number
+
+
 class Server:
     def __init__(self, url, key):
         self.url = url.rstrip("/")
@@ -102,7 +109,7 @@ class Server:
         try:
             request = urllib.request.Request(self.url + path, json.dumps(body).encode(), headers)
             with urllib.request.urlopen(request, timeout=timeout_s) as response:
-                return json.load(response)[member]
+                return json.load(response, parse_float=exact)[member]
         except urllib.error.HTTPError as error:
             message = f"{error.code} {explanation(error)}"
             raise Problem(message, error.code, error.headers.get("Retry-After", "")) from None

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use stanchion_jobs::port::{Filter, Requeue, Requeued, Selection, SkipReason};
 use stanchion_jobs::{Args, InputHash, JobId, Kind, MAX_PAGE, QueueName, Reason};
 use stanchion_kernel::Uuid;
@@ -34,7 +34,8 @@ pub(crate) struct RequeueInput {
     filter: Option<FilterInput>,
     /// JSON Merge Patch (RFC 7396) for the arguments.
     #[serde(default)]
-    edit: Option<Value>,
+    #[schema(value_type = Option<serde_json::Value>)]
+    edit: Option<Box<RawValue>>,
     /// Whether to return the selected jobs without changing them.
     #[serde(default)]
     dry_run: bool,
@@ -117,7 +118,7 @@ pub(crate) async fn requeue_dead_letters(
         input.per_second.unwrap_or(DEFAULT_PER_SECOND),
     )?;
     let selection = selection(input.ids, input.filter)?;
-    let edit = input.edit.map(|edit| Args::of(&edit)).transpose()?;
+    let edit = input.edit.map(|edit| Args::compact(&edit)).transpose()?;
     let plan = Requeue {
         selection,
         edit: edit.clone(),

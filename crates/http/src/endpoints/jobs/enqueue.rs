@@ -6,7 +6,7 @@ use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use stanchion_jobs::{
     Args, Enqueued, JobId, Kind, NewJob, Priority, QueueName, RunAt, Traceparent, Unique,
     UniqueScope,
@@ -39,7 +39,8 @@ pub(crate) struct JobInput {
     queue: String,
     /// Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
     #[serde(default)]
-    args: Value,
+    #[schema(value_type = serde_json::Value)]
+    args: Box<RawValue>,
     /// Priority from 0 (highest) to 9; default 4.
     #[serde(default)]
     #[schema(minimum = 0, maximum = 9)]
@@ -168,7 +169,7 @@ fn checked(id: JobId, input: JobInput) -> Result<NewJob, Problem> {
         run_at,
         policy: input.policy.policy(),
         unique: unique.transpose()?,
-        ..NewJob::new(id, kind, queue, Args::of(&input.args)?)
+        ..NewJob::new(id, kind, queue, Args::compact(&input.args)?)
     };
     job.check()?;
     Ok(job)

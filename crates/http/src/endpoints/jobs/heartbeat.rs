@@ -24,7 +24,7 @@ pub(crate) struct HeartbeatInput {
     attempt: u32,
     /// `lease` of the claimed job.
     lease: Uuid,
-    /// New duration of the lease, starting now; default `jobs.lease_ms` of the server.
+    /// New duration of the lease, starting now; by default the lease keeps its duration.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 3600)]
     lease_seconds: Option<u64>,

@@ -58,7 +58,7 @@ pub(crate) struct JobView {
     /// Arguments of the job.
     #[schema(value_type = serde_json::Value)]
     args: Box<RawValue>,
-    /// Hash of the kind and the arguments.
+    /// Hash that a quarantine applies to. Only jobs that process the same content, such as a picture, share it.
     #[schema(pattern = "^[0-9a-f]{64}$")]
     input: String,
     policy: PolicyView,
@@ -93,6 +93,9 @@ pub(crate) struct JobView {
     /// Reason of a dead letter or a cancelled job.
     #[schema(value_type = Option<ReasonName>)]
     reason: Option<Reason>,
+    /// `reason`, or otherwise the reason of the last unsuccessful attempt.
+    #[schema(value_type = Option<ReasonName>)]
+    last_reason: Option<Reason>,
     /// Error message of a dead letter or a cancelled job.
     message: Option<String>,
     /// Unsuccessful attempts, the oldest first. Only the last 50 are kept.
@@ -143,6 +146,7 @@ impl From<Attempt> for AttemptView {
 
 impl From<JobRow> for JobView {
     fn from(row: JobRow) -> Self {
+        let last_reason = row.last_reason();
         let progress = row.progress.map(|progress| ProgressView {
             percent: progress.percent,
             message: progress.message,
@@ -170,6 +174,7 @@ impl From<JobRow> for JobView {
             leased_until: row.leased_until,
             finished_at: row.finished_at,
             reason: row.reason,
+            last_reason,
             message: row.message,
             attempts: row.attempts.into_iter().map(AttemptView::from).collect(),
         }

@@ -1,7 +1,7 @@
 use axum::Json;
 use axum::extract::State;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use stanchion_jobs::port::{Requeue, Selection, SkipReason};
 use stanchion_jobs::{Args, JobId};
 use utoipa::ToSchema;
@@ -19,13 +19,15 @@ use crate::problem::{Problem, ProblemKind};
 pub(crate) struct RetryInput {
     /// JSON Merge Patch (RFC 7396) for the arguments.
     #[serde(default)]
-    edit: Option<Value>,
+    #[schema(value_type = Option<serde_json::Value>)]
+    edit: Option<Box<RawValue>>,
 }
 
-/// Requeue a dead letter
+/// Run a job now
 ///
-/// The job keeps its id, its number of attempts and its trace. Its recorded failures are cleared. A job that was quarantined
-/// because worker processes died runs without other jobs beside it.
+/// A job that is scheduled or waits for a retry becomes due. A dead letter is requeued: it keeps its id, its number of attempts
+/// and its trace, and its failures and its quarantine are cleared. After a quarantine it runs without other jobs beside it. Only
+/// dead letters accept `edit`.
 #[utoipa::path(post, path = "/v1/jobs/{id}/retry", tag = "jobs", request_body = Option<RetryInput>,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), RetryProblems))]
@@ -36,7 +38,11 @@ pub(crate) async fn requeue_job(
     input: Optional<RetryInput>,
 ) -> Result<Json<JobView>, Problem> {
     let edit = input.value.and_then(|input| input.edit);
-    let edit = edit.map(|edit| Args::of(&edit)).transpose()?;
+    let edit = edit.map(|edit| Args::compact(&edit)).transpose()?;
+    if edit.is_none() && app.jobs.ledger().run_now(JobId(id)).await? {
+        tracing::info!(job = %id, by = caller.key(), "made a waiting job due");
+        return Ok(Json(app.jobs.get(JobId(id)).await?.into()));
+    }
     let requeue = Requeue {
         selection: Selection::Ids(vec![JobId(id)]),
         edit,

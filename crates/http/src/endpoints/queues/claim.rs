@@ -44,11 +44,12 @@ pub(crate) struct ClaimInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 3600)]
     lease_seconds: Option<u64>,
-    /// Whether the process of the worker runs no other jobs. Only then can it get a job that a worker process has died of
-    /// before, and no other jobs beside it.
+    /// Whether the process of the worker runs no other jobs; default `true`. With `false`, a job that a worker process has died
+    /// of is left to idle workers for a minute.
     #[serde(default)]
-    alone: bool,
-    /// Kinds of jobs that the worker supports. Parked jobs of these kinds become available again.
+    alone: Option<bool>,
+    /// Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
+    /// jobs of all kinds are offered again once a minute.
     #[serde(default)]
     #[schema(max_items = 100)]
     kinds: Vec<String>,
@@ -122,7 +123,7 @@ pub(crate) async fn claim_jobs(
         most: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
         lease,
         wait: wait_for(input.wait_seconds)?.min(app.surface.max_wait),
-        alone: input.alone,
+        alone: input.alone.unwrap_or(true),
         kinds: kinds(&input.kinds)?,
     };
     let claimed = app.remote_workers.claim(order).await?;

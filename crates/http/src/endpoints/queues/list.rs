@@ -27,7 +27,7 @@ pub(crate) struct QueueList {
     /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
     /// has arrived, waited or run for 30 seconds.
     workers_wanted: f64,
-    /// Queues with waiting, running, parked or recently completed jobs, one item for each queue and priority.
+    /// Queues with waiting, running, parked, dead or recently completed jobs, one item for each queue and priority.
     items: Vec<QueueView>,
 }
 
@@ -43,8 +43,12 @@ pub(crate) struct QueueView {
     backlog: u64,
     /// Time since the oldest of them became available.
     oldest_age_seconds: f64,
-    /// Number of jobs that are scheduled for later, counted up to 10,000.
+    /// Number of jobs that are scheduled for later and have not failed, counted up to 10,000.
     scheduled: u64,
+    /// Number of jobs that have failed and wait for the time of their retry, counted up to 10,000.
+    retrying: u64,
+    /// Number of dead letters, counted up to 10,000.
+    dead: u64,
     /// Number of jobs that are running.
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
@@ -132,6 +136,8 @@ fn view(stats: &QueueStats) -> QueueView {
         backlog: depth.backlog,
         oldest_age_seconds: depth.oldest_age.as_secs_f64(),
         scheduled: depth.scheduled,
+        retrying: depth.retrying,
+        dead: depth.dead,
         in_flight: depth.in_flight,
         parked: depth.parked,
         samples: stats.samples,

@@ -8,6 +8,8 @@ use super::client::{Client, fence, fence_with};
 use crate::world::{Fetch as _, SOON, problem};
 
 on_both_databases! {
+    a_retrying_job_is_shown_and_can_run_now
+    numbers_in_arguments_keep_their_digits
     a_retried_enqueue_creates_one_job
     a_duplicate_of_a_unique_job_is_not_enqueued
     dead_letters_are_listed_and_requeued
@@ -123,7 +125,7 @@ async fn a_dead_letter_is_requeued_with_other_arguments(client: Client) {
     assert_eq!(edited["args"], json!({"name": "Ann", "to": "Bob"}));
     assert_eq!(edited["attempts"][0]["message"], "no");
     let refused = problem(
-        client.post_as_admin(&path, json!({})).await,
+        client.post_as_admin(&path, json!({"edit": {}})).await,
         "not-a-dead-letter",
     )
     .await;
@@ -161,4 +163,63 @@ async fn queues_show_waiting_jobs_and_times(client: Client) {
     }
     let none = client.get("/v1/queues?queue=other").await;
     assert_eq!(none["items"], json!([]));
+}
+
+async fn a_retrying_job_is_shown_and_can_run_now(client: Client) {
+    dead(&client, 1, json!({})).await;
+    let id = client.enqueue(json!({})).await;
+    let job = client.take(json!({})).await;
+    let path = format!("/v1/jobs/{id}/retry");
+    problem(
+        client.post_as_admin(&path, json!({})).await,
+        "not-a-dead-letter",
+    )
+    .await;
+    let failure = fence_with(
+        &job,
+        &json!({"reason": "error", "retry_after_seconds": 3600}),
+    );
+    client.report(&job, "fail", failure).await;
+    let queue = &client.get("/v1/queues").await["items"][0];
+    assert_eq!(
+        ["scheduled", "retrying", "dead"].map(|name| queue[name].clone()),
+        [0, 1, 1]
+    );
+    let waiting = client.get("/v1/jobs?state=waiting").await;
+    assert_eq!(waiting["items"][0]["last_reason"], "error");
+    assert_eq!(
+        client.post_as_admin(&path, json!({})).await.status(),
+        StatusCode::OK
+    );
+    assert_eq!(client.take(json!({})).await["id"], id);
+}
+
+async fn numbers_in_arguments_keep_their_digits(client: Client) {
+    const NUMBERS: &str = "[123456789012345678901234567890,0.12345678901234567890123,1.10,1E3]";
+    let post = async |key: &str, path: &str, body: &str| {
+        let request = client.world.request(Method::POST, path).bearer_auth(key);
+        let request = request.header("content-type", "application/json");
+        let answer = request.body(body.replace("NUMBERS", NUMBERS)).fetch().await;
+        answer.text().await.unwrap()
+    };
+    let one = r#"{"kind":"pay","queue":"mail","args":{"a": NUMBERS}}"#;
+    let bulk = format!(r#"{{"jobs":[{one}]}}"#);
+    for (path, body) in [("/v1/jobs", one), ("/v1/jobs/bulk", &bulk)] {
+        post(&client.worker, path, body).await;
+        let claim = r#"{"worker":"test","wait_seconds":5}"#;
+        let claimed = post(&client.worker, "/v1/queues/mail/claim", claim).await;
+        assert!(claimed.contains(NUMBERS), "{claimed}");
+        let job = &serde_json::from_str::<Value>(&claimed).unwrap()["jobs"][0];
+        client
+            .report(
+                job,
+                "fail",
+                fence_with(job, &json!({"reason": "permanent"})),
+            )
+            .await;
+        let path = format!("/v1/jobs/{}/retry", job["id"].as_str().unwrap());
+        let edited = post(&client.admin, &path, r#"{"edit":{"b":NUMBERS}}"#).await;
+        assert_eq!(edited.matches(NUMBERS).count(), 2, "{edited}");
+        client.take(json!({})).await;
+    }
 }

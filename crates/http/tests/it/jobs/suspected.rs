@@ -1,21 +1,19 @@
 use reqwest::StatusCode;
 use serde_json::json;
-use stanchion_testkit::eventually;
 
 use super::client::{Client, fence};
-use crate::world::SOON;
 
 on_both_databases! {
-    a_suspected_job_is_given_to_idle_workers_only
-    an_input_is_quarantined_after_two_dead_workers
+    a_suspected_job_is_left_to_idle_workers
+    a_job_is_quarantined_after_two_dead_workers
 }
 
-async fn a_suspected_job_is_given_to_idle_workers_only(client: Client) {
+async fn a_suspected_job_is_left_to_idle_workers(client: Client) {
     let id = client.enqueue(json!({})).await;
     client.take(json!({"lease_seconds": 1})).await;
     client.rescued(&id, "waiting").await;
     let healthy = client.enqueue(json!({"args": "healthy"})).await;
-    let claimed = client.claim(json!({"max": 10})).await;
+    let claimed = client.claim(json!({"max": 10, "alone": false})).await;
     assert_eq!(claimed.len(), 1);
     assert_eq!(claimed[0]["id"], json!(healthy));
     // A worker that runs no other job gets it, and no other job with it.
@@ -31,7 +29,7 @@ async fn a_suspected_job_is_given_to_idle_workers_only(client: Client) {
     assert_eq!(done.status(), StatusCode::OK);
 }
 
-async fn an_input_is_quarantined_after_two_dead_workers(client: Client) {
+async fn a_job_is_quarantined_after_two_dead_workers(client: Client) {
     let id = client.enqueue(json!({})).await;
     let neighbour = client.enqueue(json!({"args": "healthy"})).await;
     let both = client.claim(json!({"max": 2, "lease_seconds": 1})).await;
@@ -39,18 +37,15 @@ async fn an_input_is_quarantined_after_two_dead_workers(client: Client) {
     let healthy = both.iter().find(|job| job["id"] == neighbour).unwrap();
     client.report(healthy, "complete", fence(healthy)).await;
     client.rescued(&id, "waiting").await;
-    client
-        .take(json!({"alone": true, "lease_seconds": 1}))
-        .await;
+    client.take(json!({"lease_seconds": 1})).await;
     client.rescued(&id, "dead").await;
     let dead = client.job(&id).await;
     assert_eq!(dead["reason"], "poison");
     assert_eq!(client.job(&neighbour).await["state"], "completed");
     let more = client.enqueue(json!({})).await;
-    // The first claim puts the new job aside, and a later one ends it without a start.
-    eventually("the new job is a dead letter", SOON, || async {
-        assert!(client.claim(json!({"alone": true})).await.is_empty());
-        client.job(&more).await["reason"] == "poison"
-    })
-    .await;
+    assert_eq!(
+        client.take(json!({})).await["id"],
+        more,
+        "the same arguments run again"
+    );
 }

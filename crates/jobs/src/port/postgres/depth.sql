@@ -28,9 +28,25 @@ WITH RECURSIVE known AS (
     SELECT queue, priority, start_at FROM known
     UNION ALL
     SELECT queue, priority, 'epoch' FROM gaps WHERE is_found
+), dead_queues (queue) AS (
+    SELECT min(queue) FROM stanchion_jobs.history WHERE state = 'dead' AND priority >= 0
+    UNION ALL
+    SELECT (SELECT min(h.queue) FROM stanchion_jobs.history AS h WHERE h.state = 'dead' AND h.priority >= 0 AND h.queue > d.queue)
+    FROM dead_queues AS d
+    WHERE d.queue IS NOT NULL
 )
 SELECT 'ready' AS state, q.queue, q.priority, ready.jobs,
-    (extract(epoch FROM statement_timestamp() - ready.first_at) * 1000000)::bigint AS age_us,
+    (extract(epoch FROM statement_timestamp() - (
+        -- Jobs that have run before are at the front, but may have waited less than those behind them.
+        SELECT min(stanchion_jobs.waiting_since(run_at, attempts))
+        FROM (
+            SELECT j.run_at, j.attempts FROM stanchion_jobs.jobs AS j
+            WHERE j.state = 'waiting' AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
+                AND j.run_at >= ready.first_at AND j.run_at <= statement_timestamp()
+            ORDER BY j.run_at
+            LIMIT least(ready.jobs, 1000)
+        ) AS front
+    )) * 1000000)::bigint AS age_us,
     least(ready.first_at, statement_timestamp() - interval '10 seconds') AS next_at, statement_timestamp() AS counted_at
 FROM queues AS q
 CROSS JOIN LATERAL (
@@ -49,9 +65,9 @@ SELECT 'ready', q.queue, q.priority, back.jobs,
     (extract(epoch FROM statement_timestamp() - back.first_at) * 1000000)::bigint, NULL, statement_timestamp()
 FROM queues AS q
 CROSS JOIN LATERAL (
-    SELECT count(*) AS jobs, min(run_at) AS first_at
+    SELECT count(*) AS jobs, min(stanchion_jobs.waiting_since(run_at, attempts)) AS first_at
     FROM (
-        SELECT j.run_at FROM stanchion_jobs.jobs AS j
+        SELECT j.run_at, j.attempts FROM stanchion_jobs.jobs AS j
         WHERE j.returned AND j.state <> 'running' AND j.state <> 'parked' AND NOT j.alone AND j.queue = q.queue
             AND j.priority = q.priority AND j.run_at < q.start_at
         ORDER BY j.run_at
@@ -67,14 +83,40 @@ CROSS JOIN LATERAL (
         SELECT FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'waiting' AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
             AND j.run_at > statement_timestamp()
-        LIMIT $1
+        LIMIT 2 * $1
     ) AS first
 ) AS later
 UNION ALL
+SELECT 'retrying', q.queue, q.priority, (
+    SELECT count(*) FROM (
+        SELECT FROM stanchion_jobs.jobs AS j
+        WHERE j.state = 'waiting' AND NOT j.alone AND j.failures > 0 AND j.queue = q.queue AND j.priority = q.priority
+            AND j.run_at > statement_timestamp()
+        LIMIT 2 * $1
+    ) AS first
+), NULL, NULL, statement_timestamp()
+FROM queues AS q
+UNION ALL
+SELECT 'retrying', queue, priority, count(*), NULL, NULL, statement_timestamp()
+FROM (SELECT queue, priority, run_at, failures FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone LIMIT $1) AS suspected
+WHERE failures > 0 AND run_at > statement_timestamp()
+GROUP BY queue, priority
+UNION ALL
+SELECT 'dead', d.queue, letters.priority, count(*), NULL, NULL, statement_timestamp()
+FROM dead_queues AS d
+CROSS JOIN generate_series(0, 9) AS p (priority)
+CROSS JOIN LATERAL (
+    SELECT h.priority FROM stanchion_jobs.history AS h
+    WHERE h.state = 'dead' AND h.priority >= 0 AND h.queue = d.queue AND h.priority = p.priority
+    LIMIT $1
+) AS letters
+GROUP BY d.queue, letters.priority
+UNION ALL
 -- Jobs with a suspected input.
 SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' ELSE 'scheduled' END AS state, queue, priority, count(*),
-    (extract(epoch FROM statement_timestamp() - min(run_at)) * 1000000)::bigint, NULL, statement_timestamp()
-FROM (SELECT queue, priority, run_at FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone LIMIT $1) AS suspected
+    (extract(epoch FROM statement_timestamp() - min(stanchion_jobs.waiting_since(run_at, attempts))) * 1000000)::bigint,
+    NULL, statement_timestamp()
+FROM (SELECT queue, priority, run_at, attempts FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone LIMIT $1) AS suspected
 GROUP BY state, queue, priority
 UNION ALL
 SELECT 'running', queue, priority, count(*), NULL, min(leased_until), statement_timestamp()

@@ -4,6 +4,7 @@ SELECT j.id, j.attempt, j.lease, j.queue, j.kind, j.max_attempts, j.max_lost_lea
     coalesce((SELECT s.crashes FROM stanchion_jobs.suspects AS s WHERE s.input = j.input), 0)
 FROM stanchion_jobs.jobs AS j
 WHERE j.state = 'running' AND j.leased_until > $1 AND j.leased_until <= statement_timestamp()
+    AND coalesce(j.lease_us, 0) <= $3 AND coalesce(j.queue = ANY ($4::text[]), true)
 ORDER BY j.leased_until
 LIMIT $2
 FOR UPDATE OF j SKIP LOCKED

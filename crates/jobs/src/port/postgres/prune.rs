@@ -37,7 +37,7 @@ pub(super) async fn prune(
         pruned += deleted;
     }
     let query = sqlx::query(PRUNE_SUSPECTED)
-        .bind(micros(keep.dead))
+        .bind(micros(keep.suspected))
         .bind(i64::from(limit));
     committed(query.execute(connection).await)?;
     Ok(pruned.unsigned_abs())

@@ -156,6 +156,9 @@ pub(super) async fn running(
             failures: columns.count()?,
             created_at: columns.time()?,
             started_at: columns.optional_time()?,
+            lease: columns
+                .next::<Option<i64>>()?
+                .map(|us| Duration::from_micros(us.unsigned_abs())),
         })
     };
     rows.iter().map(running).collect()

@@ -15,7 +15,8 @@ WITH given AS (
     FOR NO KEY UPDATE OF j SKIP LOCKED
 ), renewed AS (
     UPDATE stanchion_jobs.jobs AS j
-    SET leased_until = greatest(j.leased_until, clock_timestamp() + $6 * interval '1 microsecond'),
+    SET leased_until = greatest(j.leased_until, clock_timestamp() + $6::bigint * interval '1 microsecond'),
+        lease_us = $6, renewed_at = greatest(j.renewed_at, clock_timestamp()),
         percent = coalesce(f.percent, j.percent),
         progress = CASE WHEN f.percent IS NULL THEN j.progress ELSE f.progress END
     FROM free AS f

@@ -149,6 +149,7 @@ pub(super) fn claimed(row: &PgRow, lease: LeaseId) -> Result<Claimed, StoreError
         traceparent: columns.traceparent()?,
         created_at: columns.time()?,
         run_at: columns.time()?,
+        waiting_since: columns.time()?,
         claimed_at: columns.time()?,
     })
 }

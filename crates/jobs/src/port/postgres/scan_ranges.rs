@@ -127,6 +127,14 @@ impl ScanRanges {
         }
     }
 
+    /// Drops cursors that are far ahead of the database's clock, because it was set back.
+    pub(super) fn rewind(&self, now: Timestamp) {
+        let latest = now.saturating_add(OVERLAP);
+        self.cursors()
+            .by_index
+            .retain(|_, cursor| cursor.position.time <= latest);
+    }
+
     /// Returns the cursors of waiting jobs.
     pub(super) fn queues(&self) -> Vec<(QueuePriority, Position)> {
         self.cursors().queues().collect()

@@ -13,7 +13,7 @@ use super::row::{self, Columns};
 use super::{committed, micros};
 use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::port::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::port::{Cancelled, Heartbeat, RescueRules, Rescued, Verdict, corrupt};
+use crate::port::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, corrupt};
 use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::State;
 
@@ -133,14 +133,19 @@ fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {
 /// Locks jobs with expired leases. Returns the time of the search, by the database's clock, and the change of each job.
 pub(super) async fn expired(
     connection: &mut PgConnection,
+    scope: &RescueScope,
     rules: RescueRules,
     from: Timestamp,
     limit: u32,
 ) -> Result<(Timestamp, Vec<(Ending, Rescued)>), StoreError> {
     let searched_at = super::read::now(&mut *connection).await?;
+    let queues = scope.queues.as_ref();
+    let queues: Option<Vec<&str>> = queues.map(|all| all.iter().map(QueueName::as_str).collect());
     let query = sqlx::query(EXPIRED)
         .bind(from.to_datetime())
-        .bind(i64::from(limit));
+        .bind(i64::from(limit))
+        .bind(micros(scope.uptime))
+        .bind(queues);
     let rows = query.fetch_all(&mut *connection).await?;
     let lost: Result<_, StoreError> = rows.iter().map(|row| lost_lease(row, rules)).collect();
     Ok((searched_at, lost?))

@@ -6,6 +6,7 @@ use super::enqueue::{ENQUEUE, OWNERS};
 use super::prune::{PRUNE, PRUNE_SUSPECTED};
 use super::read::{ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED};
 use super::requeue::{DEAD, REQUEUE};
+use super::reschedule::{PARKED_KINDS, REWIND_LEASES, REWIND_WAITING, RUN_NOW};
 use super::settle::{CANCEL, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
 use crate::port::plans::{ROWS, migrated};
 
@@ -77,6 +78,12 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (CANCEL, "jobs_pkey"),
         (STATE, "history_pkey"),
         (OWNERS, "uniques_pkey"),
+        (REWIND_LEASES, "jobs_leased"),
+        (REWIND_WAITING, "jobs_ready"),
+        (RUN_NOW, "jobs_pkey"),
+        (PARKED_KINDS, "jobs_parked"),
+        (DEPTH, "history_dead"),
+        (DEPTH, "jobs_retrying"),
         (DEPTH, "jobs_ready"),
         (DEPTH, "jobs_leased"),
         (DEPTH, "jobs_returned"),

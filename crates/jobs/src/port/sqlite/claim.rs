@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use rusqlite::{Connection, OptionalExtension as _, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
@@ -130,6 +132,7 @@ fn take(
         holder.lease.0.as_bytes(),
         now.saturating_add(holder.lease_for).as_micros(),
         started.map(Timestamp::as_micros),
+        now.as_micros(),
     ))?;
     let row = rows
         .next()?
@@ -172,6 +175,7 @@ fn read(
         traceparent: row.traceparent()?,
         created_at: row.time()?,
         run_at: row.time()?,
+        waiting_since: row.time()?,
         claimed_at,
     };
     let key: Option<Vec<u8>> = row.next()?;
@@ -201,9 +205,11 @@ pub(super) fn start(
 
 pub(super) fn renew(
     connection: &Connection,
-    until: Timestamp,
+    now: Timestamp,
+    lease_for: Duration,
     heartbeats: &[Heartbeat],
 ) -> Result<Vec<LeaseStatus>, StoreError> {
+    let (until, now) = (now.saturating_add(lease_for).as_micros(), now.as_micros());
     let mut renew = connection.prepare_cached(RENEW)?;
     let mut statuses = Vec::with_capacity(heartbeats.len());
     for heartbeat in heartbeats {
@@ -211,7 +217,7 @@ pub(super) fn renew(
         let progress = heartbeat.progress.as_ref();
         let percent = progress.map(|progress| progress.percent);
         let message = progress.map(|progress| progress.message.as_str());
-        let parameters = (id, attempt, lease, until.as_micros(), percent, message);
+        let parameters = (id, attempt, lease, until, percent, message, now);
         let cancel_requested = renew.query_row(parameters, |row| row.get(0));
         statuses.push(match cancel_requested.optional()? {
             None => LeaseStatus::Lost,

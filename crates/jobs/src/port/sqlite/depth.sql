@@ -20,6 +20,12 @@ WITH RECURSIVE lanes (queue, priority) AS (
     )
     FROM lanes AS l
     WHERE l.queue IS NOT NULL
+), dead_queues (queue) AS (
+    SELECT min(queue) FROM stanchion_jobs_history WHERE state = 'dead' AND priority >= 0
+    UNION ALL
+    SELECT (SELECT min(h.queue) FROM stanchion_jobs_history AS h WHERE h.state = 'dead' AND h.priority >= 0 AND h.queue > d.queue)
+    FROM dead_queues AS d
+    WHERE d.queue IS NOT NULL
 )
 SELECT 'ready', l.queue, l.priority, (
     SELECT count(*) FROM (
@@ -29,10 +35,14 @@ SELECT 'ready', l.queue, l.priority, (
         LIMIT :count_to
     )
 ), :now - (
-    SELECT j.run_at_us FROM stanchion_jobs_jobs AS j
-    WHERE j.state = 'waiting' AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority AND j.run_at_us <= :now
-    ORDER BY j.run_at_us
-    LIMIT 1
+    -- Jobs that have run before are at the front, but may have waited less than those behind them.
+    SELECT min(max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0)))
+    FROM (
+        SELECT j.run_at_us, j.attempts FROM stanchion_jobs_jobs AS j
+        WHERE j.state = 'waiting' AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority AND j.run_at_us <= :now
+        ORDER BY j.run_at_us
+        LIMIT 1000
+    )
 )
 FROM lanes AS l
 WHERE l.queue IS NOT NULL
@@ -42,15 +52,15 @@ SELECT 'scheduled', l.queue, l.priority, (
         SELECT 1 FROM stanchion_jobs_jobs AS j
         WHERE j.state = 'waiting' AND j.alone = 0 AND j.queue = l.queue AND j.priority = l.priority
             AND j.run_at_us > :now
-        LIMIT :count_to
+        LIMIT 2 * :count_to
     )
 ), NULL
 FROM lanes AS l
 WHERE l.queue IS NOT NULL
 UNION ALL
 SELECT CASE WHEN run_at_us <= :now THEN 'ready' ELSE 'scheduled' END AS state, queue, priority, count(*),
-    :now - min(run_at_us)
-FROM (SELECT queue, priority, run_at_us FROM stanchion_jobs_jobs WHERE state = 'waiting' AND alone = 1 LIMIT :count_to)
+    :now - min(max(run_at_us, coalesce(CAST(unixepoch(attempts ->> '$[#-1].ended_at', 'subsec') * 1000000 AS INTEGER), 0)))
+FROM (SELECT queue, priority, run_at_us, attempts FROM stanchion_jobs_jobs WHERE state = 'waiting' AND alone = 1 LIMIT :count_to)
 GROUP BY state, queue, priority
 UNION ALL
 SELECT 'running', queue, priority, count(*), NULL
@@ -60,3 +70,29 @@ UNION ALL
 SELECT 'parked', queue, priority, count(*), NULL
 FROM (SELECT queue, priority FROM stanchion_jobs_jobs WHERE state = 'parked' LIMIT :count_to)
 GROUP BY queue, priority
+UNION ALL
+SELECT 'retrying', l.queue, l.priority, (
+    SELECT count(*) FROM (
+        SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_retrying
+        WHERE j.state = 'waiting' AND j.alone = 0 AND j.failures > 0 AND j.queue = l.queue AND j.priority = l.priority
+            AND j.run_at_us > :now
+        LIMIT 2 * :count_to
+    )
+), NULL
+FROM lanes AS l
+WHERE l.queue IS NOT NULL
+UNION ALL
+SELECT 'retrying', queue, priority, count(*), NULL
+FROM (SELECT queue, priority, run_at_us, failures FROM stanchion_jobs_jobs WHERE state = 'waiting' AND alone = 1 LIMIT :count_to)
+WHERE failures > 0 AND run_at_us > :now
+GROUP BY queue, priority
+UNION ALL
+SELECT 'dead', d.queue, p.column1, (
+    SELECT count(*) FROM (
+        SELECT 1 FROM stanchion_jobs_history AS h
+        WHERE h.state = 'dead' AND h.priority >= 0 AND h.queue = d.queue AND h.priority = p.column1
+        LIMIT :count_to
+    )
+), NULL
+FROM dead_queues AS d, (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)) AS p
+WHERE d.queue IS NOT NULL

@@ -2,6 +2,8 @@ SELECT id, attempt, lease, queue, kind, max_attempts, max_lost_leases, timeout_u
     jitter, lost_leases, started_at_us IS NOT NULL, alone, cancel_requested,
     coalesce((SELECT s.crashes FROM stanchion_jobs_suspects AS s WHERE s.input = j.input), 0)
 FROM stanchion_jobs_jobs AS j
-WHERE state = 'running' AND leased_until_us <= ?1
+WHERE state = 'running' AND leased_until_us <= ?1 AND coalesce(lease_us, 0) <= ?3
+    -- ?4 is a JSON array of names, which contain no quotes.
+    AND (?4 IS NULL OR instr(?4, json_quote(queue)) > 0)
 ORDER BY leased_until_us
 LIMIT ?2

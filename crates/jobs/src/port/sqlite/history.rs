@@ -78,7 +78,7 @@ pub(super) fn prune(
         pruned += prune_state(connection, state, before(keep), rest)?;
     }
     let mut suspected = connection.prepare_cached(PRUNE_SUSPECTED)?;
-    suspected.execute((before(keep.dead), limit))?;
+    suspected.execute((before(keep.suspected), limit))?;
     Ok(pruned)
 }
 

@@ -6,10 +6,12 @@ use stanchion_store::StoreError;
 use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 
 use super::claim::{FREE_KEY, columns, renew};
-use super::row::{Columns, state};
+use super::row::{Columns, micros, state};
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::port::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::port::{Cancelled, Heartbeat, RescueRules, Rescued, TOPIC, Verdict, corrupt};
+use crate::port::{
+    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict, corrupt,
+};
 use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::{Event, State};
 
@@ -197,12 +199,15 @@ fn attempt(
 pub(super) fn rescue(
     connection: &Connection,
     now: Timestamp,
+    scope: &RescueScope,
     rules: RescueRules,
     limit: u32,
 ) -> Result<Vec<Rescued>, StoreError> {
     let mut lost = Vec::new();
     let mut expired = connection.prepare_cached(EXPIRED)?;
-    let mut rows = expired.query((now.as_micros(), limit))?;
+    let queues = scope.queues.as_ref().map(serde_json::to_string);
+    let queues = queues.transpose().map_err(corrupt)?;
+    let mut rows = expired.query((now.as_micros(), limit, micros(scope.uptime), queues))?;
     while let Some(row) = rows.next()? {
         lost.push(lost_lease(row, rules)?);
     }
@@ -218,8 +223,7 @@ pub(super) fn rescue(
                 connection.execute_batch("ROLLBACK TO rescue; RELEASE rescue")?;
                 let (fence, progress) = (ending.fence, None);
                 tracing::error!(job = %fence.job, %error, "cannot requeue a job with an expired lease");
-                let until = now.saturating_add(POSTPONE);
-                renew(connection, until, &[Heartbeat { fence, progress }])?;
+                renew(connection, now, POSTPONE, &[Heartbeat { fence, progress }])?;
             }
             Err(error) => return Err(error),
         }

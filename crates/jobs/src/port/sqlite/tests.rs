@@ -5,7 +5,7 @@ use super::history::{
     DEAD, DELETE_ENDED, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
 };
 use super::read::{DEPTH, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED};
-use super::{claim, enqueue, settle};
+use super::{claim, enqueue, reschedule, settle};
 use crate::port::plans::{ROWS, migrated};
 
 const FILL: &str = "
@@ -46,6 +46,8 @@ fn statements() -> Vec<&'static str> {
         claim::RENEW,
         claim::HOLD,
         claim::FREE_KEY,
+        reschedule::REWIND_LEASES,
+        reschedule::RUN_NOW,
         settle::VALID,
         settle::END_JOB,
         settle::DELETE_JOB,
@@ -127,6 +129,11 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         (
             settle::EXPIRED,
             "stanchion_jobs_jobs_leased (leased_until_us<?)",
+        ),
+        (reschedule::PARKED_KINDS, "stanchion_jobs_jobs_parked"),
+        (
+            reschedule::REWIND_WAITING,
+            "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>?)",
         ),
         (settle::UNPARK, "stanchion_jobs_jobs_parked (kind=?)"),
     ];

@@ -7,12 +7,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_jobs::port::{
     Cancelled, Claim, Filter, Heartbeat, Holder, LeaseStatus, Ledger, Page, Queue, QueueDepth,
-    Requeue, Requeued, RescueRules, Rescued, Retention, RunningAttempt, Sample, Selection,
-    Throughput, Verdict,
+    Requeue, Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample,
+    Selection, Throughput, Verdict,
 };
 use stanchion_jobs::{
-    Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Outcome, QueueName, Reason,
-    Settlement, State, Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Outcome, Priority, QueueName,
+    Reason, Settlement, State, Worker,
 };
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Listener, Store, StoreError, Tx};
@@ -291,7 +291,12 @@ impl Ledger for Broken {
         Ok(self.remember(claimed.into_iter().collect()).pop())
     }
 
-    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError> {
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError> {
         if self.is(Wrong::RescuesCompleted) {
             self.reopen().await?;
         }
@@ -302,7 +307,7 @@ impl Ledger for Broken {
             },
             _ => rules,
         };
-        let mut rescued = self.inner.rescue(rules, limit).await?;
+        let mut rescued = self.inner.rescue_within(scope, rules, limit).await?;
         for one in &mut rescued {
             let dead = one.state == State::Dead;
             if self.is(Wrong::NeverGivesUp) && dead {
@@ -326,6 +331,22 @@ impl Ledger for Broken {
             }
         }
         Ok(rescued)
+    }
+
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        self.inner.rewind(queues, limit).await
+    }
+
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
+        self.inner.run_now(id).await
+    }
+
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError> {
+        self.inner.parked_kinds(queue, limit).await
     }
 
     async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError> {

@@ -88,7 +88,11 @@ impl Observer {
     pub(super) async fn all_ended(&self, limit: Duration) {
         let is_empty = || async {
             let depths = self.jobs.ledger().depth(1).await;
-            depths.is_ok_and(|depths| depths.iter().all(|one| one.queue != main()))
+            depths.is_ok_and(|depths| {
+                depths
+                    .iter()
+                    .all(|one| one.queue != main() || one.unfinished() == 0)
+            })
         };
         eventually("all jobs have ended", limit, is_empty).await;
     }

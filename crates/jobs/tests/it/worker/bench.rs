@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{
-    Backoff, Context, Enqueued, Failure, Handler, Handlers, Jitter, Job, JobId, JobRow, Jobs,
-    JobsError, Ledger, Maintenance, Policy, QueueName, Runner, State, Weight, Worker, WorkerConfig,
+    Backoff, Context, Enqueued, Failure, Handler, Handlers, InputHash, Jitter, Job, JobId, JobRow,
+    Jobs, JobsError, Ledger, Maintenance, Policy, QueueName, Runner, State, Weight, Worker,
+    WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_testkit::eventually;
@@ -38,6 +39,10 @@ impl Job for Work {
             },
             ..Policy::default()
         }
+    }
+
+    fn input(what: &String) -> Option<InputHash> {
+        Some(InputHash(*blake3::hash(what.as_bytes()).as_bytes()))
     }
 
     fn weight() -> Weight {

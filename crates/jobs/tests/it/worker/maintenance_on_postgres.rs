@@ -25,6 +25,7 @@ async fn a_large_history_is_deleted_without_long_pauses() {
     database.psql(HISTORY).await;
     let rarely = WorkerConfig {
         retention: Retention {
+            suspected: Duration::ZERO,
             done: Duration::from_secs(1),
             dead: LONG,
         },

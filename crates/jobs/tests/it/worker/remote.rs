@@ -7,12 +7,14 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Fence, JobsError, QueueName, State, Worker};
+use stanchion_jobs::{Fence, Handlers, JobsError, QueueName, State, Worker, WorkerConfig};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::StoreError;
+use stanchion_testkit::hold;
 use tokio_util::sync::CancellationToken;
 
-use super::bench::{LONG, enqueue_several, row};
+use super::alone::{claim, crash, holder};
+use super::bench::{LONG, becomes, config, enqueue, enqueue_several, row, start};
 use super::faults::faulty;
 use crate::broken::wrong::Broken;
 
@@ -74,5 +76,72 @@ pub(super) async fn a_rejected_report_does_not_affect_others(subject: Subject) {
         assert_eq!(is_rejected, *fence == fences[7], "{result:?}");
         let state = row(&subject, fence.job).await.state;
         assert_eq!(state == State::Running, is_rejected);
+    }
+}
+
+pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Subject) {
+    let lease = Duration::from_secs(1);
+    let id = enqueue(&subject, "long").await;
+    subject
+        .port
+        .claim(claim(holder(&subject, lease), 1))
+        .await
+        .unwrap();
+    hold("no server runs", lease).await;
+    let restart = subject.port.now().await.unwrap();
+    let config = WorkerConfig {
+        queues: Vec::new(),
+        lease: lease / 2,
+        ..config("server")
+    };
+    let server = start(&subject, Handlers::new(), config);
+    let job = becomes(&subject, id, State::Waiting).await;
+    assert!(job.attempts[0].ended_at.since(restart) >= lease);
+    server.stop().await;
+}
+
+pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject) {
+    let (_, remote, fences) = claimed(&subject).await;
+    let before = subject.port.now().await.unwrap();
+    remote.heartbeat(fences[0], None, None).await.unwrap();
+    let until = row(&subject, fences[0].job).await.leased_until.unwrap();
+    assert!(until.since(before) >= LONG);
+}
+
+pub(super) async fn a_busy_worker_without_kinds_gets_suspected_and_parked_jobs(subject: Subject) {
+    let id = enqueue(&subject, "suspected").await;
+    crash(&subject, 1).await;
+    let (clock, hand) = Clock::manual(subject.port.now().await.unwrap());
+    let (ledger, stop) = (Arc::clone(&subject.port), CancellationToken::new());
+    let remote = RemoteWorkers::new(
+        ledger,
+        RemoteConfig::default(),
+        clock,
+        Entropy::system(),
+        stop,
+    );
+    let request = ClaimRequest {
+        queue: QueueName::new("main").unwrap(),
+        worker: Worker::new("busy").unwrap(),
+        most: 1,
+        lease: Some(LONG),
+        wait: Duration::ZERO,
+        alone: false,
+        kinds: Vec::new(),
+    };
+    for state in [State::Waiting, State::Parked] {
+        assert_eq!(remote.claim(request.clone()).await.unwrap(), []);
+        assert_eq!(row(&subject, id).await.state, state);
+        let mut claimed = Vec::new();
+        // A parked job first returns to the queue, and then waits for an idle worker.
+        for _ in 0..2 {
+            hand.advance(RemoteConfig::default().patience);
+            claimed.extend(remote.claim(request.clone()).await.unwrap());
+        }
+        assert_eq!(claimed.len(), 1, "{state:?}");
+        remote
+            .fail(claimed[0].fence, AttemptEnd::UnknownKind)
+            .await
+            .unwrap();
     }
 }

@@ -19,6 +19,10 @@ async fn assert_processes_jobs(program: &str, file: &str) {
     client.becomes(&strange, "parked").await;
     let said = worker.wait_for_line("greets Ann", DEADLINE).await;
     assert!(said.contains(&greeting), "{said}");
+    for number in ["9007199254740993", "0.12345678901234567890123"] {
+        client.enqueue_text(number).await;
+        worker.wait_for_line(number, DEADLINE).await;
+    }
 
     // A job that takes longer than its lease: the worker extends the lease and reports progress.
     let kept = client.enqueue("slow", json!({"seconds": 3})).await;

@@ -1,0 +1,111 @@
+//! A clock of the database that was ahead and is corrected.
+
+use std::time::Duration;
+
+use stanchion_jobs::conformance::Subject;
+use stanchion_jobs::port::Filter;
+use stanchion_jobs::{JobId, Outcome, RunAt, Schedule, Settlement, State};
+use stanchion_kernel::{Clock, Entropy, Timestamp};
+use stanchion_store::Store;
+use stanchion_testkit::eventually;
+
+use super::alone::{claim, holder};
+use super::bench::{
+    LONG, Work, becomes, config, enqueue_several, handlers, jobs, nothing, row, runner, spawn,
+    works,
+};
+use crate::databases;
+
+const DAY: Duration = Duration::from_hours(24);
+
+/// Opens the SQLite file of `subject` with another clock.
+async fn with_clock(subject: &Subject, clock: Clock) -> Subject {
+    let store = Store::open(subject.store.config().clone(), clock, Entropy::system());
+    let store = store.await.unwrap();
+    store.ready().await.unwrap();
+    let port = stanchion_jobs::open(&store);
+    Subject::new(store, port.clone(), port)
+}
+
+/// Creates a job of a dead worker, a returned one and a new one. The second result is a job for next week.
+async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
+    let ids = enqueue_several(subject, 3).await;
+    let request = claim(holder(subject, Duration::from_millis(100)), 2);
+    let fence = subject.port.claim(request).await.unwrap()[0].fence;
+    let outcome = Outcome::Snooze {
+        after: Duration::from_secs(1),
+    };
+    subject
+        .port
+        .settle(vec![Settlement { fence, outcome }])
+        .await
+        .unwrap();
+    let mut later = jobs(subject).job::<Work>(&"later".to_owned()).unwrap();
+    later.run_at = RunAt::After(7 * DAY);
+    (
+        ids,
+        subject.port.enqueue(vec![later]).await.unwrap()[0].id(),
+    )
+}
+
+async fn assert_continues(subject: &Subject, (ids, later): (Vec<JobId>, JobId)) {
+    let before = row(subject, later).await;
+    let worker = works(subject, nothing);
+    for id in ids {
+        becomes(subject, id, State::Completed).await;
+    }
+    assert_eq!(row(subject, later).await, before);
+    worker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn jobs_continue_after_the_clock_was_ahead_on_sqlite() {
+    let (subject, _folder) = databases::sqlite().await;
+    let (clock, _hand) = Clock::manual(Clock::system().now().saturating_add(DAY));
+    let ids = fill(&with_clock(&subject, clock).await).await;
+    assert_continues(&subject, ids).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    let ids = fill(&subject).await;
+    let ahead = r#"
+        UPDATE stanchion_jobs.jobs
+        SET created_at = created_at + lead, run_at = run_at + lead, started_at = started_at + lead,
+            leased_until = leased_until + lead, renewed_at = renewed_at + lead,
+            attempts = jsonb_set(attempts, '{0,ended_at}', '"2999-01-01T00:00:00Z"')
+        FROM (VALUES (interval '1 day')) AS clock (lead)"#;
+    database.psql(ahead).await;
+    assert_continues(&subject, ids).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_running_schedule_continues_after_the_clock_was_ahead() {
+    let (subject, _folder) = databases::sqlite().await;
+    let start = Timestamp::default().saturating_add(10_000 * DAY);
+    let (clock, hand) = Clock::manual(start.saturating_add(10_000 * DAY));
+    let subject = with_clock(&subject, clock).await;
+    let schedule = Schedule::new::<Work>("often", "* * * * *", &"tick".to_owned());
+    let runner = runner(
+        subject.port.clone(),
+        handlers::<Work>(nothing),
+        config("clock"),
+    );
+    let worker = spawn(runner.with_schedules(vec![schedule.unwrap()]));
+    for days in [20_000, 5_000] {
+        let before = start.saturating_add(days * DAY);
+        eventually("the schedule fires", LONG, || async {
+            hand.advance(Duration::from_mins(1));
+            let page = subject
+                .port
+                .jobs(Filter::default(), None, 100)
+                .await
+                .unwrap();
+            page.jobs.iter().any(|job| job.created_at < before)
+        })
+        .await;
+        hand.step_wall(start);
+    }
+    worker.stop().await;
+}
