@@ -88,7 +88,7 @@ async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_postgres() {
     other_jobs_are_rescued(subject, reject).await;
 }
 
-/// Another client has locked the record of the input, on which the workers of the `bad` jobs may have crashed.
+/// Another client has locked the records of the inputs, on which the workers of the `bad` jobs may have crashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locked_row_does_not_stop_the_rescue_of_others_on_postgres() {
     let (subject, _database) = databases::postgres().await;
@@ -101,7 +101,7 @@ async fn a_locked_row_does_not_stop_the_rescue_of_others_on_postgres() {
         let insert = "INSERT INTO stanchion_jobs.suspects
             SELECT DISTINCT input, 1, now() FROM stanchion_jobs.jobs WHERE kind = 'bad'";
         let locked = sqlx::query(insert).execute(&mut **client).await.unwrap();
-        assert_eq!(locked.rows_affected(), 1);
+        assert_eq!(locked.rows_affected(), 2);
         tx
     };
     other_jobs_are_rescued(subject, lock).await;
