@@ -178,7 +178,7 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
         (&retried["state"], &retried["args"]),
         (&json!("waiting"), &json!({"name": "z"}))
     );
-    let refused = fail(client.command(&["retry", &dead[0]])).await;
+    let refused = fail(client.command(&["retry", &dead[0], "--edit", "{}"])).await;
     assert!(refused.contains("not a dead letter"), "{refused}");
 
     let said = succeed(client.command(&["cancel", &waiting])).await;

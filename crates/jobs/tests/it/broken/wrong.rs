@@ -144,7 +144,10 @@ impl Broken {
                 one.queue,
                 one.args,
             );
-            self.inner.enqueue(vec![job]).await?;
+            // A second copy would fail, and prevent the rescue of other jobs.
+            if self.inner.job(job.id).await?.is_none() {
+                self.inner.enqueue(vec![job]).await?;
+            }
         }
         Ok(())
     }

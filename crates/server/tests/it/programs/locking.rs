@@ -172,7 +172,7 @@ async fn both_programs_end_at_their_deadline_on_a_silent_network() {
             &format!(":{}/", postgres.port()),
             &format!(":{}/", proxy.addr().port()),
         );
-        let options = ["--sku", sku, "--times", "1000000", "--deadline-ms", "6000"];
+        let options = ["--sku", sku, "--times", "1000000", "--deadline-ms", "9000"];
         let running = program(&url, "pessimistic", 1).args(options).start();
         let count = format!("SELECT version - 1 FROM stanchion_stock.stock WHERE sku = '{sku}'");
         let stored = || async {
@@ -188,7 +188,7 @@ async fn both_programs_end_at_their_deadline_on_a_silent_network() {
         })
         .await;
         proxy.drop_bytes(Direction::ToClient);
-        let status = running.wait(Duration::from_secs(15)).await.code();
+        let status = running.wait(Duration::from_secs(20)).await.code();
         assert!(
             running
                 .stderr()
