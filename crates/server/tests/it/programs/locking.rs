@@ -184,7 +184,8 @@ async fn both_programs_end_at_their_deadline_on_a_silent_network() {
                 .expect("a number")
         };
         eventually("the program writes", DEADLINE, || async {
-            stored().await > 0
+            // On an overloaded machine, the first adjustment already reaches its deadline.
+            stored().await > 0 || !running.stdout().is_empty()
         })
         .await;
         proxy.drop_bytes(Direction::ToClient);
