@@ -14,5 +14,5 @@ pub use error::AppError;
 pub use idempotency::{KeyedAnswer, run_once};
 pub use incidents::{IncidentList, Incidents};
 pub use pictures::{PictureSettings, Pictures};
-pub use sales::Sales;
+pub use sales::{KeyLookup, Sales};
 pub use stanchion_cache::{Cached, InvalidAddress, Place, Redis, RedisConfig, Source};
