@@ -99,7 +99,7 @@ fn a_small_rise_across_a_threshold_explains_nothing() {
         let cpu = |at, batch: &mut Batch| {
             batch
                 .points
-                .push(point("shop", "threads_waiting_for_cpu", at, waiting(at)))
+                .push(point("shop", "threads_waiting_for_cpu", at, waiting(at)));
         };
         assert_cause(
             &explain(&window(|request| request.statement = 80, cpu)),

@@ -3,7 +3,6 @@ use std::process::ExitCode;
 use clap::Args;
 use serde_json::json;
 use stanchion_app::Sales;
-use stanchion_catalog::Catalog;
 
 use super::{Session, print, print_json};
 use crate::wiring::{database, stock};

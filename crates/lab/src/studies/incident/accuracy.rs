@@ -59,6 +59,23 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
     {
         results.extend(rank(&case)?);
     }
+    add_accuracy(report, &results);
+    add_calibration(report, &results);
+    let slowest = results
+        .iter()
+        .map(|result| result.milliseconds)
+        .fold(0.0, f64::max);
+    report.row(
+        "slowest investigation after loading",
+        format!("{slowest:.1} ms"),
+        String::new(),
+        "< 100 ms",
+        Some(slowest < 100.0),
+    );
+    report.data("cases", results)
+}
+
+fn add_accuracy(report: &mut Report, results: &[Ranked]) {
     for (set, min_average, min_first) in SETS {
         for onset in ONSETS {
             let results: Vec<_> = results
@@ -69,7 +86,7 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
                 |result: &&Ranked| result.place,
                 |result: &&Ranked| result.baro_place,
             ]
-            .map(|place| accuracy(results.iter().map(place)));
+            .map(|place| accuracy(&results.iter().map(place).collect::<Vec<_>>()));
             let text =
                 |(first, average): (f64, f64)| format!("Avg@5 {average:.3}, AC@1 {first:.3}");
             let is_met =
@@ -87,6 +104,9 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
             );
         }
     }
+}
+
+fn add_calibration(report: &mut Report, results: &[Ranked]) {
     for band in [0.0..0.5, 0.5..0.7, 0.7..1.0] {
         let named: Vec<_> = results
             .iter()
@@ -123,24 +143,12 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
         "",
         None,
     );
-    let slowest = results
-        .iter()
-        .map(|result| result.milliseconds)
-        .fold(0.0, f64::max);
-    report.row(
-        "slowest investigation after loading",
-        format!("{slowest:.1} ms"),
-        String::new(),
-        "< 100 ms",
-        Some(slowest < 100.0),
-    );
-    report.data("cases", results)
 }
 
 /// Returns AC@1 and Avg@5.
-fn accuracy(places: impl ExactSizeIterator<Item = Option<usize>> + Clone) -> (f64, f64) {
+fn accuracy(places: &[Option<usize>]) -> (f64, f64) {
     let within = |k: usize| {
-        places.clone().flatten().filter(|place| *place < k).count() as f64 / places.len() as f64
+        places.iter().flatten().filter(|place| **place < k).count() as f64 / places.len() as f64
     };
     (within(1), (1..=5).map(within).sum::<f64>() / 5.0)
 }
@@ -275,7 +283,7 @@ mod tests {
     #[test]
     fn a_missing_rank_is_a_miss() {
         assert_eq!(
-            super::accuracy([Some(0), Some(2), Some(5), None].into_iter()),
+            super::accuracy(&[Some(0), Some(2), Some(5), None]),
             (0.25, 0.4)
         );
     }

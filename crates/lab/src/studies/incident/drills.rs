@@ -100,6 +100,11 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             );
         }
     }
+    summarise(report, drills.len(), &places, &delays);
+    Ok(())
+}
+
+fn summarise(report: &mut Report, drills: usize, places: &[usize], delays: &[f64]) {
     for (name, within, misses, target) in [
         ("true cause first", 1, 2, "≥ 13 of 15"),
         ("true cause among the first three", 3, 0, "all"),
@@ -107,14 +112,14 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         let count = places.iter().filter(|place| **place < within).count();
         report.row(
             name,
-            format!("{count} of {}", drills.len()),
+            format!("{count} of {drills}"),
             String::new(),
             target,
-            Some(count + misses >= drills.len()),
+            Some(count + misses >= drills),
         );
     }
     let slowest = delays.iter().copied().fold(0.0, f64::max);
-    let is_met = slowest <= 60.0 && delays.len() == drills.len();
+    let is_met = slowest <= 60.0 && delays.len() == drills;
     report.row(
         "slowest detection",
         format!("{slowest:.0} s"),
@@ -122,7 +127,6 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         "≤ 60 s",
         Some(is_met),
     );
-    Ok(())
 }
 
 /// Starts a drill of the server, runs `fault` after the baseline, and waits for the incident.

@@ -169,7 +169,10 @@ async fn poison_pictures(binary: &Binary) -> Found {
     let shop = Shop::start(
         binary,
         None,
-        &[("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250")],
+        &[
+            ("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250"),
+            ("STANCHION_MEDIA__MAX_PIXELS", "50000000"),
+        ],
     )
     .await?;
     let jpeg = |side: u16| {
@@ -256,28 +259,7 @@ async fn enabled_search(binary: &Binary) -> Found {
 async fn storefront(drill: Drill, binary: &Binary) -> Found {
     let shop = Shop::start(binary, None, &[]).await?;
     let (folder, port) = (shop.folder.path(), free_port().to_string());
-    std::fs::write(
-        folder.join("Storefront.java"),
-        include_str!("Storefront.java"),
-    )?;
-    let copy = [
-        "-q",
-        "-B",
-        "dependency:copy",
-        "-Dmdep.stripVersion",
-        &format!("-DoutputDirectory={}", folder.display()),
-        &format!("-Dartifact={AGENT}"),
-    ];
-    for (program, arguments) in [("mvn", &copy[..]), ("javac", &["Storefront.java"])] {
-        ensure!(
-            Command::new(program)
-                .args(arguments)
-                .current_dir(folder)
-                .status()?
-                .success(),
-            "{program} has failed"
-        );
-    }
+    build_storefront(folder)?;
     let java = Program::new("java")
         .cwd(folder)
         .args([
@@ -329,4 +311,30 @@ async fn storefront(drill: Drill, binary: &Binary) -> Found {
             .map(drop)
     };
     beside(visitors, observe(&shop, NO_FAULT, fault)).await
+}
+
+fn build_storefront(folder: &std::path::Path) -> anyhow::Result<()> {
+    std::fs::write(
+        folder.join("Storefront.java"),
+        include_str!("Storefront.java"),
+    )?;
+    let copy = [
+        "-q",
+        "-B",
+        "dependency:copy",
+        "-Dmdep.stripVersion",
+        &format!("-DoutputDirectory={}", folder.display()),
+        &format!("-Dartifact={AGENT}"),
+    ];
+    for (program, arguments) in [("mvn", &copy[..]), ("javac", &["Storefront.java"])] {
+        ensure!(
+            Command::new(program)
+                .args(arguments)
+                .current_dir(folder)
+                .status()?
+                .success(),
+            "{program} has failed"
+        );
+    }
+    Ok(())
 }

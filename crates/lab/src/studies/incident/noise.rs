@@ -62,6 +62,10 @@ pub(super) fn measure(report: &mut Report) {
             alarms.push(second);
         }
     }
+    add_row(report, &alarms);
+}
+
+fn add_row(report: &mut Report, alarms: &[i64]) {
     let wrong = alarms.partition_point(|second| *second < SHIFT);
     let real = alarms
         .get(wrong)

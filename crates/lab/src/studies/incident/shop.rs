@@ -31,11 +31,12 @@ impl Shop {
         let (folder, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
         let sqlite = format!("sqlite:{}/shop.db", folder.path().display());
         let database = database.unwrap_or(&sqlite);
-        let variables = [
-            variables,
-            &[("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", &otlp)],
-        ]
-        .concat();
+        // The server rejects the demo pictures, whose rendering would disturb the baseline.
+        let defaults = [
+            ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", &*otlp),
+            ("STANCHION_MEDIA__MAX_PIXELS", "1"),
+        ];
+        let variables = [&defaults, variables].concat();
         let server = binary.serve_with(database, &["--demo"], &variables).await?;
         let key = server.demo_key().await?;
         let list = request(
@@ -62,8 +63,7 @@ impl Shop {
             .map(product)
             .collect::<Option<_>>()
             .context("invalid product")?;
-        // The server renders the demo pictures in this time.
-        tokio::time::sleep(Duration::from_secs(3)).await;
+        wait_until_idle(server.pid()).await;
         Ok(Self {
             server,
             key,
@@ -92,6 +92,17 @@ impl Shop {
             "POST {path} HTTP/1.1\r\nhost: lab\r\nauthorization: Bearer {key}\r\ncontent-type: {media_type}\r\ncontent-length: {length}\r\n\r\n"
         );
         [head.as_bytes(), body].concat()
+    }
+}
+
+/// Waits for the end of the work after the start, for at most a minute.
+async fn wait_until_idle(pid: u32) {
+    for _ in 0..60 {
+        let before = crate::cpu::of_family(pid);
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        if crate::cpu::of_family(pid) - before < 0.1 {
+            return;
+        }
     }
 }
 
