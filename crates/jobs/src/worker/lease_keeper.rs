@@ -36,6 +36,8 @@ struct Keeper {
     leases: Arc<HeldLeases>,
     config: WorkerConfig,
     clock: Clock,
+    /// Cancelled when the worker begins its shutdown.
+    stopping: CancellationToken,
 }
 
 /// A moment, measured by the clock of the database and by the clock of this host.
@@ -63,15 +65,19 @@ struct Search {
     last: Option<Moment>,
     /// Whether holders may have been unable to renew their leases since the last search.
     is_outage: bool,
-    /// Monotonic time of the first search after the start, a transient error or a jump of the clock.
+    /// Monotonic time of the first search after the start, a pause of the process, a transient error or a jump of the clock.
     up_since: Option<Duration>,
     /// Number of outages since the last successful search without one.
     outages: u32,
 }
 
 impl LeaseKeeper {
-    /// Starts the thread.
-    pub(super) fn start(runner: &Runner, leases: Arc<HeldLeases>) -> io::Result<Self> {
+    /// Starts the thread. After `stopping` it only renews leases.
+    pub(super) fn start(
+        runner: &Runner,
+        leases: Arc<HeldLeases>,
+        stopping: CancellationToken,
+    ) -> io::Result<Self> {
         let stop = CancellationToken::new();
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
@@ -81,6 +87,7 @@ impl LeaseKeeper {
             leases,
             config: runner.config.clone(),
             clock: runner.clock.clone(),
+            stopping,
         };
         let stopped = stop.clone();
         let run = move || {
@@ -186,7 +193,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Searches for expired leases.
+    /// Searches for expired leases until the shutdown begins, because a stopping server accepts no more heartbeats.
     async fn rescue(&self, ledger: &dyn Ledger) {
         let mut search = Search {
             last: None,
@@ -195,7 +202,7 @@ impl Keeper {
             up_since: None,
             outages: 0,
         };
-        loop {
+        while !self.stopping.is_cancelled() {
             match self.search(ledger, &mut search).await {
                 Ok(jobs) if jobs >= u64::from(MAX_RESCUED) => continue,
                 Ok(_) if search.is_outage => search.is_outage = false,
@@ -217,7 +224,13 @@ impl Keeper {
                     search.outages += u32::from(is_outage && !was_outage);
                 }
             }
+            let due = self.clock.monotonic().saturating_add(self.config.scan);
             tokio::time::sleep(self.config.scan).await;
+            if self.clock.monotonic().saturating_sub(due) > self.call_timeout() {
+                tracing::warn!("the process was paused; leases are prolonged");
+                search.is_outage = true;
+                search.up_since = None;
+            }
         }
     }
 

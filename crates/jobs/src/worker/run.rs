@@ -30,7 +30,7 @@ impl Runner {
     /// [`JobsError::Thread`] if the thread that renews leases cannot be started, or has died.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), JobsError> {
         let leases = Arc::new(HeldLeases::default());
-        let lease_keeper = LeaseKeeper::start(&self, Arc::clone(&leases));
+        let lease_keeper = LeaseKeeper::start(&self, Arc::clone(&leases), stop.clone());
         let lease_keeper = lease_keeper.map_err(|error| JobsError::Thread(error.to_string()))?;
         let (config, schedules) = (self.config.clone(), std::mem::take(&mut self.schedules));
         let (ended, results) = mpsc::channel(config.concurrency.max(1));

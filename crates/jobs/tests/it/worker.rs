@@ -69,6 +69,7 @@ on_both! {
     remote::concurrent_reports_share_their_commits,
     remote::a_rejected_report_does_not_affect_others,
     remote::a_new_server_waits_a_whole_lease_for_heartbeats,
+    remote::a_stopping_server_ends_no_leases,
     remote::a_heartbeat_keeps_the_duration_of_its_lease,
     remote::a_busy_worker_without_kinds_gets_suspected_and_parked_jobs,
     alone::a_suspected_job_runs_alone,

@@ -1,10 +1,12 @@
 //! Jobs over HTTP and on the command line.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Program, TempDir, eventually};
+use stanchion_kernel::Clock;
+use stanchion_testkit::{Program, TempDir, eventually, hold};
 
 use crate::program::{DEADLINE, fail, folder_with_database, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
@@ -116,6 +118,22 @@ async fn assert_retried_after_a_lost_lease(client: JobsClient) {
         shown.contains(lost) && shown.contains("stanchion_jobs_in_flight{")
     })
     .await;
+    client.server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_paused_server_waits_a_whole_lease_for_heartbeats() {
+    let (client, clock) = (JobsClient::open().await, Clock::system());
+    let id = client.enqueue("greet", json!({"name": "Ann"})).await;
+    let lease = Duration::from_secs(3);
+    let claim = json!({"worker": "healthy", "lease_seconds": lease.as_secs()});
+    client.post("/v1/queues/mail/claim", claim).await;
+    client.server.running.pause().await;
+    hold("the server accepts no heartbeats", lease).await;
+    let resumed = clock.monotonic();
+    client.server.running.resume();
+    client.becomes(&id, "waiting").await;
+    assert!(clock.monotonic().saturating_sub(resumed) >= lease);
     client.server.stop().await;
 }
 

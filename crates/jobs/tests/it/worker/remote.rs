@@ -14,7 +14,10 @@ use stanchion_testkit::hold;
 use tokio_util::sync::CancellationToken;
 
 use super::alone::{claim, crash, holder};
-use super::bench::{LONG, becomes, config, enqueue, enqueue_several, row, start};
+use super::bench::{
+    Gate, LONG, Work, becomes, config, enqueue, enqueue_several, gated, jobs, queue, row, start,
+    works,
+};
 use super::faults::faulty;
 use crate::broken::wrong::Broken;
 
@@ -98,6 +101,25 @@ pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Sub
     let job = becomes(&subject, id, State::Waiting).await;
     assert!(job.attempts[0].ended_at.since(restart) >= lease);
     server.stop().await;
+}
+
+pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
+    let gate = Gate::new();
+    let server = works(&subject, gated(&gate));
+    enqueue(&subject, "delays the stop").await;
+    gate.entered(1).await;
+    let mut job = jobs(&subject).job::<Work>(&"remote".to_owned()).unwrap();
+    job.queue = queue("remote");
+    let id = subject.port.enqueue(vec![job]).await.unwrap()[0].id();
+    server.tell();
+    let lease = Duration::from_secs(1);
+    let mut request = claim(holder(&subject, lease), 1);
+    request.quotas[0].queue = queue("remote");
+    subject.port.claim(request).await.unwrap();
+    hold("the server accepts no heartbeats", 2 * lease).await;
+    gate.open(1);
+    server.ended().await;
+    assert_eq!(row(&subject, id).await.state, State::Running);
 }
 
 pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject) {
