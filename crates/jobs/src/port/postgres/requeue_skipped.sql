@@ -27,6 +27,7 @@ WITH waiting AS MATERIALIZED (
 UPDATE stanchion_jobs.jobs AS j
 SET returned = j.state = 'waiting',
     -- A rescue that runs now may already be past the present.
-    leased_until = CASE WHEN j.state = 'running' THEN clock_timestamp() + interval '1 second' END
+    leased_until = CASE WHEN j.state = 'running' THEN clock_timestamp() + interval '1 second' END,
+    renewed_at = CASE WHEN j.state = 'running' THEN clock_timestamp() END
 FROM (SELECT id FROM waiting UNION ALL SELECT id FROM expired) AS skipped
 WHERE j.id = ANY (ARRAY[skipped.id])

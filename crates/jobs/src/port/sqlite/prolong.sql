@@ -1,5 +1,5 @@
 UPDATE stanchion_jobs_jobs
-SET leased_until_us = ?2
+SET leased_until_us = ?2, renewed_at_us = ?1
 WHERE id IN (
     SELECT id FROM stanchion_jobs_jobs
     WHERE state = 'running' AND leased_until_us <= ?1

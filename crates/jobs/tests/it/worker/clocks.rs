@@ -11,8 +11,8 @@ use stanchion_testkit::eventually;
 
 use super::alone::{claim, holder};
 use super::bench::{
-    LONG, Work, becomes, config, enqueue_several, handlers, jobs, nothing, row, runner, spawn,
-    works,
+    LONG, Work, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing, row, runner,
+    spawn, works,
 };
 use crate::databases;
 
@@ -78,6 +78,44 @@ async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
         FROM (VALUES (interval '1 day')) AS clock (lead)"#;
     database.psql(ahead).await;
     assert_continues(&subject, ids).await;
+}
+
+/// Creates a job of a dead worker. `server` prolongs its expired lease.
+async fn prolonged(subject: &Subject, server: &Subject) -> JobId {
+    let id = enqueue(subject, "a").await;
+    let request = claim(holder(subject, Duration::from_millis(100)), 1);
+    subject.port.claim(request).await.unwrap();
+    eventually("the lease is prolonged", LONG, || async {
+        server.port.prolong(LONG, 1).await.unwrap() == 1
+    })
+    .await;
+    id
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_sqlite() {
+    let (subject, _folder) = databases::sqlite().await;
+    let (clock, _hand) = Clock::manual(Clock::system().now().saturating_add(DAY));
+    let id = prolonged(&subject, &with_clock(&subject, clock).await).await;
+    let worker = works(&subject, nothing);
+    becomes(&subject, id, State::Completed).await;
+    worker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_postgres() {
+    let (subject, database) = databases::postgres().await;
+    let id = prolonged(&subject, &subject).await;
+    // Moves only the times that were written after the first expiry.
+    let ahead = "
+        UPDATE stanchion_jobs.jobs
+        SET leased_until = leased_until + lead,
+            renewed_at = CASE WHEN renewed_at >= started_at + interval '100 ms' THEN renewed_at + lead ELSE renewed_at END
+        FROM (VALUES (interval '1 day')) AS clock (lead)";
+    database.psql(ahead).await;
+    let worker = works(&subject, nothing);
+    becomes(&subject, id, State::Completed).await;
+    worker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
