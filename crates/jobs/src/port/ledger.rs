@@ -193,7 +193,8 @@ pub struct RunningAttempt {
 /// Limits for the rescue of jobs, in addition to the policy of each job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RescueRules {
-    /// Number of worker processes that may die on an input before it is quarantined, 1 or more.
+    /// Number of worker processes that may die on an input before it is quarantined, 2 or more. A suspected input has one
+    /// crash, also after a requeue.
     pub crashes_to_quarantine: u32,
     /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
     /// and the holders keep their leases.

@@ -141,6 +141,10 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
         ),
         ("[server]\nmax_headers = -1", "is -1 but must be"),
         (
+            "[jobs]\ncrashes_to_condemn = 1",
+            "is 1 but must be a whole number from 2 to 100",
+        ),
+        (
             "[server]\nmax_headers = 99999999999999999999",
             "contains a number that is too large",
         ),
