@@ -123,7 +123,11 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
     let text = read("docs/locking.md") + &read("docs/locking-orm.md");
     let blocks = text.split("<!-- tested -->\n```sh\n").skip(1);
     let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
-    let setup = r#"stanchion() { "$PROGRAM" "$@"; }; cp "$STANCHION_JDBC_JAR" postgresql.jar; unset STANCHION_JDBC_JAR"#;
+    // Maven prints colour codes even if it is quiet.
+    let setup = r#"
+        stanchion() { "$PROGRAM" "$@"; }
+        mvn() { command mvn --batch-mode "$@" >&2; }
+        cp "$STANCHION_JDBC_JAR" postgresql.jar; unset STANCHION_JDBC_JAR"#;
     let url = reqwest::Url::parse(database.url()).expect("a URL");
     let shell = Program::new("sh")
         .args(["-ec", &format!("{setup}\n{commands}")])
@@ -136,7 +140,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
         .env("PGDATABASE", database.name())
         .start();
     assert!(
-        shell.wait(3 * DEADLINE).await.success(),
+        shell.wait(5 * DEADLINE).await.success(),
         "{}",
         shell.stderr()
     );
@@ -144,7 +148,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
         .lines()
         .filter_map(|line| line.strip_prefix("# "))
         .collect();
-    assert_eq!(expected.len(), 10);
+    assert_eq!(expected.len(), 12);
     assert!(
         shell.stdout().trim_end().ends_with(&expected.join("\n")),
         "{}",
