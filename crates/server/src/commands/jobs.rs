@@ -53,7 +53,7 @@ enum Action {
         /// Id of the job
         id: JobId,
     },
-    /// Requeue one dead letter, or all that match the filters, oldest first
+    /// Run one job now, or requeue all dead letters that match the filters, oldest first
     #[command(
         aliases = ["replay", "retry"],
         after_help = "Example: stanchion jobs requeue --queue pictures --reason crash --dry-run",
@@ -98,7 +98,7 @@ struct FilterFlags {
     /// Kind of the jobs
     #[arg(long)]
     kind: Option<Kind>,
-    /// Reason of the last failure, as in error, timeout, poison
+    /// Reason for which a job has ended, as in error, timeout, poison
     #[arg(long, value_parser = parse_reason)]
     reason: Option<Reason>,
 }
