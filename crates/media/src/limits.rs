@@ -8,7 +8,7 @@ pub struct PictureLimits {
     pub bytes: u64,
     /// Pixels. Default: 50 million.
     pub pixels: u64,
-    /// Pixels of the longer side. Default: 16,383, the limit of WebP.
+    /// Pixels of the longer side. Default: 65,535, the limit of JPEG.
     pub side: u32,
     /// Frames of an animation. Default: 1,000.
     pub frames: u32,
@@ -16,7 +16,7 @@ pub struct PictureLimits {
     pub scans: u32,
     /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,
-    /// Memory for one rendering. Default: 1.3 GB, which is enough for every picture within the other defaults.
+    /// Memory for one rendering. Default: 1.3 GB, which is enough for every picture within the other defaults and the default recipe.
     pub memory_bytes: u64,
 }
 
@@ -25,7 +25,7 @@ impl Default for PictureLimits {
         Self {
             bytes: 25_000_000,
             pixels: 50_000_000,
-            side: 16_383,
+            side: 65_535,
             frames: 1_000,
             scans: 100,
             parts: 10_000,

@@ -4,6 +4,8 @@ use crate::{ContentHash, Key, MediaError, Size, encode, scale};
 
 /// Domain of the hashes of renditions, so that they cannot equal the hash of an original.
 const CONTEXT: &str = "stanchion-media 2026 rendition key v1";
+/// Largest height of a rendition, which is the limit of WebP.
+const MAX_HEIGHT: u32 = 16_383;
 
 /// Encoding of a rendition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -166,20 +168,22 @@ impl Recipe {
 
     /// Returns the renditions of an upright picture in one encoding, the widest first.
     ///
-    /// Widths above the width of the picture are replaced by a single rendition in its own width.
+    /// Widths above the width of the picture are replaced by a single rendition in its own width. The renditions of a very tall
+    /// picture are narrower, so that they have at most 16,383 rows.
     #[must_use]
     pub fn renditions(&self, upright: Size, encoding: Encoding) -> Vec<Rendition> {
+        let widest = self.widest(upright);
         let mut widths: Vec<u32> = self
             .widths
             .iter()
-            .map(|&width| width.min(upright.width))
+            .map(|&width| width.min(widest.width))
             .collect();
         widths.sort_unstable_by(|a, b| b.cmp(a));
         widths.dedup();
         let rendition = |width| Rendition {
             encoding,
             width,
-            height: scale::proportional(upright, width),
+            height: scale::proportional(upright, width).min(widest.height),
         };
         widths.into_iter().map(rendition).collect()
     }
@@ -220,6 +224,18 @@ impl Recipe {
     pub(crate) fn with_headroom(&self, width: u32) -> u32 {
         let wanted = u64::from(width) * u64::from(self.headroom_percent) / 100;
         u32::try_from(wanted).unwrap_or(u32::MAX)
+    }
+
+    /// Returns the size of the widest rendition of an upright picture.
+    pub(crate) fn widest(&self, upright: Size) -> Size {
+        let rows = u64::from(upright.height.max(MAX_HEIGHT));
+        let fitting = u64::from(upright.width) * u64::from(MAX_HEIGHT) / rows;
+        let fitting = u32::try_from(fitting).unwrap_or(u32::MAX).max(1);
+        let width = self.largest().min(fitting);
+        Size {
+            width,
+            height: scale::proportional(upright, width).min(MAX_HEIGHT),
+        }
     }
 
     /// Returns the largest width.

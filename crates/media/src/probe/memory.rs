@@ -28,8 +28,7 @@ pub(super) fn needed(
 ) -> u64 {
     let upright = probed.upright();
     let base = scale::most_pixels(probed.format, upright, recipe);
-    let width = recipe.largest().min(upright.width);
-    let rendition = u64::from(width) * u64::from(scale::proportional(upright, width));
+    let rendition = recipe.widest(upright).pixels();
 
     let decoded = base * probed.channels.count() as u64;
     let decoder = match *decoder {

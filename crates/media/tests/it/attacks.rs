@@ -95,10 +95,10 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
             assert!(
                 matches!(
                     error,
-                    MediaError::SideLength {
+                    MediaError::TooManyPixels {
                         width: 60_000,
                         height: 60_000,
-                        max: 16_383
+                        max: 50_000_000
                     }
                 ),
                 "{error}"
@@ -312,10 +312,10 @@ fn pixels_with_another_size_than_the_header_are_rejected() {
 
 #[test]
 fn a_frame_cannot_enlarge_its_canvas_beyond_the_limits() {
-    let picture = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = 60_000);
+    let picture = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
     assert!(matches!(
         rejected(&picture),
-        MediaError::SideLength { width: 60_002, .. }
+        MediaError::SideLength { width: 65_537, .. }
     ));
 }
 
@@ -411,6 +411,6 @@ fn error_messages_name_the_reason() {
     insta::assert_snapshot!(lines.join("\n"), @r#"
     PDF is not accepted; send JPEG, PNG, WebP or GIF
     the JPEG picture is incomplete
-    the picture has 0 × 1 pixels; a side must have 1 to 16383
+    the picture has 0 × 1 pixels; a side must have 1 to 65535
     "#);
 }

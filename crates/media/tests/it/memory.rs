@@ -231,6 +231,19 @@ fn every_size_up_to_50_megapixels_is_accepted() {
 }
 
 #[test]
+fn long_pictures_of_50_megapixels_are_accepted() {
+    let mut pipeline = pipeline();
+    pipeline.limits.memory_bytes -= 2 * pipeline.limits.bytes;
+    for long in (16_384..=u16::MAX).step_by(499).chain([u16::MAX]) {
+        let short = u16::try_from(50_000_000 / u32::from(long)).unwrap();
+        for header in [headers(short, long), headers(long, short)].concat() {
+            let probed = pipeline.probe(&header, Extent::Prefix);
+            assert!(probed.is_ok(), "{long}: {probed:?}");
+        }
+    }
+}
+
+#[test]
 fn the_estimate_never_falls_when_a_picture_is_enlarged() {
     for (across, down) in [(100, 100), (80, 120), (120, 80), (40, 200)] {
         let mut before = [0; 7];

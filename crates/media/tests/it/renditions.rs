@@ -57,6 +57,17 @@ fn a_wide_picture_has_three_renditions_with_its_proportions() {
 }
 
 #[test]
+fn a_picture_can_be_longer_than_the_limit_of_webp() {
+    let pipeline = Pipeline::default();
+    for encoding in Encoding::ALL {
+        let sizes = |picture: Vec<u8>| sizes(&pipeline, &picture, encoding);
+        assert_eq!(sizes(jpeg(40, 20_000)), [(32, 16_000)]);
+        assert_eq!(sizes(png(1, 20_000)), [(1, 16_383)]);
+        assert_eq!(sizes(png(20_000, 100)), [(1200, 6), (600, 3), (200, 1)]);
+    }
+}
+
+#[test]
 fn a_small_picture_is_not_enlarged() {
     let pipeline = Pipeline::default();
     assert_eq!(
