@@ -139,6 +139,8 @@ fn extended(
         match chunk(&mut cursor) {
             Ok((kind, body)) => chunks.take(&cursor, kind, body, &mut frames)?,
             Err(MediaError::PrefixTooShort) if chunks.has_pixels => break,
+            // The decoder needs nothing after the pixels of a still picture.
+            Err(MediaError::Truncated { .. }) if chunks.has_pixels && !chunks.animated => break,
             Err(error) => return Err(error),
         }
     }

@@ -7,7 +7,8 @@ use stanchion_media::{Encoding, Extent, JpegCodec, Pipeline};
 
 use crate::renditions::assert_shows_scene;
 use crate::samples::{
-    DecodedPicture, colour, gif, interlaced_png, jpeg, png, png_by_hand, push_chunk, webp, zlib,
+    DecodedPicture, coded, colour, extended_webp, gif, interlaced_png, jpeg, png, png_by_hand,
+    push_chunk, webp, zlib,
 };
 
 fn position(picture: &[u8], marker: u8) -> usize {
@@ -121,6 +122,15 @@ fn a_webp_can_declare_more_bytes_than_its_chunks_have() {
     let length = u32::try_from(picture.len()).unwrap();
     picture[4..8].copy_from_slice(&length.to_le_bytes());
     assert_shows_scene(&picture, 5.0);
+}
+
+#[test]
+fn a_still_webp_needs_nothing_after_its_pixels() {
+    let chunks = [(b"VP8 ", coded(&webp(300, 200))), (b"XMP ", vec![b'x'; 32])];
+    for (flags, missing) in [(0x04, 10), (0, 37)] {
+        let picture = extended_webp(flags, 300, 200, &chunks);
+        assert_shows_scene(&picture[..picture.len() - missing], 5.0);
+    }
 }
 
 /// Uses the pictures in `STANCHION_DATA` in addition to a generated one.
