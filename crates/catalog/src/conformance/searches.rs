@@ -157,6 +157,10 @@ pub(super) async fn other_spellings_and_forms_of_a_word_match(subject: Subject) 
             delete.await.expect("deleted");
         }
     }
+    // Only names have joined forms of words with a space between them.
+    subject.create(product("Z", "iPhone 15 Pro Max")).await;
+    assert_eq!(subject.found("iphone15promax").await, ["Z"]);
+    assert!(subject.found("iphone15promini").await.is_empty());
 }
 
 pub(super) async fn better_matches_come_first_on_all_pages(subject: Subject) {

@@ -69,7 +69,7 @@ struct Wanted {
     exact: Vec<String>,
     /// Stems and joined forms.
     forms: Vec<String>,
-    /// Letters and digits of a word like `iphone15pro`, which must all occur.
+    /// Letters and digits of a word like `iphone15pro`, which must all occur as words or as derived forms.
     parts: Vec<String>,
     prefix: Option<String>,
 }
@@ -187,7 +187,8 @@ impl Wanted {
         if precision >= Precision::Form {
             any.extend(self.forms.iter().map(term));
             if !self.parts.is_empty() {
-                any.push(Condition::All(self.parts.iter().map(term).collect()));
+                let part = |part: &String| Condition::Any(vec![term(part), term(&derived(part))]);
+                any.push(Condition::All(self.parts.iter().map(part).collect()));
             }
         }
         Condition::Any(any)
