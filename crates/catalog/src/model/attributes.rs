@@ -171,7 +171,9 @@ impl<'de> Visitor<'de> for AttributesVisitor {
 impl<'de> Deserialize<'de> for AttributeValue {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer
-            .deserialize_any(ValueVisitor)
+            .deserialize_any(ValueVisitor(
+                "a string, a number, a boolean or an array of these",
+            ))
             .map(|value| match value {
                 Parsed::One(scalar) => Self::One(scalar),
                 Parsed::Many(scalars) => Self::Many(scalars),
@@ -181,9 +183,10 @@ impl<'de> Deserialize<'de> for AttributeValue {
 
 impl<'de> Deserialize<'de> for Scalar {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        match deserializer.deserialize_any(ValueVisitor)? {
+        const SCALAR: &str = "a string, a number or a boolean";
+        match deserializer.deserialize_any(ValueVisitor(SCALAR))? {
             Parsed::One(scalar) => Ok(scalar),
-            Parsed::Many(_) => Err(de::Error::custom("must be a string, a number or a boolean")),
+            Parsed::Many(_) => Err(de::Error::custom(format_args!("must be {SCALAR}"))),
         }
     }
 }
@@ -193,13 +196,14 @@ enum Parsed {
     Many(Vec<Scalar>),
 }
 
-struct ValueVisitor;
+/// Visitor with the names of the accepted JSON types.
+struct ValueVisitor(&'static str);
 
 impl<'de> Visitor<'de> for ValueVisitor {
     type Value = Parsed;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a string, a number, a boolean or an array of these")
+        f.write_str(self.0)
     }
 
     fn visit_bool<E: de::Error>(self, value: bool) -> Result<Parsed, E> {

@@ -66,3 +66,22 @@ fn repair(document: &mut Value, pointer: &str) -> Option<()> {
     }
     Some(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_wrong_item_of_a_list_names_the_types_of_items() {
+        let document = json!({"sku": "A", "name": "Tent", "category": "camping", "price": {"amount": 1, "currency": "EUR"},
+            "attributes": {"poles": [null, {}, []]}});
+        let Err(CatalogError::Invalid(errors)) = NewProduct::from_json(document) else {
+            panic!("the product is invalid");
+        };
+        let expected = [0, 1, 2].map(|index| FieldError {
+            pointer: format!("/attributes/poles/{index}"),
+            message: "must be a string, a number or a boolean".to_owned(),
+        });
+        assert_eq!(errors, expected);
+    }
+}
