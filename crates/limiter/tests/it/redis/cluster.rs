@@ -240,6 +240,36 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     suspended.resume();
 }
 
+/// Concurrent calls on closed connections make the client reconnect and read the slots at the same time.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn calls_continue_after_the_nodes_have_closed_their_connections() {
+    let cluster = RedisCluster::start().await;
+    let redis = connect(RedisConfig {
+        prefix: "closed".to_owned(),
+        ..RedisConfig::new(Place::Cluster {
+            urls: cluster.urls()[..1].to_vec(),
+        })
+    })
+    .await;
+    let limit = Limit::new("closed", Rate::per_second(1), 1).expect("a limit");
+    let answers = || async { redis.start_epochs().await.is_ok() };
+    eventually("all hash tags answer", DEADLINE, answers).await;
+    for round in 0..20 {
+        for node in cluster.nodes() {
+            node.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
+        }
+        if round % 2 == 0 {
+            let key = round.to_string();
+            let ask = Ask::new(&limit, &key, 0).expect("a question");
+            eventually("one bucket answers again", DEADLINE, || async {
+                redis.check(&[ask]).await.is_ok()
+            })
+            .await;
+        }
+        eventually("all hash tags answer again", DEADLINE, answers).await;
+    }
+}
+
 #[tokio::test]
 async fn an_unreachable_cluster_is_unavailable() {
     let port = stanchion_testkit::free_port();
