@@ -13,6 +13,7 @@ use crate::{Ask, Decision, Limit, LimiterError, ServerCount};
 /// * `Deny` returns the error of the backend.
 /// * `Share` uses buckets in this server's memory. They are empty when the outage starts, and removed when it ends: with the first
 ///   answer of the backend at least 10 seconds after the last use of the shares. A backend can fail for a part of its keys only.
+///   A cost above the burst of a share is denied.
 ///
 /// [`LimiterError::TooManyBuckets`] counts as an outage. It gets no shares, because a flood of keys would use them up.
 #[derive(Debug)]
@@ -26,6 +27,8 @@ pub struct WithFallback {
 
 /// Time without a use of the shares after which an answer of the backend ends the outage.
 const CALM: Duration = Duration::from_secs(10);
+/// Time until the next attempt for a cost that needs the backend.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// A period in which the backend is unavailable, at least for some keys.
 #[derive(Clone, Debug)]
@@ -110,6 +113,9 @@ impl WithFallback {
     ) -> Result<Vec<Decision>, LimiterError> {
         let shares = asks.iter().map(|ask| self.share(ask.limit(), &error));
         let shares = shares.collect::<Result<Vec<_>, _>>()?;
+        if let Some(denials) = deny_above_shares(asks, &shares) {
+            return Ok(denials);
+        }
         let mut local = Vec::new();
         for (ask, share) in asks.iter().zip(&shares) {
             if let Some(share) = share {
@@ -132,6 +138,19 @@ impl WithFallback {
         };
         Ok(answers.map(answer).collect())
     }
+}
+
+/// Denies a call with a cost above the burst of its share. The cost is valid, because it fits into the whole limit.
+fn deny_above_shares(asks: &[Ask<'_>], shares: &[Option<Limit>]) -> Option<Vec<Decision>> {
+    let deny = |(ask, share): (&Ask<'_>, &Option<Limit>)| Decision {
+        retry_after: match share {
+            Some(share) if ask.cost() > share.burst() => RETRY,
+            _ => Duration::ZERO,
+        },
+        ..Decision::not_asked(ask)
+    };
+    let denials: Vec<_> = asks.iter().zip(shares).map(deny).collect();
+    denials.iter().any(Decision::is_violated).then_some(denials)
 }
 
 fn unlimited(ask: &Ask<'_>, allowed: bool) -> Decision {

@@ -239,6 +239,22 @@ async fn each_limit_has_its_own_fallback_during_an_outage() {
 }
 
 #[tokio::test]
+async fn a_cost_above_the_share_is_denied_and_takes_no_tokens() {
+    let (remote, clock, hand) = remote();
+    remote.is_disconnected.store(true, Ordering::SeqCst);
+    let servers = ServerCount::new(NonZeroU16::new(4).unwrap());
+    let backend = WithFallback::new(remote, MemoryConfig::default(), servers, clock);
+    let share = limit(8).with_fallback(Fallback::Share { servers: None });
+    assert!(!take(&backend, &share, 1).await.unwrap().allowed);
+    hand.advance(Duration::from_secs(100));
+    let both = [("key", 2), ("other", 3)].map(|(key, cost)| Ask::new(&share, key, cost).unwrap());
+    let denied = backend.check(&both).await.unwrap();
+    assert!(denied.iter().all(|decision| !decision.allowed));
+    assert!(!denied[0].is_violated() && denied[1].is_violated());
+    assert!(take(&backend, &share, 2).await.unwrap().allowed);
+}
+
+#[tokio::test]
 async fn an_answer_during_an_outage_does_not_empty_the_shares() {
     let (remote, clock, hand) = remote();
     let (shares, servers) = (MemoryConfig::default(), ServerCount::default());

@@ -241,3 +241,40 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
         assert_eq!(check(server, "unused").await, 200);
     }
 }
+
+#[tokio::test]
+async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
+    let folder = TempDir::new().expect("a folder");
+    let redis = Redis::start(RedisOptions::default()).await;
+    let limits =
+        "[{ name = 'mails', rate = '1000/s', burst = 10, per = 'check', fallback = 'share' }]";
+    let program = || {
+        limited(folder.path(), limits)
+            .env("STANCHION_LIMITER__BACKEND", "redis")
+            .env("STANCHION_LIMITER__URLS", redis.url())
+    };
+    let first = Server::start(program()).await;
+    let second = Server::start(program()).await;
+    let create = "key create --name t --scopes limits:check --json";
+    let made = succeed(stanchion(folder.path()).args(create.split(' '))).await;
+    let made: Value = serde_json::from_str(&made).expect("JSON");
+    let key = made["key"].as_str().expect("a key");
+    redis.kill9();
+    let check = async |server: &Server, cost: u64| {
+        let request = server.with(key, Method::POST, "/v1/limits/check");
+        let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
+        let answer = request.send().await.expect("an answer");
+        answer.json::<Value>().await.expect("JSON")
+    };
+    for server in [&first, &second] {
+        // The whole limit would refill six tokens in 6 ms.
+        eventually("more than half of the burst is denied", MINUTE, || async {
+            check(server, 6).await["retry_after"] == json!(1.0)
+        })
+        .await;
+        eventually("half of the burst is allowed", MINUTE, || async {
+            check(server, 5).await["allowed"] == json!(true)
+        })
+        .await;
+    }
+}
