@@ -2,6 +2,7 @@ mod batch;
 mod batch_sender;
 mod config;
 mod connection;
+mod detection;
 mod failover_status;
 mod probe;
 mod script;
@@ -103,6 +104,11 @@ impl Redis {
     #[must_use]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         self.seen.get()
+    }
+
+    /// Reads the time after which the Sentinels or the cluster consider a node lost; `None` for one server, or without an answer.
+    pub async fn detection_time(&self) -> Option<Duration> {
+        detection::read(&self.config).await
     }
 
     fn bound(&self, limit: &Limit) -> u64 {

@@ -26,7 +26,8 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         BackendWord::Redis | BackendWord::RedisCluster => {
             let redis = buckets::redis(session).await?;
             print_limits(redis.failover_status().as_ref())?;
-            for line in failover::costs(&session.config.limiter) {
+            let detection = redis.detection_time().await;
+            for line in failover::costs(&session.config.limiter, detection) {
                 print(format_args!("# {line}"))?;
             }
         }

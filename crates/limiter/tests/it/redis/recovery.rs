@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::port::{
-    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
+    Backend, Leased, LeasedConfig, MemoryConfig, Place, Redis, RedisConfig, WithFallback,
 };
 use stanchion_limiter::{Ask, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
-use stanchion_testkit::{Redis as Server, RedisOptions, eventually};
+use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually};
 
 use super::failover::fleet::DEADLINE;
 use super::{config, connect};
@@ -169,4 +169,30 @@ async fn no_call_fails_after_redis_has_closed_its_connections() {
             .await
             .unwrap();
     }
+}
+
+#[tokio::test]
+async fn the_sentinels_tell_when_a_node_counts_as_lost() {
+    let server = Server::start(RedisOptions::default()).await;
+    let options = SentinelsOptions {
+        down_after_ms: 7_000,
+        ..SentinelsOptions::default()
+    };
+    let sentinels = Sentinels::start(&server, options).await;
+    let place = Place::Sentinel {
+        urls: sentinels.urls(),
+        name: sentinels.name().to_owned(),
+        username: None,
+        password: None,
+    };
+    let monitored = connect(RedisConfig {
+        place,
+        ..fenced(&server)
+    })
+    .await;
+    assert_eq!(
+        monitored.detection_time().await,
+        Some(Duration::from_secs(7))
+    );
+    assert_eq!(connect(fenced(&server)).await.detection_time().await, None);
 }

@@ -8,14 +8,30 @@ use stanchion_limiter::{Fallback, Initial, Limit};
 use crate::config::LimiterSection;
 use crate::wiring::buckets::redis_config;
 
-/// Describes the cost of each event, setting and limit in one line.
-pub(super) fn costs(section: &LimiterSection) -> Vec<String> {
+/// Time after `SENTINEL FAILOVER` until the Sentinels make the old primary a replica. They wait for 8 s and for their next `INFO`.
+const DEMOTION: Duration = Duration::from_secs(11);
+
+/// Describes the cost of each event, setting and limit in one line. `detection` is the time until a node counts as lost.
+pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Vec<String> {
     let config = redis_config(section);
-    let failover = seconds(config.quarantine.unwrap_or_default());
+    let quarantine = config.quarantine.unwrap_or_default();
     let restart = seconds(config.quarantine_after_loss());
+    let failover = match config.place {
+        Place::Sentinel { .. } => format!(
+            "{}; about {} with `SENTINEL FAILOVER` if the primary requires all replicas",
+            seconds(quarantine),
+            seconds(quarantine + DEMOTION),
+        ),
+        Place::Single(_) | Place::Cluster { .. } => seconds(quarantine),
+    };
     let promoted = |setting| {
+        let least = seconds(quarantine + detection.unwrap_or_default());
+        let part = match detection {
+            Some(time) => format!("of which `{setting}` costs {}", seconds(time)),
+            None => format!("plus `{setting}`, which cannot be read"),
+        };
         format!(
-            "`{setting}`, then until the primary has the required replicas again, then {failover}"
+            "at least {least}, {part}; a primary that requires all replicas also waits until the node is replaced"
         )
     };
     let lost = match config.place {
@@ -94,17 +110,23 @@ mod tests {
             sentinel: Some("limits".to_owned()),
             ..LimiterSection::default()
         };
-        let fenced = costs(&section);
-        assert_eq!(fenced[1], "  planned failover: 8.8 s");
-        assert!(fenced[3].contains("`down-after-milliseconds`") && fenced[3].ends_with("8.8 s"));
+        let fenced = costs(&section, Some(Duration::from_secs(2)));
+        assert_eq!(
+            fenced[1],
+            "  planned failover: 8.8 s; about 19.8 s with `SENTINEL FAILOVER` if the primary requires all replicas"
+        );
+        let lost = "  lost node: at least 10.8 s, of which `down-after-milliseconds` costs 2.0 s;";
+        assert!(fenced[3].starts_with(lost), "{}", fenced[3]);
         assert!(fenced[4].contains("`leases` costs 5.2 s, `reply_ms` 0.6 s"));
         assert!(fenced[5].contains("`anonymous` admits a share"));
         (section.quarantine_ms, section.acknowledged_by) = (Some(0), 1);
         assert_eq!(
-            costs(&section)[1..3],
+            costs(&section, None)[1..4],
             [
-                "  planned failover: 0.0 s",
-                "  restart of the primary: 5.8 s"
+                "  planned failover: 0.0 s; about 11.0 s with `SENTINEL FAILOVER` if the primary requires all replicas",
+                "  restart of the primary: 5.8 s",
+                "  lost node: at least 0.0 s, plus `down-after-milliseconds`, which cannot be read; \
+                 a primary that requires all replicas also waits until the node is replaced",
             ]
         );
     }
