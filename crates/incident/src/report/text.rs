@@ -5,16 +5,21 @@ use crate::statistics::number;
 /// Returns the report as Markdown.
 #[must_use]
 pub fn markdown(incident: &Incident) -> String {
-    render(incident, escape, "\n\n")
+    render(incident, escape, escape_item, "\n\n")
 }
 
 /// Returns the report for a terminal. It is Markdown without escapes and with fewer empty lines.
 #[must_use]
 pub fn plain(incident: &Incident) -> String {
-    render(incident, str::to_owned, "\n")
+    render(incident, str::to_owned, str::to_owned, "\n")
 }
 
-fn render(incident: &Incident, escape: fn(&str) -> String, gap: &str) -> String {
+fn render(
+    incident: &Incident,
+    escape: fn(&str) -> String,
+    escape_item: fn(&str) -> String,
+    gap: &str,
+) -> String {
     let mut text = String::new();
     for block in blocks(incident) {
         let separator = if matches!(block, Block::Heading(..)) {
@@ -35,7 +40,7 @@ fn render(incident: &Incident, escape: fn(&str) -> String, gap: &str) -> String 
                 };
                 items
                     .iter()
-                    .map(|(item, query)| format!("* {}{}", escape(item), code(*query)))
+                    .map(|(item, query)| format!("* {}{}", escape_item(item), code(*query)))
                     .collect()
             }
             Block::Command(command) => vec![format!("    {command}")],
@@ -66,4 +71,20 @@ fn escape(text: &str) -> String {
     text.chars()
         .flat_map(|c| "\\`*<[]".contains(c).then_some('\\').into_iter().chain([c]))
         .collect()
+}
+
+/// Also escapes the marker of a block. After a nested list, an indented query would be a paragraph with raw HTML.
+fn escape_item(text: &str) -> String {
+    let text = escape(text.trim_start());
+    let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let digits = &text[..text.len() - rest.len()];
+    let is_marker = match digits {
+        "" => rest.starts_with(['#', '>', '-', '+', '~', '_']),
+        _ => rest.starts_with(". ") || rest.starts_with(") "),
+    };
+    if is_marker {
+        format!("{digits}\\{rest}")
+    } else {
+        text
+    }
 }

@@ -200,3 +200,16 @@ fn one_service_cannot_use_all_series_and_log_templates() {
     assert!(!window.add(flood).is_empty());
     assert!(window.add(second(2, |_| {})).is_empty());
 }
+
+#[test]
+fn a_name_cannot_start_a_markdown_block() {
+    for (metric, item) in [
+        ("- cpu", r"* \- cpu"),
+        ("# cpu", r"* \# cpu"),
+        ("12) cpu", r"* 12\) cpu"),
+    ] {
+        let add = |at, batch: &mut Batch| batch.points.push(point("<img>", metric, at, 1.0));
+        let markdown = report::markdown(&explain(&window(slow, add)));
+        assert!(markdown.contains(item), "{markdown}");
+    }
+}
