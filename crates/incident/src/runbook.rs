@@ -141,7 +141,7 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
         }
     }
     observations.sort_by(|one, other| other.evidence.score.total_cmp(&one.evidence.score));
-    let (quality, limitations) = quality(context, paths.damaged_share());
+    let (quality, limitations) = quality(context, &paths);
     let ranking = cause::rank(&observations, quality);
     let incident = Incident {
         id: Uuid::nil(),
@@ -201,7 +201,8 @@ fn title(context: &Context<'_>) -> String {
 }
 
 /// Returns the factor for all confidences, with the reasons for its reduction.
-fn quality(context: &Context<'_>, damaged: f64) -> (f64, Vec<String>) {
+fn quality(context: &Context<'_>, paths: &traces::Paths<'_>) -> (f64, Vec<String>) {
+    let (damaged, untraced) = (paths.damaged_share(), paths.lost_callee_share());
     let (window, incident) = (context.window, &context.question.incident);
     let lost = ratio(window.losses.0, window.losses.1);
     let has_metrics = window
@@ -227,6 +228,13 @@ fn quality(context: &Context<'_>, damaged: f64) -> (f64, Vec<String>) {
             format!(
                 "{} of the traces have a missing parent, a cycle or clock skew.",
                 percent(damaged)
+            ),
+        ),
+        (
+            untraced / 2.0,
+            format!(
+                "{} of the added time is in calls that lack the usual spans of the callee.",
+                percent(untraced)
             ),
         ),
         (

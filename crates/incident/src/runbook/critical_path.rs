@@ -54,7 +54,11 @@ impl<'a> Tree<'a> {
                 tree.is_damaged |= span.parent != 0 && !span.is_endpoint();
             }
         }
-        tree.is_damaged |= tree.roots.is_empty() && !spans.is_empty();
+        tree.is_damaged |= match tree.roots[..] {
+            [] => !spans.is_empty(),
+            [_] => false,
+            _ => tree.roots.iter().any(|root| !spans[*root].is_endpoint()),
+        };
         tree
     }
 

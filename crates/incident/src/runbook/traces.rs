@@ -1,6 +1,6 @@
 //! Compares the critical paths of requests before and after the onset.
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 use super::critical_path::{Segment, Tree};
 use super::{Context, Observation, Source, traceql};
@@ -168,6 +168,42 @@ impl<'a> Paths<'a> {
         self.phases[1].damaged.value()
     }
 
+    /// Returns the share of the added time in calls without spans of the callee, if other such calls have these spans.
+    pub(super) fn lost_callee_share(&self) -> f64 {
+        let parts = self.phases.iter().flat_map(|phase| phase.parts.keys());
+        let traced: HashSet<&Operation> = parts
+            .filter(|part| part.callee.is_some())
+            .map(|part| part.operation)
+            .collect();
+        let is_lost = |part: &&Part<'a>| {
+            part.kind == SpanKind::Dependency
+                && part.callee.is_none()
+                && traced.contains(part.operation)
+        };
+        let parts = self.parts().into_iter();
+        ratio(
+            parts
+                .clone()
+                .filter(is_lost)
+                .map(|part| self.growth(part))
+                .sum(),
+            parts.map(|part| self.growth(part)).sum(),
+        )
+    }
+
+    /// Lists the parts of the incident in a fixed order.
+    fn parts(&self) -> Vec<&Part<'a>> {
+        let mut parts: Vec<_> = self.phases[1].parts.keys().collect();
+        parts.sort_unstable();
+        parts
+    }
+
+    /// Returns the added time of a part for each request.
+    fn growth(&self, part: &Part<'a>) -> f64 {
+        let [old, new] = self.means(part, |usage| usage.time);
+        (new - old).max(0.0)
+    }
+
     fn means(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> [f64; 2] {
         self.phases
             .each_ref()
@@ -207,13 +243,8 @@ impl<'a> Paths<'a> {
     }
 
     pub(super) fn observe(&self) -> Vec<Observation> {
-        let mut parts: Vec<&Part<'a>> = self.phases[1].parts.keys().collect();
-        parts.sort_unstable();
-        let growth = |part: &&Part<'a>| {
-            let [old, new] = self.means(part, |usage| usage.time);
-            (new - old).max(0.0)
-        };
-        let total: f64 = parts.iter().map(growth).sum();
+        let parts = self.parts();
+        let total: f64 = parts.iter().map(|part| self.growth(part)).sum();
         let mut found: Vec<_> = parts.iter().map(|part| self.latency(part, total)).collect();
         // A delay at the network interface of a service also affects its own calls.
         let is_delay = |observation: &Observation| {

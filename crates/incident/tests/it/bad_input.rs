@@ -213,3 +213,35 @@ fn a_name_cannot_start_a_markdown_block() {
         assert!(markdown.contains(item), "{markdown}");
     }
 }
+
+#[test]
+fn a_caller_is_not_blamed_with_confidence_if_its_callee_is_cut_off() {
+    type Edit = fn(i64, &mut Batch);
+    let defects: [(Edit, _); 3] = [
+        (
+            |_, batch| batch.spans.iter_mut().for_each(|span| span.parent = 0),
+            "missing parent",
+        ),
+        (
+            |_, batch| {
+                batch
+                    .spans
+                    .retain(|span| span.id < 3 || span.trace % 5 == 0);
+            },
+            "spans of the callee",
+        ),
+        (
+            |at, batch| batch.spans.retain(|span| span.id < 3 || at < ONSET),
+            "spans of the callee",
+        ),
+    ];
+    for (defect, limitation) in defects {
+        let incident = explain(&window(slow, defect));
+        let text = report::plain(&incident);
+        assert!(
+            incident.cause.is_none_or(|cause| cause.confidence < 0.7),
+            "{text}"
+        );
+        assert!(incident.limitations.concat().contains(limitation), "{text}");
+    }
+}
