@@ -67,8 +67,8 @@ pub(crate) struct Context<'a> {
 
 impl<'a> Context<'a> {
     pub(crate) fn new(window: &'a Window, question: &'a Question) -> Self {
-        let traces =
-            [&question.baseline, &question.incident].map(|period| window.traces.within(period));
+        let traces = [&question.baseline, &question.incident]
+            .map(|period| window.traces.within_for(question.endpoint.as_ref(), period));
         Self {
             window,
             question,

@@ -136,7 +136,7 @@ pub(crate) fn time_per_request(
     operation: &Operation,
     period: &Period,
 ) -> f64 {
-    let phase = Phase::new(&window.traces.within(period), endpoint);
+    let phase = Phase::new(&window.traces.within_for(endpoint, period), endpoint);
     let parts = phase
         .parts
         .keys()

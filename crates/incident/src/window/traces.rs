@@ -8,7 +8,7 @@ use std::hash::BuildHasher as _;
 use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 
-use crate::{Defect, LogLine, Micros, Outcome, Period, SECOND, Span};
+use crate::{Defect, LogLine, Micros, Operation, Outcome, Period, SECOND, Span};
 
 /// Largest number of spans, and of log lines, in a trace.
 const MAX_ITEMS: usize = 1_024;
@@ -74,10 +74,25 @@ impl Traces {
 
     /// Lists the traces that ended in a period, in the order of their ids.
     pub(crate) fn within(&self, period: &Period) -> Vec<&Trace> {
+        self.within_for(None, period)
+    }
+
+    /// Like [`Traces::within`], but a request to the endpoint determines the time of its trace, because other clocks can differ.
+    pub(crate) fn within_for(&self, endpoint: Option<&Operation>, period: &Period) -> Vec<&Trace> {
+        let end = |trace: &Trace| {
+            let request_end = endpoint.and_then(|endpoint| {
+                let requests = trace
+                    .spans
+                    .iter()
+                    .filter(|span| span.operation == *endpoint);
+                requests.map(Span::end).max()
+            });
+            request_end.unwrap_or(trace.end)
+        };
         let mut traces: Vec<_> = self
             .by_id
             .iter()
-            .filter(|(_, trace)| period.contains(&trace.end))
+            .filter(|(_, trace)| period.contains(&end(trace)))
             .collect();
         traces.sort_unstable_by_key(|(id, _)| **id);
         traces.into_iter().map(|(_, trace)| trace).collect()

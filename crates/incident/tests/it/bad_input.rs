@@ -245,3 +245,17 @@ fn a_caller_is_not_blamed_with_confidence_if_its_callee_is_cut_off() {
         assert!(incident.limitations.concat().contains(limitation), "{text}");
     }
 }
+
+#[test]
+fn the_clock_of_a_callee_does_not_move_traces_out_of_the_incident() {
+    let lead = |_, batch: &mut Batch| {
+        for span in batch.spans.iter_mut().filter(|span| span.id >= 3) {
+            span.start += 3_600 * SECOND;
+        }
+    };
+    assert_cause(
+        &explain(&window(slow, lead)),
+        CauseKind::SlowStatement,
+        "shop",
+    );
+}
