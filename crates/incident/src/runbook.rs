@@ -306,7 +306,8 @@ fn steps(context: &Context<'_>, observations: &[Observation]) -> Vec<RunbookResu
 /// Returns a TraceQL selector for the spans of an operation, with a further condition.
 fn traceql(operation: &Operation, condition: &str) -> String {
     format!(
-        "{{ resource.service.name = {:?} && name = {:?}{condition} }}",
-        &*operation.service, &*operation.name
+        "{{ resource.service.name = {} && name = {}{condition} }}",
+        operation.service.quoted(),
+        operation.name.quoted()
     )
 }

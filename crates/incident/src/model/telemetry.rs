@@ -13,6 +13,13 @@ pub const SECOND: Micros = 1_000_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Name(Arc<str>);
 
+impl Name {
+    /// Returns a string literal for PromQL, TraceQL and LogQL. They accept the escapes of JSON, but not those of Rust.
+    pub(crate) fn quoted(&self) -> String {
+        serde_json::Value::from(&**self).to_string()
+    }
+}
+
 impl From<&str> for Name {
     fn from(text: &str) -> Self {
         let text = text[..text.floor_char_boundary(200)].trim();

@@ -153,7 +153,7 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
         subject: "no metrics".into(),
         evidence: Evidence {
             text: format!("{service} has sent no metrics since the onset."),
-            query: format!("count({{job={:?}}})", &**service),
+            query: format!("count({{job={}}})", service.quoted()),
             score: SILENCE,
         },
         measure: None,
@@ -172,7 +172,7 @@ fn observation(key: &SeriesKey, shift: &Shift) -> Observation {
         let metric = key
             .metric
             .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        format!("{{__name__=~\"{metric}.*\", job={:?}}}", &*key.service)
+        format!("{{__name__=~\"{metric}.*\", job={}}}", key.service.quoted())
     };
     Observation {
         step: kind.step(),

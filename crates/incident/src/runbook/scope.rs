@@ -139,7 +139,7 @@ fn observation(
     let (with, filter) = group.map_or_else(Default::default, |(tag, value)| {
         (
             format!(" with {} {value}", tag.attribute()),
-            format!(" && .{} = {:?}", tag.attribute(), &**value),
+            format!(" && .{} = {}", tag.attribute(), value.quoted()),
         )
     });
     Observation {
@@ -151,8 +151,8 @@ fn observation(
         evidence: Evidence {
             text: format!("Requests{with}: {old} per second before, {new} after."),
             query: format!(
-                "{{ resource.service.name = {:?} && kind = server{filter} }} | rate()",
-                &**service
+                "{{ resource.service.name = {} && kind = server{filter} }} | rate()",
+                service.quoted()
             ),
             score,
         },

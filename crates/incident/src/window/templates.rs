@@ -31,9 +31,9 @@ impl Template {
     pub(crate) fn query(&self) -> String {
         let constant = self.text.split(WILDCARD).max_by_key(|part| part.len());
         format!(
-            "{{service_name={:?}}} |= {:?}",
-            &*self.service,
-            constant.unwrap_or_default().trim()
+            "{{service_name={}}} |= {}",
+            self.service.quoted(),
+            Name::from(constant.unwrap_or_default()).quoted()
         )
     }
 }

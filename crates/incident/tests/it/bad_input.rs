@@ -259,3 +259,14 @@ fn the_clock_of_a_callee_does_not_move_traces_out_of_the_incident() {
         "shop",
     );
 }
+
+#[test]
+fn queries_keep_combining_marks_and_escape_quotes() {
+    let add = |at, batch: &mut Batch| {
+        batch
+            .points
+            .push(point("cafe\u{301} \"a\"", "cpu", at, 1.0));
+    };
+    let text = report::plain(&explain(&window(slow, add)));
+    assert!(text.contains("job=\"cafe\u{301} \\\"a\\\"\"}"), "{text}");
+}
