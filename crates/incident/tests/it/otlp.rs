@@ -71,6 +71,19 @@ fn json_has_hexadecimal_ids_and_numbers_with_or_without_quotes() {
 }
 
 #[test]
+fn an_empty_interval_of_a_delta_histogram_has_no_mean() {
+    let json = br#"{"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": "duration", "histogram": {"aggregationTemporality": 1,
+        "dataPoints": [{"timeUnixNano": 1000}, {"timeUnixNano": 2000, "count": 2, "sum": 1}, {"timeUnixNano": 3000}]}}]}]}]}"#;
+    let mut window = Window::new(WindowConfig::default());
+    assert!(
+        window
+            .add(Encoding::Json.decode(Signal::Metrics, json).unwrap())
+            .is_empty()
+    );
+    assert_eq!(window.values(&(0..SECOND)).next().unwrap().1, [0.5]);
+}
+
+#[test]
 fn a_small_request_cannot_expand_to_much_memory() {
     let json = format!(r#"{{"resourceSpans":[{}{{}}]}}"#, "{},".repeat(500_000));
     for (encoding, bytes) in [

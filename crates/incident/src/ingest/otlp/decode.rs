@@ -216,8 +216,9 @@ impl Process {
 fn of_delta(value: Value, nanos: u64) -> Value {
     match value {
         Value::Counter(increase) => Value::Gauge(ratio(increase, nanos as f64 / 1e9)),
-        Value::Mean(sum, count) => Value::Gauge(ratio(sum, count)),
-        Value::Gauge(_) => value,
+        Value::Mean(sum, count) if count > 0.0 => Value::Gauge(sum / count),
+        // An interval without events has no mean, and adds no point to its series.
+        Value::Mean(..) | Value::Gauge(_) => value,
     }
 }
 
