@@ -155,8 +155,15 @@ pub(super) fn read_json(
     reader: impl std::io::Read,
     batch: &mut Batch,
 ) -> Result<(), serde_json::Error> {
-    for request in serde_json::Deserializer::from_reader(reader).into_iter() {
-        decode::add(&request?, batch);
+    for (number, request) in serde_json::Deserializer::from_reader(reader)
+        .into_iter()
+        .enumerate()
+    {
+        match request {
+            // A running collector has not finished its last request.
+            Err(error) if error.is_eof() && number > 0 => break,
+            request => decode::add(&request?, batch),
+        }
     }
     Ok(())
 }

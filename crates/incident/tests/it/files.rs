@@ -88,6 +88,13 @@ fn the_onset_in_otlp_lines_is_detected() {
     let incident = explain_files(&[("traces.jsonl", &text)], None).unwrap();
     assert_cause(&incident, CauseKind::SlowCode, "shop");
     assert_eq!(incident.onset.as_micros(), ONSET * SECOND);
+
+    // A byte order mark and an unfinished last request change nothing.
+    let unfinished = format!("\u{feff}{text}{}", &text[..50]);
+    assert_eq!(
+        explain_files(&[("traces.jsonl", &unfinished)], None).unwrap(),
+        incident
+    );
 }
 
 #[test]
@@ -186,6 +193,16 @@ fn errors_name_the_file_and_the_reason() {
             ("case/anomalous.csv", ""),
             None,
             "name the folder of one case",
+        ),
+        (
+            ("anomalous.csv", "time;a_cpu\n1;1\n"),
+            None,
+            "anomalous.csv: unknown layout",
+        ),
+        (
+            ("a.csv", "a_cpu, time\n1, noon\n"),
+            None,
+            "line 2: the time",
         ),
         (("notes.txt", ""), None, "no telemetry"),
     ] {

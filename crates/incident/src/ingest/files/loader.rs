@@ -16,6 +16,7 @@ const MAX_FILE_BYTES: u64 = 2 << 30;
 const MAX_ITEMS: usize = 20_000_000;
 /// Number of folder levels that are read.
 const MAX_DEPTH: u32 = 2;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 pub(super) type Failure = Box<dyn Error>;
 /// Rows of a CSV file after its header.
@@ -56,7 +57,7 @@ impl Loader {
         if !path.is_dir() {
             let is_known = self.read_file(path).map_err(failed)?;
             // A folder can contain other files.
-            return match is_known || depth > 0 {
+            return match is_known || (depth > 0 && !path.ends_with("anomalous.csv")) {
                 true => Ok(()),
                 false => Err(failed(
                     "unknown layout: expected OTLP as JSON, or CSV with a column `time`".into(),
@@ -122,6 +123,9 @@ impl Loader {
     /// Reads a file. Returns whether its layout is known.
     fn read_file(&mut self, path: &Path) -> Result<bool, Failure> {
         let mut reader = BufReader::new(File::open(path)?.take(MAX_FILE_BYTES - self.bytes));
+        if reader.fill_buf()?.starts_with(BYTE_ORDER_MARK) {
+            reader.consume(BYTE_ORDER_MARK.len());
+        }
         let first_point = self.batch.points.len();
         let is_known = match reader.fill_buf()?.trim_ascii_start().first() {
             Some(b'{') => otlp::read_json(&mut reader, &mut self.batch)
@@ -149,9 +153,10 @@ impl Loader {
     }
 
     fn read_table(&mut self, rows: Rows<'_>) -> Result<bool, Failure> {
-        let Some(Ok(header)) = rows.next() else {
+        let Some(Ok(mut header)) = rows.next() else {
             return Ok(false);
         };
+        header.trim();
         let has = |name| header.iter().any(|column| column == name);
         match header.get(0) {
             _ if has("ParentID") => nezha::spans(&header, rows, self)?,
