@@ -105,7 +105,7 @@ pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
         .collect();
     let mut found: Vec<_> = shifts
         .iter()
-        .map(|(key, shift)| observation(key, shift))
+        .map(|(key, shift)| observation(key, shift, has_twin(context, key)))
         .collect();
     if !context.window.calls.is_empty() {
         for kind in [CauseKind::SlowCode, CauseKind::Errors] {
@@ -161,7 +161,23 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
     silent.map(observation).collect()
 }
 
-fn observation(key: &SeriesKey, shift: &Shift) -> Observation {
+/// Whether another instance has the same series.
+fn has_twin(context: &Context<'_>, key: &SeriesKey) -> bool {
+    let first = SeriesKey {
+        instance: Name::default(),
+        ..key.clone()
+    };
+    let second = context.window.series.range(first..).nth(1);
+    second.is_some_and(|(other, _)| {
+        other.service == key.service && other.metric == key.metric && other.labels == key.labels
+    })
+}
+
+fn observation(key: &SeriesKey, shift: &Shift, names_instance: bool) -> Observation {
+    let instance = match names_instance {
+        true => format!(" on {}", key.instance),
+        false => String::new(),
+    };
     let signal = Signal::named(&key.metric);
     let (kind, score) = match signal {
         Some(signal) => (signal.kind, known_score(signal, shift)),
@@ -186,7 +202,7 @@ fn observation(key: &SeriesKey, shift: &Shift) -> Observation {
         },
         evidence: Evidence {
             text: format!(
-                "{measure}: {} before, {} after.",
+                "{measure}{instance}: {} before, {} after.",
                 number(shift.before),
                 number(shift.after)
             ),

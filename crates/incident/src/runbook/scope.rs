@@ -149,7 +149,7 @@ fn observation(
         kind,
         subject: group.map(|(_, value)| value.clone()).unwrap_or_default(),
         evidence: Evidence {
-            text: format!("Requests{with}: {old} per second before, {new} after."),
+            text: format!("Requests to {service}{with}: {old} per second before, {new} after."),
             query: format!(
                 "{{ resource.service.name = {} && kind = server{filter} }} | rate()",
                 service.quoted()

@@ -124,3 +124,19 @@ fn a_small_loss_of_availability_is_significant() {
         Errors
     );
 }
+
+#[test]
+fn evidence_names_the_service_and_one_of_several_instances() {
+    let add = |at, batch: &mut Batch| {
+        for (instance, value) in [("a", 0.1), ("b", if at < ONSET { 0.1 } else { 0.9 })] {
+            let mut cpu = point("shop", "cpu", at, value);
+            cpu.key.instance = instance.into();
+            batch.points.push(cpu);
+        }
+        batch.points.push(point("shop", "pending", at, 1.0));
+    };
+    let text = report::plain(&explain(&window(|request| request.code = 80, add)));
+    for evidence in ["cpu in shop on b: ", "pending in shop: ", "Requests to "] {
+        assert!(text.contains(evidence), "{text}");
+    }
+}
