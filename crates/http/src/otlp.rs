@@ -9,7 +9,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
-use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER};
+use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::post;
@@ -138,7 +138,16 @@ impl OtlpReceiver {
             Err((status, reason)) if is_grpc => Status::new(grpc_code(status), reason).into_http(),
             Err((status, reason)) => {
                 let retry = status.is_server_error().then_some([(RETRY_AFTER, "5")]);
-                (status, content_type, retry, encoding.error(&reason)).into_response()
+                let challenge =
+                    (status == StatusCode::UNAUTHORIZED).then_some([(WWW_AUTHENTICATE, "Bearer")]);
+                (
+                    status,
+                    content_type,
+                    retry,
+                    challenge,
+                    encoding.error(&reason),
+                )
+                    .into_response()
             }
         }
     }

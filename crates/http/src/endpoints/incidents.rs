@@ -97,9 +97,8 @@ pub(crate) async fn get_incident(
     State(app): State<App>,
     Id(id): Id,
 ) -> Result<Json<Incident>, Problem> {
-    Ok(Json(
-        app.incidents.get(id).await?.ok_or(ProblemKind::NotFound)?,
-    ))
+    let missing = || Problem::new(ProblemKind::NotFound).detail("no incident has this id");
+    Ok(Json(app.incidents.get(id).await?.ok_or_else(missing)?))
 }
 
 /// Get the report of an incident

@@ -212,6 +212,22 @@ fn errors_name_the_file_and_the_reason() {
 }
 
 #[test]
+fn two_cases_are_not_merged() {
+    let folders = [TempDir::new().unwrap(), TempDir::new().unwrap()];
+    let paths = folders.each_ref().map(|folder| folder.path().to_owned());
+    for path in &paths {
+        std::fs::write(path.join("normal.csv"), "time,a_cpu\n1,1\n2,1\n").unwrap();
+        std::fs::write(path.join("anomalous.csv"), "time,a_cpu\n3,9\n4,9\n").unwrap();
+    }
+    let sources = Sources {
+        paths: paths.into(),
+        ..Sources::default()
+    };
+    let error = Recording::load(&sources).unwrap_err().to_string();
+    assert!(error.contains("name the folder of one case"), "{error}");
+}
+
+#[test]
 fn tables_show_short_faults_and_silent_services_but_no_harmless_changes() {
     type Cells = fn(i64) -> &'static str;
     let table = |start: i64, cells: Cells| {

@@ -71,6 +71,14 @@ fn json_has_hexadecimal_ids_and_numbers_with_or_without_quotes() {
 }
 
 #[test]
+fn null_in_json_is_the_default_value() {
+    let json = br#"{"resourceLogs": null, "resourceSpans": [{"resource": {"attributes": null}, "scopeSpans": [{"spans": null},
+        {"spans": [{"traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": null, "attributes": null}]}]}]}"#;
+    let batch = Encoding::Json.decode(Signal::Traces, json).unwrap();
+    assert_eq!(batch.spans.len(), 1);
+}
+
+#[test]
 fn an_empty_interval_of_a_delta_histogram_has_no_mean() {
     let json = br#"{"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": "duration", "histogram": {"aggregationTemporality": 1,
         "dataPoints": [{"timeUnixNano": 1000}, {"timeUnixNano": 2000, "count": 2, "sum": 1}, {"timeUnixNano": 3000}]}}]}]}]}"#;

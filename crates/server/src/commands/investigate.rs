@@ -55,7 +55,9 @@ pub(super) struct Output {
 impl Output {
     pub(super) fn write(&self, incident: &Incident) -> anyhow::Result<ExitCode> {
         if let Some(path) = &self.report {
-            let render = if path.extension().is_some_and(|end| end == "html") {
+            let render = if path.extension().is_some_and(|end| {
+                end.eq_ignore_ascii_case("html") || end.eq_ignore_ascii_case("htm")
+            }) {
                 report::html
             } else {
                 report::markdown

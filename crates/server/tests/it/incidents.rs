@@ -192,6 +192,8 @@ async fn the_receiver_checks_key_type_size_and_rate() {
     ] {
         assert_eq!(status(request).await, expected);
     }
+    let anonymous = receiver.export("wrong", PROTOBUF, "").send().await.unwrap();
+    assert_eq!(anonymous.headers()["www-authenticate"], "Bearer");
     let limited = receiver.export(key, PROTOBUF, "").send().await.unwrap();
     assert!(limited.status() == 503 && limited.headers().contains_key("retry-after"));
     assert!(

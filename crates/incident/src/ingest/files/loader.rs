@@ -77,7 +77,8 @@ impl Loader {
     /// Lists the entries of a folder that can contain telemetry of the incident.
     fn entries(&mut self, folder: &Path, depth: u32) -> Result<Vec<PathBuf>, Failure> {
         let (anomalous, target) = (folder.join("anomalous.csv"), folder.join("target.json"));
-        if depth > 0 && (anomalous.exists() || target.exists()) {
+        let has_case = self.is_anomalous || self.symptom.is_some();
+        if (depth > 0 || has_case) && (anomalous.exists() || target.exists()) {
             return Err("it is a case of its own: name the folder of one case".into());
         }
         if anomalous.exists() {

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::scalars::{enumeration, hex, number, optional};
+use super::scalars::{enumeration, hex, nullable, number, optional};
 
 /// Declares messages for protobuf and JSON.
 macro_rules! messages {
@@ -17,8 +17,11 @@ macro_rules! messages {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct JsonRequest {
+    #[serde(deserialize_with = "nullable")]
     pub(super) resource_spans: Vec<ResourceSpans>,
+    #[serde(deserialize_with = "nullable")]
     pub(super) resource_metrics: Vec<ResourceMetrics>,
+    #[serde(deserialize_with = "nullable")]
     pub(super) resource_logs: Vec<ResourceLogs>,
 }
 
@@ -41,57 +44,57 @@ messages! {
         #[prost(double, optional, tag = 4)] #[serde(deserialize_with = "optional")] double_value: Option<f64>,
     }
     KeyValue {
-        #[prost(string, tag = 1)] key: String,
+        #[prost(string, tag = 1)] #[serde(deserialize_with = "nullable")] key: String,
         #[prost(message, optional, tag = 2)] value: Option<AnyValue>,
     }
-    Resource { #[prost(message, repeated, tag = 1)] attributes: Vec<KeyValue>, }
+    Resource { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>, }
 
-    TracesRequest { #[prost(message, repeated, tag = 1)] resources: Vec<ResourceSpans>, }
+    TracesRequest { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] resources: Vec<ResourceSpans>, }
     ResourceSpans {
         #[prost(message, optional, tag = 1)] resource: Option<Resource>,
-        #[prost(message, repeated, tag = 2)] scope_spans: Vec<ScopeSpans>,
+        #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] scope_spans: Vec<ScopeSpans>,
     }
-    ScopeSpans { #[prost(message, repeated, tag = 2)] spans: Vec<Span>, }
+    ScopeSpans { #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] spans: Vec<Span>, }
     Span {
         #[prost(bytes = "vec", tag = 1)] #[serde(deserialize_with = "hex")] trace_id: Vec<u8>,
         #[prost(bytes = "vec", tag = 2)] #[serde(deserialize_with = "hex")] span_id: Vec<u8>,
         #[prost(bytes = "vec", tag = 4)] #[serde(deserialize_with = "hex")] parent_span_id: Vec<u8>,
-        #[prost(string, tag = 5)] name: String,
+        #[prost(string, tag = 5)] #[serde(deserialize_with = "nullable")] name: String,
         #[prost(int32, tag = 6)] #[serde(deserialize_with = "enumeration")] kind: i32,
         #[prost(fixed64, tag = 7)] #[serde(deserialize_with = "number")] start_time_unix_nano: u64,
         #[prost(fixed64, tag = 8)] #[serde(deserialize_with = "number")] end_time_unix_nano: u64,
-        #[prost(message, repeated, tag = 9)] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 9)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
         #[prost(message, optional, tag = 15)] status: Option<SpanStatus>,
     }
     SpanStatus { #[prost(int32, tag = 3)] #[serde(deserialize_with = "enumeration")] code: i32, }
 
-    MetricsRequest { #[prost(message, repeated, tag = 1)] resources: Vec<ResourceMetrics>, }
+    MetricsRequest { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] resources: Vec<ResourceMetrics>, }
     ResourceMetrics {
         #[prost(message, optional, tag = 1)] resource: Option<Resource>,
-        #[prost(message, repeated, tag = 2)] scope_metrics: Vec<ScopeMetrics>,
+        #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] scope_metrics: Vec<ScopeMetrics>,
     }
-    ScopeMetrics { #[prost(message, repeated, tag = 2)] metrics: Vec<Metric>, }
+    ScopeMetrics { #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] metrics: Vec<Metric>, }
     Metric {
-        #[prost(string, tag = 1)] name: String,
+        #[prost(string, tag = 1)] #[serde(deserialize_with = "nullable")] name: String,
         #[prost(message, optional, tag = 5)] gauge: Option<Numbers>,
         #[prost(message, optional, tag = 7)] sum: Option<Numbers>,
         #[prost(message, optional, tag = 9)] histogram: Option<Histogram>,
         #[prost(message, optional, tag = 10)] exponential_histogram: Option<ExponentialHistogram>,
     }
     Numbers {
-        #[prost(message, repeated, tag = 1)] data_points: Vec<NumberPoint>,
+        #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] data_points: Vec<NumberPoint>,
         #[prost(int32, tag = 2)] #[serde(deserialize_with = "enumeration")] aggregation_temporality: i32,
-        #[prost(bool, tag = 3)] is_monotonic: bool,
+        #[prost(bool, tag = 3)] #[serde(deserialize_with = "nullable")] is_monotonic: bool,
     }
     NumberPoint {
         #[prost(fixed64, tag = 2)] #[serde(deserialize_with = "number")] start_time_unix_nano: u64,
         #[prost(fixed64, tag = 3)] #[serde(deserialize_with = "number")] time_unix_nano: u64,
         #[prost(double, optional, tag = 4)] #[serde(deserialize_with = "optional")] as_double: Option<f64>,
         #[prost(sfixed64, optional, tag = 6)] #[serde(deserialize_with = "optional")] as_int: Option<i64>,
-        #[prost(message, repeated, tag = 7)] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 7)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
     }
     Histogram {
-        #[prost(message, repeated, tag = 1)] data_points: Vec<HistogramPoint>,
+        #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] data_points: Vec<HistogramPoint>,
         #[prost(int32, tag = 2)] #[serde(deserialize_with = "enumeration")] aggregation_temporality: i32,
     }
     HistogramPoint {
@@ -99,31 +102,31 @@ messages! {
         #[prost(fixed64, tag = 3)] #[serde(deserialize_with = "number")] time_unix_nano: u64,
         #[prost(fixed64, tag = 4)] #[serde(deserialize_with = "number")] count: u64,
         #[prost(double, tag = 5)] #[serde(deserialize_with = "number")] sum: f64,
-        #[prost(message, repeated, tag = 9)] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 9)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
     }
     ExponentialHistogram {
-        #[prost(message, repeated, tag = 1)] data_points: Vec<ExponentialPoint>,
+        #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] data_points: Vec<ExponentialPoint>,
         #[prost(int32, tag = 2)] #[serde(deserialize_with = "enumeration")] aggregation_temporality: i32,
     }
     ExponentialPoint {
-        #[prost(message, repeated, tag = 1)] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
         #[prost(fixed64, tag = 2)] #[serde(deserialize_with = "number")] start_time_unix_nano: u64,
         #[prost(fixed64, tag = 3)] #[serde(deserialize_with = "number")] time_unix_nano: u64,
         #[prost(fixed64, tag = 4)] #[serde(deserialize_with = "number")] count: u64,
         #[prost(double, tag = 5)] #[serde(deserialize_with = "number")] sum: f64,
     }
 
-    LogsRequest { #[prost(message, repeated, tag = 1)] resources: Vec<ResourceLogs>, }
+    LogsRequest { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] resources: Vec<ResourceLogs>, }
     ResourceLogs {
         #[prost(message, optional, tag = 1)] resource: Option<Resource>,
-        #[prost(message, repeated, tag = 2)] scope_logs: Vec<ScopeLogs>,
+        #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] scope_logs: Vec<ScopeLogs>,
     }
-    ScopeLogs { #[prost(message, repeated, tag = 2)] log_records: Vec<LogRecord>, }
+    ScopeLogs { #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] log_records: Vec<LogRecord>, }
     LogRecord {
         #[prost(fixed64, tag = 1)] #[serde(deserialize_with = "number")] time_unix_nano: u64,
         #[prost(int32, tag = 2)] #[serde(deserialize_with = "enumeration")] severity_number: i32,
         #[prost(message, optional, tag = 5)] body: Option<AnyValue>,
-        #[prost(message, repeated, tag = 6)] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 6)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
         #[prost(bytes = "vec", tag = 9)] #[serde(deserialize_with = "hex")] trace_id: Vec<u8>,
         #[prost(bytes = "vec", tag = 10)] #[serde(deserialize_with = "hex")] span_id: Vec<u8>,
         #[prost(fixed64, tag = 11)] #[serde(deserialize_with = "number")] observed_time_unix_nano: u64,

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use serde::de::Error as _;
-use serde::{Deserialize as _, Deserializer};
+use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use super::messages::*;
@@ -14,6 +14,13 @@ fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> 
     Ok(value
         .map(|value| value.get().trim_matches('"').to_owned())
         .unwrap_or_default())
+}
+
+/// Reads `null` as the default value, as the JSON mapping of protobuf requires.
+pub(super) fn nullable<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
 pub(super) fn optional<'de, D: Deserializer<'de>, T: FromStr>(
