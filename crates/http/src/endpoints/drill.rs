@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::app::App;
+use crate::describe::ContentProblems;
 use crate::extract::Strict;
 use crate::problem::{Problem, ProblemKind, ProblemSchema};
 
@@ -42,6 +43,7 @@ pub(crate) struct DrillInput {
         (status = 204, description = "The drill has started"),
         (status = 404, description = "The server was not started with `--demo` (`not-found`)", body = ProblemSchema,
             content_type = "application/problem+json"),
+        ContentProblems,
     ))]
 pub(crate) async fn start_drill(
     State(app): State<App>,
