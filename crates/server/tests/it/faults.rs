@@ -223,6 +223,13 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     let server = Server::start_demo(program).await;
     assert_eq!(server.create(&server.key, "PG-1").await.status(), 201);
     assert!((metric(&server, DATABASE_UP).await - 1.0).abs() < f64::EPSILON);
+    eventually("the jobs of the demo are counted", DEADLINE, || async {
+        server
+            .text("/metrics")
+            .await
+            .contains("stanchion_jobs_backlog{")
+    })
+    .await;
 
     postgres.kill9().await;
     let answer = server

@@ -24,15 +24,14 @@ struct Receiver {
 impl Receiver {
     async fn start(variables: &[(&str, &str)]) -> Self {
         let folder = TempDir::new().expect("a folder");
+        // The key is older than the server, because the change feed removes a new key from the cache for a moment.
+        let command = || stanchion(folder.path()).envs(variables.iter().copied());
+        succeed(command().arg("migrate")).await;
+        let key = new_key(command(), "ops,telemetry:write").await;
         let program =
             serve(folder.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
         let server = Server::start(program.envs(variables.iter().copied())).await;
         let line = server.running.wait_for_line("  OTLP ", DEADLINE).await;
-        let key = new_key(
-            stanchion(folder.path()).envs(variables.iter().copied()),
-            "ops,telemetry:write",
-        )
-        .await;
         Self {
             server,
             url: line.rsplit(' ').next().expect("a URL").to_owned(),
@@ -56,7 +55,10 @@ impl Receiver {
 
     async fn text(&self, path: &str) -> String {
         let response = self.server.with(&self.key, Method::GET, path).send().await;
-        response.expect("a response").text().await.expect("a body")
+        let response = response.expect("a response");
+        let (status, text) = (response.status(), response.text().await.expect("a body"));
+        assert_eq!(status, 200, "{path}: {text}");
+        text
     }
 
     fn command(&self, arguments: &[&str]) -> stanchion_testkit::Program {
