@@ -47,7 +47,7 @@ impl Demo {
                 ("STANCHION_SERVER__LISTEN", &self.listen),
                 ("STANCHION_KEY", &self.key),
             ])
-            // The server rejects the demo pictures, whose rendering would disturb the baseline.
+            // The server rejects the demo pictures, because their rendering would disturb the baseline.
             .env("STANCHION_MEDIA__MAX_PIXELS", "1")
             // The program is not optimised, and shares the machine.
             .envs([

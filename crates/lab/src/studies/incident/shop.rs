@@ -31,7 +31,7 @@ impl Shop {
         let (folder, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
         let sqlite = format!("sqlite:{}/shop.db", folder.path().display());
         let database = database.unwrap_or(&sqlite);
-        // The server rejects the demo pictures, whose rendering would disturb the baseline.
+        // The server rejects the demo pictures, because their rendering would disturb the baseline.
         let defaults = [
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", &*otlp),
             ("STANCHION_MEDIA__MAX_PIXELS", "1"),
