@@ -36,18 +36,23 @@ fn a_shift_of_few_requests_is_detected_with_its_onset() {
 }
 
 #[test]
-fn a_short_spike_is_no_shift() {
-    let spike = |at, batch: &mut Batch| {
-        if (40..52).contains(&at) {
-            *batch = second(at, |request| request.code = 200);
+fn a_short_spike_is_no_shift_also_after_outliers() {
+    for outliers in [0, 3] {
+        let spike = |at, batch: &mut Batch| match at {
+            32 | 33 | 36 | 37 => {
+                *batch = second(at, |request| {
+                    request.code = if request.number < outliers { 300 } else { 1 };
+                });
+            }
+            40..52 => *batch = second(at, |request| request.code = 60),
+            _ => {}
+        };
+        let window = window(|_| {}, spike);
+        for end in 0..END {
+            let shifts = Detector::default().shifts(&window, &(0..end * SECOND));
+            assert_eq!(shifts, [], "{outliers} outliers per second");
         }
-    };
-    let window = window(|_| {}, spike);
-    assert!((0..END).all(|end| {
-        Detector::default()
-            .shifts(&window, &(0..end * SECOND))
-            .is_empty()
-    }));
+    }
 }
 
 #[test]
