@@ -51,6 +51,7 @@ impl Drills {
 
     async fn run(&self, fault: DrillFault) -> anyhow::Result<()> {
         let shop = Shop::open(self).await?;
+        let _condition = faults::prepare(fault);
         schedule(shop.traffic(), faults::inject(fault, self, &shop)).await
     }
 }

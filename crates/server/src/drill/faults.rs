@@ -14,6 +14,13 @@ use super::shop::{BESTSELLERS, Sender, Shop, job, new_key};
 /// Number of concurrent requests of buyers or of the crawler.
 const CROWD: usize = 600;
 
+/// Creates the condition that a fault needs. It also applies to the baseline, and ends on drop.
+pub(super) fn prepare(fault: DrillFault) -> Option<StatementDelay> {
+    // With a fast disk, batches serve the whole crowd within a few milliseconds.
+    (fault == DrillFault::HotSku)
+        .then(|| StatementDelay::start("stock_decide", Duration::from_millis(25)))
+}
+
 /// Causes a fault until the future is dropped.
 pub(super) async fn inject(
     fault: DrillFault,
@@ -48,15 +55,13 @@ pub(super) async fn inject(
 
 /// Locks the stock of products in a transaction that is rolled back.
 async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
-    let mut skus = skus.to_vec();
-    skus.sort();
     let mut tx = drills.store.begin().await?;
     for sku in skus {
         drills
             .stock
             .adjust(
                 Adjust {
-                    sku,
+                    sku: sku.clone(),
                     delta: 1,
                     reason: None,
                     if_version: None,
@@ -79,7 +84,7 @@ async fn crowd(shop: &Arc<Shop>, crawler: Option<String>) {
             for number in (100_000_000 + first..).step_by(CROWD) {
                 let response = match &crawler {
                     Some(key) => shop.search(Sender::Key(key), number).await,
-                    None => shop.reserve(BESTSELLERS).await,
+                    None => shop.reserve_hot_product(number).await,
                 };
                 match response {
                     Some(_) => yield_now().await,

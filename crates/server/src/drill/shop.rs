@@ -39,6 +39,7 @@ pub(super) struct Shop {
     /// Key of the shop's backend.
     pub(super) key: String,
     ids: Vec<String>,
+    /// SKUs of these products in ascending order.
     pub(super) skus: Vec<String>,
     /// Number of the first search. It differs between drills, so that no search is cached.
     first_search: usize,
@@ -92,6 +93,7 @@ impl Shop {
                 .collect()
         };
         (shop.ids, shop.skus) = (column("id"), column("sku"));
+        shop.skus.sort();
         anyhow::ensure!(
             shop.ids.len() == PRODUCTS,
             "cannot list {PRODUCTS} active products"
@@ -121,7 +123,7 @@ impl Shop {
                 self.send(Sender::Key(&self.key), "/v1/jobs", Some(job()))
                     .await
             }
-            place if place % 20 == 3 => self.reserve(number / 20 % BESTSELLERS).await,
+            place if place % 20 == 3 => self.reserve(&[number / 20 % BESTSELLERS]).await,
             place if place % 5 == 0 => self.send(visitor, "/v1/products?sort=price", None).await,
             _ => {
                 self.send(
@@ -177,9 +179,17 @@ impl Shop {
         .await
     }
 
-    pub(super) async fn reserve(&self, product: usize) -> Option<Bytes> {
-        let order =
-            json!({"lines": [{"sku": self.skus[product], "quantity": 1}], "ttl_seconds": 2});
+    /// Reserves the hot product and five changing ones. The hot one has the lowest SKU, so that all orders share its batch queue.
+    pub(super) async fn reserve_hot_product(&self, number: usize) -> Option<Bytes> {
+        let others = (BESTSELLERS + 1..PRODUCTS).cycle().skip(number % PRODUCTS);
+        let products: Vec<_> = others.take(5).chain([BESTSELLERS]).collect();
+        self.reserve(&products).await
+    }
+
+    async fn reserve(&self, products: &[usize]) -> Option<Bytes> {
+        let line = |product: &usize| json!({"sku": self.skus[*product], "quantity": 1});
+        let lines: Vec<_> = products.iter().map(line).collect();
+        let order = json!({"lines": lines, "ttl_seconds": 2});
         self.send(Sender::Key(&self.key), "/v1/reservations", Some(order))
             .await
     }
