@@ -171,6 +171,8 @@ async fn poison_pictures(binary: &Binary) -> Found {
         None,
         &[
             ("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250"),
+            // Otherwise the upload rejects these pictures, and no job fails.
+            ("STANCHION_MEDIA__DECODE_UPLOADS", "false"),
             ("STANCHION_MEDIA__MAX_PIXELS", "50000000"),
         ],
     )
@@ -197,10 +199,12 @@ async fn poison_pictures(binary: &Binary) -> Found {
         };
         arrive(shop.server.address(), per_second, request).await
     };
-    beside(
-        upload(jpeg(64)?, 2),
-        observe(&shop, NO_FAULT, upload(jpeg(6_000)?, 4)),
-    )
+    let poison = upload(jpeg(6_000)?, 4);
+    beside(upload(jpeg(64)?, 2), async {
+        // The long waits of the demo pictures must leave the baseline of the queue, which has 60 points.
+        sleep(Duration::from_secs(80)).await;
+        observe(&shop, NO_FAULT, poison).await
+    })
     .await
 }
 
