@@ -207,6 +207,15 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     server.stop().await;
 }
 
+/// Waits for the gauges of the queues, which appear with the first count of jobs.
+async fn wait_for_counted_jobs(server: &Server) {
+    eventually("the jobs of the demo are counted", DEADLINE, || async {
+        let metrics = server.text("/metrics").await;
+        metrics.contains("stanchion_jobs_backlog{")
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn the_server_returns_503_without_postgres_and_reconnects() {
     let folder = TempDir::new().expect("a folder");
@@ -223,13 +232,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     let server = Server::start_demo(program).await;
     assert_eq!(server.create(&server.key, "PG-1").await.status(), 201);
     assert!((metric(&server, DATABASE_UP).await - 1.0).abs() < f64::EPSILON);
-    eventually("the jobs of the demo are counted", DEADLINE, || async {
-        server
-            .text("/metrics")
-            .await
-            .contains("stanchion_jobs_backlog{")
-    })
-    .await;
+    wait_for_counted_jobs(&server).await;
 
     postgres.kill9().await;
     let answer = server
