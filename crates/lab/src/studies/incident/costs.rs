@@ -151,7 +151,7 @@ fn traces(entropy: &Entropy) -> Batch {
             kind: SpanKind::Statement,
             ..Span::request(
                 trace,
-                operation("SELECT shop.orders".to_owned()),
+                operation("query shop.orders".to_owned()),
                 now - took,
                 100,
             )
