@@ -1,12 +1,12 @@
 # Starts several processes on one database: two servers share a limit, and a killed worker loses no job. `cargo xtask walk` runs it
-# twice in one folder, with FIRST and SECOND (free addresses), RUN (different for each run), and picture.jpg from service.sh.
+# twice in one folder, with FIRST and SECOND (free addresses), RUN (different for each run), and the pictures from service.sh.
 
 call() { curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
 field() { sed -E "s/.*\"$1\":\"([^\"]+)\".*/\1/"; }
 wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep 0.1; done; echo "timeout: $*" >&2; return 1; }
 
 export STANCHION_DATABASE__URL=sqlite:processes.db STANCHION_MEDIA__STORE=file:processes
-export STANCHION_JOBS__INSIDE=false STANCHION_JOBS__LEASE_MS=2000
+export STANCHION_JOBS__INSIDE=false STANCHION_JOBS__LEASE_MS=2000 STANCHION_MEDIA__DECODE_UPLOADS=false
 STARTED=()
 trap 'kill "${STARTED[@]}"' EXIT
 stanchion migrate
@@ -35,3 +35,12 @@ wait_for started
 kill -9 "$KILLED"
 stanchion work --min 1 --max 2 > workers.log 2>&1 & STARTED+=($!)
 wait_for completed
+
+echo "== without the decoding of uploads, a damaged picture becomes a dead letter, which can be requeued"
+JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@damaged.png "http://$FIRST/v1/products/$PRODUCT/images" | field job_id)
+dead() { call "http://$FIRST/v1/jobs/$JOB" | grep '"reason":"permanent"'; }
+again() { call "http://$FIRST/v1/jobs/$JOB" | grep '"attempt":2'; }
+wait_for dead
+stanchion jobs requeue --queue pictures --reason permanent --dry-run
+stanchion jobs requeue --queue pictures --reason permanent
+wait_for again

@@ -68,15 +68,9 @@ ready() { curl -sf "$BASE/v1/images/$IMAGE" | grep '"ready"'; }
 wait_for ready
 call "$BASE/v1/queues" | has '"pictures"'
 
-echo "== a damaged picture becomes a dead letter, which can be requeued"
+echo "== the upload rejects a damaged picture"
 {
   echo iVBORw0KGgoAAAANSUhEUgAAAEAAAABACAIAAAAlC+aJAAAAPUlEQVR42u3PQQkAAAgEsItjHGMbyww+hcEKLNP1WgQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQELhZqTYC1wm2LDgAAAABJRU5ErkJggg== | base64 -d
   echo "run $RUN"
 } > damaged.png
-JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@damaged.png "$BASE/v1/products/$PRODUCT/images" | field job_id)
-dead() { call "$BASE/v1/jobs/$JOB" | grep '"reason":"permanent"'; }
-again() { call "$BASE/v1/jobs/$JOB" | grep '"attempt":2'; }
-wait_for dead
-stanchion jobs requeue --queue pictures --reason permanent --dry-run
-stanchion jobs requeue --queue pictures --reason permanent
-wait_for again
+curl -s -H "Authorization: Bearer $KEY" -F file=@damaged.png "$BASE/v1/products/$PRODUCT/images" | has bad-picture
