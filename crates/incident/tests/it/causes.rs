@@ -37,14 +37,14 @@ fn a_shift_of_few_requests_is_detected_with_its_onset() {
 
 #[test]
 fn a_short_spike_is_no_shift_also_after_outliers() {
-    for outliers in [0, 3] {
+    for (outliers, spike_ms) in [(0, 200), (3, 60)] {
         let spike = |at, batch: &mut Batch| match at {
             32 | 33 | 36 | 37 => {
                 *batch = second(at, |request| {
                     request.code = if request.number < outliers { 300 } else { 1 };
                 });
             }
-            40..52 => *batch = second(at, |request| request.code = 60),
+            40..52 => *batch = second(at, |request| request.code = spike_ms),
             _ => {}
         };
         let window = window(|_| {}, spike);
