@@ -6,6 +6,7 @@ mod database;
 mod databases;
 mod decorators;
 mod fields;
+#[cfg(feature = "gossip")]
 mod gossip;
 mod leased;
 mod memory;
