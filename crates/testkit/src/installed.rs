@@ -1,14 +1,19 @@
 //! Programs that are installed on this machine.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Environment variable that `cargo xtask test` without `--all` sets to `none`.
-const SERVERS: &str = "STANCHION_TEST_SERVERS";
+static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
+
+/// Lets a program that is not a test start servers, for example a benchmark.
+pub fn allow_servers() {
+    IS_ALLOWED.store(true, Ordering::Relaxed);
+}
 
 /// Finds a server program in `PATH`.
 ///
 /// # Panics
-/// If the program is missing, with the command that installs it, or if this test run excludes servers.
+/// If the program is missing, with the command that installs it, or if the test is not marked with `#[ignore]`.
 pub(crate) fn find(program: &str, install: &str) -> PathBuf {
     require_servers(program);
     let path = std::env::var_os("PATH").unwrap_or_default();
@@ -20,14 +25,15 @@ pub(crate) fn find(program: &str, install: &str) -> PathBuf {
     })
 }
 
-/// Fails the test if this run excludes tests that start servers.
+/// Fails a test that lacks `#[ignore]`, because it would break `cargo test` on a machine without the server.
 ///
 /// # Panics
-/// If the run excludes servers. `cargo xtask test` skips tests by the server's name in their path, and this test lacks it.
+/// Unless the test binary was asked for its ignored tests.
 pub(crate) fn require_servers(program: &str) {
+    let runs_ignored =
+        std::env::args().any(|word| word == "--ignored" || word == "--include-ignored");
     assert!(
-        std::env::var_os(SERVERS).is_none_or(|servers| servers != "none"),
-        "this test starts {program}, but `cargo xtask test` without `--all` excludes servers; \
-         put the server's name into the path of the test, for example into its module"
+        runs_ignored || IS_ALLOWED.load(Ordering::Relaxed),
+        "this test starts {program}; mark it with #[ignore = \"needs {program}\"], so that only `cargo xtask test --all` runs it"
     );
 }

@@ -18,6 +18,7 @@ mod waiting;
 pub use certificate::Certificate;
 pub use cloud::{Azure, S3};
 pub use envoy::Envoy;
+pub use installed::allow_servers;
 pub use network::{Network, free_address};
 pub use pgbouncer::PgBouncer;
 pub use ports::free_port;

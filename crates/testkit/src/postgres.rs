@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use tokio::sync::OnceCell;
 
-use self::database::Templates;
 use self::server::Server;
 
 pub use self::database::Database;
@@ -68,20 +67,25 @@ impl PostgresOptions {
 #[derive(Debug)]
 pub struct Postgres {
     server: Arc<Server>,
-    templates: Templates,
 }
 
 impl Postgres {
-    /// Returns the server that all tests of this process share. A test that stops, kills or pauses a server must start its
-    /// own.
+    /// Returns the server that all tests share. A test that stops, kills or pauses a server must start its own.
+    ///
+    /// `cargo xtask test` runs each test in a process of its own, so it starts the server and names its directory in
+    /// `STANCHION_TEST_POSTGRES`. Without this variable, the first call in a process starts a server.
     ///
     /// # Panics
     /// Like [`Postgres::start`].
     pub async fn shared() -> &'static Self {
         static SHARED: OnceCell<Postgres> = OnceCell::const_new();
-        SHARED
-            .get_or_init(|| Self::start(PostgresOptions::default()))
-            .await
+        let open = async || match std::env::var_os("STANCHION_TEST_POSTGRES") {
+            Some(folder) => Self {
+                server: Arc::new(Server::attach(folder.into())),
+            },
+            None => Self::start(PostgresOptions::default()).await,
+        };
+        SHARED.get_or_init(open).await
     }
 
     /// Starts a new server in about 2 s.
@@ -92,10 +96,7 @@ impl Postgres {
     pub async fn start(options: PostgresOptions) -> Self {
         let started = tokio::task::spawn_blocking(move || Arc::new(Server::start(&options))).await;
         match started {
-            Ok(server) => Self {
-                server,
-                templates: Templates::default(),
-            },
+            Ok(server) => Self { server },
             Err(error) => std::panic::resume_unwind(error.into_panic()),
         }
     }
@@ -112,9 +113,7 @@ impl Postgres {
         F: FnOnce(String) -> Fut,
         Fut: Future<Output = ()>,
     {
-        self.templates
-            .instantiate(&self.server, template, migrate)
-            .await
+        database::instantiate(&self.server, template, migrate).await
     }
 
     /// Creates an empty database.
@@ -122,7 +121,7 @@ impl Postgres {
     /// # Panics
     /// If the server is down.
     pub async fn empty_database(&self) -> Database {
-        self.templates.copy(&self.server, "template0").await
+        database::copy(&self.server, "template0").await
     }
 
     /// URL of the database `postgres`.

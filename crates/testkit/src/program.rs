@@ -43,6 +43,17 @@ impl Program {
         Self { command, folder }
     }
 
+    /// Creates a program with the same executable, environment and working directory, but without arguments.
+    #[must_use]
+    pub fn without_args(&self) -> Self {
+        let variables = self.command.get_envs();
+        let variables = variables.filter_map(|(name, value)| Some((name, value?)));
+        let folder = self.command.get_current_dir().unwrap_or(Path::new("."));
+        Self::new(self.command.get_program())
+            .envs(variables)
+            .cwd(folder)
+    }
+
     /// Adds one argument.
     #[must_use]
     pub fn arg(mut self, argument: impl AsRef<OsStr>) -> Self {

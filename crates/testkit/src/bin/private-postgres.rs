@@ -7,6 +7,7 @@ use stanchion_testkit::{Postgres, PostgresOptions};
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> std::io::Result<()> {
+    stanchion_testkit::allow_servers();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let mut output = std::io::stdout();
     writeln!(output, "{}", postgres.url())?;

@@ -6,6 +6,7 @@ use stanchion_testkit::{Redis, RedisOptions};
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> std::io::Result<()> {
+    stanchion_testkit::allow_servers();
     let redis = Redis::start(RedisOptions::default()).await;
     writeln!(
         std::io::stdout(),

@@ -1,10 +1,9 @@
 //! A new database for each test, copied from a template that is migrated once.
 
-use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::fs::File;
+use std::sync::Arc;
 
-use tokio::sync::OnceCell;
+use stanchion_kernel::Entropy;
 
 use super::plan::{Plan, full_scan};
 use super::server::Server;
@@ -83,54 +82,41 @@ impl Drop for Database {
     }
 }
 
-/// Templates of one server by name. The first test that needs a template creates it.
-#[derive(Debug, Default)]
-pub(super) struct Templates {
-    ready: Mutex<HashMap<String, Arc<OnceCell<()>>>>,
-    made: AtomicU64,
+/// Copies a template. The first test that needs it, in any process, creates it.
+pub(super) async fn instantiate<Fut: Future<Output = ()>>(
+    server: &Arc<Server>,
+    template: &str,
+    migrate: impl FnOnce(String) -> Fut,
+) -> Database {
+    let source = format!("template_{template}");
+    let file = File::create(server.folder().join(format!("{source}.lock")));
+    let file = file.expect("the server's folder is writable");
+    let lock = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await;
+    let lock = lock.expect("no panic").expect("the file can be locked");
+    let ready = server.folder().join(format!("{source}.ready"));
+    if !ready.exists() {
+        // An incomplete template remains if the migration of an earlier test panicked.
+        admin(
+            server,
+            &format!("DROP DATABASE IF EXISTS {source} WITH (FORCE)"),
+        )
+        .await;
+        admin(server, &format!("CREATE DATABASE {source}")).await;
+        migrate(server.url(&source)).await;
+        seal(server, &source).await;
+        File::create(ready).expect("the server's folder is writable");
+    }
+    drop(lock);
+    copy(server, &source).await
 }
 
-impl Templates {
-    pub(super) async fn instantiate<F, Fut>(
-        &self,
-        server: &Arc<Server>,
-        template: &str,
-        migrate: F,
-    ) -> Database
-    where
-        F: FnOnce(String) -> Fut,
-        Fut: Future<Output = ()>,
-    {
-        let source = format!("template_{template}");
-        let ready = {
-            let mut known = self.ready.lock().unwrap_or_else(PoisonError::into_inner);
-            Arc::clone(known.entry(source.clone()).or_default())
-        };
-        ready
-            .get_or_init(|| async {
-                // An incomplete template remains if the migration of an earlier test panicked.
-                admin(
-                    server,
-                    &format!("DROP DATABASE IF EXISTS {source} WITH (FORCE)"),
-                )
-                .await;
-                admin(server, &format!("CREATE DATABASE {source}")).await;
-                migrate(server.url(&source)).await;
-                seal(server, &source).await;
-            })
-            .await;
-        self.copy(server, &source).await
-    }
-
-    pub(super) async fn copy(&self, server: &Arc<Server>, source: &str) -> Database {
-        let number = self.made.fetch_add(1, Ordering::Relaxed);
-        let name = format!("test_{number}");
-        admin(server, &format!("CREATE DATABASE {name} TEMPLATE {source}")).await;
-        Database {
-            server: Arc::clone(server),
-            url: server.url(&name),
-            name,
-        }
+pub(super) async fn copy(server: &Arc<Server>, source: &str) -> Database {
+    let name = format!("test_{:x}", Entropy::system().below(u64::MAX));
+    admin(server, &format!("CREATE DATABASE {name} TEMPLATE {source}")).await;
+    Database {
+        server: Arc::clone(server),
+        url: server.url(&name),
+        name,
     }
 }
 

@@ -14,7 +14,9 @@ use crate::{Certificate, free_port};
 #[derive(Debug)]
 pub(super) struct Server {
     installation: Installation,
-    supervisor: Supervisor,
+    folder: PathBuf,
+    /// `None` if another process has started the server.
+    supervisor: Option<Supervisor>,
     port: u16,
     tls: bool,
 }
@@ -24,10 +26,11 @@ impl Server {
     pub(super) fn start(options: &PostgresOptions) -> Self {
         let installation = Installation::find();
         let folder = installation.make_folder();
-        let supervisor = Supervisor::start(&installation, folder);
+        let supervisor = Supervisor::start(&installation, folder.clone());
         let mut server = Self {
             installation,
-            supervisor,
+            folder,
+            supervisor: Some(supervisor),
             port: free_port(),
             tls: options.tls,
         };
@@ -40,11 +43,31 @@ impl Server {
         server
     }
 
+    /// Uses the server that another process runs in `folder`.
+    pub(super) fn attach(folder: PathBuf) -> Self {
+        let status = fs::read_to_string(folder.join("data/postmaster.pid"));
+        let port = status
+            .ok()
+            .and_then(|status| status.lines().nth(3)?.parse().ok());
+        Self {
+            installation: Installation::find(),
+            folder,
+            supervisor: None,
+            port: port.expect("the shared PostgreSQL is running"),
+            tls: false,
+        }
+    }
+
+    fn supervisor(&self) -> &Supervisor {
+        let supervisor = self.supervisor.as_ref();
+        supervisor.expect("a test that controls PostgreSQL starts its own")
+    }
+
     /// Starts the server. Another program can take the free port first, so that several ports are tried.
     fn start_on_a_free_port(&mut self) {
         for _ in 0..4 {
             self.configure(&format!("port = {}\n", self.port));
-            match self.supervisor.run("start") {
+            match self.supervisor().run("start") {
                 Ok(()) => return,
                 Err(error) if error.contains("Address already in use") => self.port = free_port(),
                 Err(error) => panic!("PostgreSQL does not start: {error}"),
@@ -58,13 +81,13 @@ impl Server {
     /// # Panics
     /// If the command fails.
     pub(super) fn must(&self, command: &str) {
-        if let Err(error) = self.supervisor.run(command) {
+        if let Err(error) = self.supervisor().run(command) {
             panic!("PostgreSQL's supervisor failed to {error}");
         }
     }
 
     pub(super) fn folder(&self) -> &Path {
-        self.supervisor.folder()
+        &self.folder
     }
 
     pub(super) fn port(&self) -> u16 {

@@ -9,6 +9,7 @@ fn configuration(address: &str, port: u16) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn an_envoy_runs_until_it_is_dropped() {
     let port = free_port();
     let envoy = Envoy::start(&configuration("127.0.0.1", port), port).await;
@@ -23,12 +24,14 @@ async fn an_envoy_runs_until_it_is_dropped() {
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 #[should_panic(expected = "Envoy has ended")]
 async fn an_invalid_configuration_fails_the_start() {
     let _envoy = Envoy::start("no-such-field: 1\n", free_port()).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 #[should_panic(expected = "loopback interface only")]
 async fn a_wildcard_address_is_rejected() {
     let port = free_port();

@@ -26,6 +26,7 @@ async fn expect_gone(pid: u32, folder: &Path) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_database_is_new_and_its_template_is_migrated_once() {
     static MIGRATIONS: AtomicU32 = AtomicU32::new(0);
     let migrate = |url: String| async move {
@@ -57,6 +58,7 @@ async fn a_database_is_new_and_its_template_is_migrated_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_database_with_open_connections_is_deleted() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
@@ -69,6 +71,7 @@ async fn a_database_with_open_connections_is_deleted() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn committed_rows_survive_a_kill_on_the_same_port() {
     let options = PostgresOptions {
         fsync: true,
@@ -98,6 +101,7 @@ async fn committed_rows_survive_a_kill_on_the_same_port() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_paused_server_keeps_connections_without_answers_until_it_continues() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let mut connection = PgConnection::connect(&postgres.url()).await.unwrap();
@@ -113,6 +117,7 @@ async fn a_paused_server_keeps_connections_without_answers_until_it_continues() 
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_paused_server_is_stopped_when_dropped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let (pid, folder) = (postgres.pid().unwrap(), postgres.folder().to_owned());
@@ -122,6 +127,7 @@ async fn a_paused_server_is_stopped_when_dropped() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn tls_is_required_and_verified_with_the_new_authority() {
     let options = PostgresOptions {
         tls: true,
@@ -146,6 +152,7 @@ async fn tls_is_required_and_verified_with_the_new_authority() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_ends_with_a_test_that_panics() {
     let (send, receive) = tokio::sync::oneshot::channel();
     let test = tokio::spawn(async move {
@@ -199,6 +206,7 @@ impl Holder {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_ends_when_the_test_process_is_killed() {
     let mut holder = Holder::start();
     assert!(is_alive(holder.pid) && holder.folder.is_dir());
@@ -208,6 +216,7 @@ async fn a_server_ends_when_the_test_process_is_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_ends_when_the_test_process_ends() {
     let mut holder = Holder::start();
     drop(holder.process.stdin.take());
@@ -216,6 +225,7 @@ async fn a_server_ends_when_the_test_process_ends() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_full_disk_fails_large_writes_and_the_server_continues() {
     const ROWS: &str = "INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 2000)";
     let options = PostgresOptions {
@@ -250,5 +260,17 @@ async fn a_full_disk_fails_large_writes_and_the_server_continues() {
             .await
             .unwrap(),
         2000
+    );
+}
+
+#[tokio::test]
+async fn a_test_without_the_ignore_mark_cannot_start_a_server() {
+    // With this option, the test binary does not tell marked tests from the others.
+    let is_allowed = std::env::args().any(|word| word == "--include-ignored");
+    let started = tokio::spawn(Postgres::start(PostgresOptions::default())).await;
+    let error = started.err().map(|error| error.to_string());
+    assert_eq!(
+        error.is_some_and(|error| error.contains("mark it with")),
+        !is_allowed
     );
 }

@@ -2,6 +2,7 @@ use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{PgBouncer, Postgres};
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn a_pgbouncer_forwards_to_its_server() {
     let server = Postgres::shared().await;
     let pooler = PgBouncer::start(server, 1).await;

@@ -35,6 +35,7 @@ fn refuses(port: u16) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_is_empty_after_a_kill_on_the_same_port() {
     let redis = primary().await;
     let (port, pid) = (redis.port(), redis.pid().unwrap());
@@ -60,6 +61,7 @@ async fn a_server_is_empty_after_a_kill_on_the_same_port() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn errors_differ_from_answers_and_settings_are_applied() {
     let options = RedisOptions {
         settings: vec![("maxmemory".into(), "3mb".into())],
@@ -83,6 +85,7 @@ async fn errors_differ_from_answers_and_settings_are_applied() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_paused_server_keeps_connections_without_answers_until_it_continues() {
     let redis = primary().await;
     let mut socket = TcpStream::connect(("127.0.0.1", redis.port())).unwrap();
@@ -102,6 +105,7 @@ async fn a_paused_server_keeps_connections_without_answers_until_it_continues() 
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn clients_and_replicas_need_the_password() {
     let options = RedisOptions {
         password: Some("secret7".into()),
@@ -126,6 +130,7 @@ async fn clients_and_replicas_need_the_password() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_replica_behind_a_proxy_is_announced_with_the_port_of_the_proxy() {
     let primary = primary().await;
     let port = free_port();
@@ -148,6 +153,7 @@ async fn a_replica_behind_a_proxy_is_announced_with_the_port_of_the_proxy() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_replica_without_its_primary_restarts_without_data() {
     let primary = primary().await;
     primary.command(&["SET", "k", "v"]).await;
@@ -160,6 +166,7 @@ async fn a_replica_without_its_primary_restarts_without_data() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 #[should_panic(expected = "Address already in use")]
 async fn a_port_in_use_fails_the_start_with_the_log_of_the_server() {
     let first = primary().await;
@@ -171,6 +178,7 @@ async fn a_port_in_use_fails_the_start_with_the_log_of_the_server() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn sentinels_replace_a_killed_primary_and_a_running_one_on_command() {
     let with_password = RedisOptions {
         password: Some("secret7".into()),
@@ -225,6 +233,7 @@ async fn sentinels_replace_a_killed_primary_and_a_running_one_on_command() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_cluster_stores_keys_fails_over_and_moves_slots() {
     let cluster = RedisCluster::start().await;
     assert_eq!(cluster.urls().len(), 6);
@@ -291,6 +300,7 @@ async fn expect_replicated(primary: &Redis, replica: &Redis) {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_ends_with_a_test_that_panics() {
     let (send, receive) = tokio::sync::oneshot::channel();
     let test = tokio::spawn(async move {
@@ -303,6 +313,7 @@ async fn a_server_ends_with_a_test_that_panics() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_ends_when_the_test_process_is_killed() {
     let holder = Program::new(env!("CARGO_BIN_EXE_private-redis")).start();
     let line = holder.wait_for_line("holding ", DEADLINE).await;
@@ -313,6 +324,7 @@ async fn a_server_ends_when_the_test_process_is_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_missing_server_fails_the_test_with_the_command_that_installs_it() {
     let empty = TempDir::new().unwrap();
     let holder = Program::new(env!("CARGO_BIN_EXE_private-redis"))
