@@ -61,6 +61,7 @@ enum Study {
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
+    stanchion_testkit::allow_servers();
     match Lab::parse().study {
         Study::Catalog(options) => studies::catalog::run(&options).await,
         Study::Stock(options) => studies::stock::run(&options).await,

@@ -152,6 +152,7 @@ async fn new_key(redis: &RedisServer, known: &mut Vec<String>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn a_new_server_uses_the_values_of_others_until_the_database_is_replaced() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let (_redis, place) = one_redis().await;
@@ -186,6 +187,7 @@ async fn a_new_server_uses_the_values_of_others_until_the_database_is_replaced()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn old_and_damaged_values_are_not_used() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let (redis, place) = one_redis().await;
@@ -230,6 +232,7 @@ async fn old_and_damaged_values_are_not_used() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn no_read_fails_or_is_outdated_while_redis_is_flushed_paused_or_killed() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let (redis, place) = one_redis().await;
@@ -264,6 +267,7 @@ async fn no_read_fails_or_is_outdated_while_redis_is_flushed_paused_or_killed() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn servers_share_values_through_sentinels_after_a_failover() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let primary = RedisServer::start(RedisOptions::default()).await;
@@ -287,6 +291,7 @@ async fn servers_share_values_through_sentinels_after_a_failover() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn servers_share_values_through_a_cluster() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let cluster = RedisCluster::start().await;

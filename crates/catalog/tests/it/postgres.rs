@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 
 use crate::databases;
 
-stanchion_catalog::conformance_cases!(conformance_tests databases::postgres;);
+stanchion_catalog::conformance_cases!(conformance_tests #[ignore = "needs PostgreSQL"] databases::postgres;);
 
 async fn import_1000_products(catalog: &Catalog) {
     let line = |n| {
@@ -27,6 +27,7 @@ async fn import_1000_products(catalog: &Catalog) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_import_updates_the_statistics_of_the_planner() {
     let (subject, database) = databases::postgres().await;
     import_1000_products(&subject.catalog).await;
@@ -37,6 +38,7 @@ async fn an_import_updates_the_statistics_of_the_planner() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_import_empties_the_pending_list_of_the_search_index() {
     let (subject, database) = databases::postgres().await;
     import_1000_products(&subject.catalog).await;
@@ -45,6 +47,7 @@ async fn an_import_empties_the_pending_list_of_the_search_index() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_role_that_does_not_own_the_tables_can_import() {
     let (_subject, database) = databases::postgres().await;
     let role = format!("writer_{}", database.name());
@@ -58,6 +61,7 @@ async fn a_role_that_does_not_own_the_tables_can_import() {
 
 /// A server of an older release changes a row without the newest columns. Its content hash then does not cover them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_edit_compares_the_stored_fields_and_not_the_content_hash() {
     let (subject, database) = databases::postgres().await;
     let tent = r#"{"sku": "TENT-1", "name": "Tent", "category": "camping", "price": {"amount": 1, "currency": "EUR"}}"#;
@@ -74,6 +78,7 @@ async fn an_edit_compares_the_stored_fields_and_not_the_content_hash() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_page_does_not_wait_for_the_rows_after_it() {
     const PRODUCTS: u64 = 200;
     const BYTES: u64 = 250_000;
@@ -110,6 +115,7 @@ async fn a_page_does_not_wait_for_the_rows_after_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_product_with_a_locked_sku_cannot_be_deleted() {
     let (subject, database) = databases::postgres().await;
     let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "price": {"amount": 1, "currency": "EUR"}}"#;
@@ -135,6 +141,7 @@ async fn a_product_with_a_locked_sku_cannot_be_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_change_gets_its_turn_while_others_lock_the_sku_all_the_time() {
     let (_subject, database) = databases::postgres().await;
     let config = StoreConfig {

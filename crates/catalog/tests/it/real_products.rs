@@ -13,6 +13,7 @@ async fn real_products_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn real_products_on_postgres() {
     let (subject, _database) = databases::postgres().await;
     check_real_products(subject).await;

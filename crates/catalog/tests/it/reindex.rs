@@ -18,6 +18,7 @@ async fn outdated_products_are_reindexed_without_a_change_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn outdated_products_are_reindexed_without_a_change_on_postgres() {
     let (subject, database) = databases::postgres().await;
     check(&subject, async |sql| database.psql(sql).await).await;

@@ -13,6 +13,7 @@ async fn relevance_does_not_fall_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn relevance_does_not_fall_on_postgres() {
     check(databases::postgres).await;
 }

@@ -5,7 +5,7 @@ use stanchion_store::Backend;
 
 use crate::databases;
 
-stanchion_catalog::conformance_cases!(conformance_tests databases::sqlite;);
+stanchion_catalog::conformance_cases!(conformance_tests #[cfg(test)] databases::sqlite;);
 
 /// The names have another order than the program would write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -186,12 +186,14 @@ async fn servers_agree_on_sqlite() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn servers_agree_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
     servers_agree(database.url()).await;
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
     server(database.url(), "a").await;

@@ -111,6 +111,7 @@ async fn a_waiting_request_gets_the_next_change_of_its_topic(feed: Feed) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
     const MOST: usize = 256;
     let options = Options {

@@ -8,12 +8,13 @@
 /// [`world::FromWorld`].
 macro_rules! on_both_databases {
     ($($case:ident)+) => {
-        on_both_databases! { sqlite(false) $($case)+ }
-        on_both_databases! { postgres(true) $($case)+ }
+        on_both_databases! { #[cfg(test)] sqlite(false) $($case)+ }
+        on_both_databases! { #[ignore = "needs PostgreSQL"] postgres(true) $($case)+ }
     };
-    ($database:ident($on_postgres:literal) $($case:ident)+) => {
+    (#[$mark:meta] $database:ident($on_postgres:literal) $($case:ident)+) => {
         mod $database {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[$mark]
             async fn $case() {
                 super::$case(crate::world::on($on_postgres).await).await;
             })+

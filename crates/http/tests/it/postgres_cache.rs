@@ -178,6 +178,7 @@ macro_rules! on_both {
         }
         mod postgres {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
             async fn $case() {
                 let database = super::Postgres::shared().await.empty_database().await;
                 super::$case(super::Shop::open(database.url()).await).await;
@@ -197,6 +198,7 @@ on_both! {
 const PRODUCTS: usize = 1_000;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let world = World::over(&postgres.url(), Options::default()).await;

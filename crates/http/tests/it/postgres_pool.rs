@@ -16,6 +16,7 @@ use crate::world::{Fetch as _, Options, World, open};
 const WRITES: usize = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn products_can_be_read_while_writes_wait_for_locked_rows() {
     let database = Postgres::shared().await.empty_database().await;
     let world = World::over(database.url(), Options::default()).await;

@@ -67,6 +67,7 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn requests_fail_while_postgres_is_unavailable() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let database = server.empty_database().await;

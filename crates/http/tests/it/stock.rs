@@ -366,6 +366,7 @@ async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn buyers_see_no_error_while_a_row_of_another_product_is_locked_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
     let shop = Shop::from_world(World::over(database.url(), Options::default()).await).await;

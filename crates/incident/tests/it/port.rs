@@ -63,6 +63,7 @@ async fn sqlite_has_one_holder_and_a_thousand_incidents() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn postgres_has_one_holder_and_a_thousand_incidents() {
     let database = Postgres::shared().await.empty_database().await;
     conforms(database.url()).await;

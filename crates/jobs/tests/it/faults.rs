@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use stanchion_kernel::Clock;
 use stanchion_testkit::{Direction, Postgres, PostgresOptions, Proxy};
-use tokio::sync::Mutex;
 
 use self::actions::{Fault, Setup, Storage};
 use self::observer::Observer;
@@ -29,9 +28,6 @@ const WORKERS: usize = 3;
 const LONG: Duration = Duration::from_mins(1);
 /// Lowest rate that one core is expected to reach.
 const LOWEST_JOBS_PER_S: u64 = 50;
-
-/// Runs these tests one after the other, because each has more processes than the machine has cores.
-static TURN: Mutex<()> = Mutex::const_new(());
 
 const ON_POSTGRES: &[Fault] = &[
     Fault::Killed(0),
@@ -86,8 +82,8 @@ async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn every_effect_happens_once_under_faults_of_workers_postgres_and_connections() {
-    let _turn = TURN.lock().await;
     let options = PostgresOptions {
         wal_segment_mb: 1,
         ..PostgresOptions::default()
@@ -120,7 +116,6 @@ async fn every_effect_happens_once_under_faults_of_workers_postgres_and_connecti
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_effect_happens_once_under_faults_of_workers_and_the_disk_on_sqlite() {
-    let _turn = TURN.lock().await;
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("jobs.db");
     let url = format!("sqlite:{}", file.display());

@@ -126,6 +126,7 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn processes_follow_a_load_step_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let url = database.url().to_owned();

@@ -1,10 +1,12 @@
 //! Promises of the queue on both databases, and faulty implementations that the tests must find.
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
-/// Defines a test for each conformance case, on a fresh database that `$open` creates.
+/// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is an attribute of
+/// each test.
 macro_rules! conformance_tests {
-    ($open:path; $($module:ident :: $case:ident),* $(,)?) => {
+    (#[$mark:meta] $open:path; $($module:ident :: $case:ident),* $(,)?) => {
         $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+        #[$mark]
         async fn $case() {
             let (subject, _database) = $open().await;
             stanchion_jobs::conformance::run(stringify!($case), subject).await;

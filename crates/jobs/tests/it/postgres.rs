@@ -1,3 +1,3 @@
 use crate::databases;
 
-stanchion_jobs::conformance_cases!(conformance_tests databases::postgres;);
+stanchion_jobs::conformance_cases!(conformance_tests #[ignore = "needs PostgreSQL"] databases::postgres;);

@@ -152,6 +152,7 @@ async fn supervisor_wants_a_worker(ledger: &Arc<dyn Ledger>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_new_server_claims_new_returned_and_late_jobs() {
     let (database, _snapshot) = with_snapshot(WAITING).await;
     let (new, other) = (
@@ -180,6 +181,7 @@ async fn a_new_server_claims_new_returned_and_late_jobs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_that_claims_can_count_and_others_can_after_the_snapshot() {
     let (database, snapshot) = with_snapshot(WAITING).await;
     let (claimer, other) = (
@@ -201,6 +203,7 @@ async fn a_server_that_claims_can_count_and_others_can_after_the_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn running_jobs_are_counted_whatever_the_length_of_their_leases() {
     // These dead leases end later than the new ones.
     let rows = RUNNING.replace("now() - (1 + random())", "now() + (1 + random() / 60)");
@@ -217,6 +220,7 @@ async fn running_jobs_are_counted_whatever_the_length_of_their_leases() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_new_server_rescues_jobs_whose_leases_expired_recently_or_long_ago() {
     let (database, _snapshot) = with_snapshot(RUNNING).await;
     let (new, other) = (
@@ -246,6 +250,7 @@ async fn a_new_server_rescues_jobs_whose_leases_expired_recently_or_long_ago() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn jobs_of_very_slow_transactions_are_requeued() {
     let (_, database) = databases::postgres().await;
     let server = server(&database, LONG).await;
@@ -267,6 +272,7 @@ async fn jobs_of_very_slow_transactions_are_requeued() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_supervisor_without_workers_finds_jobs_of_very_slow_transactions() {
     let (_, database) = databases::postgres().await;
     let server = server(&database, LONG).await;

@@ -79,6 +79,7 @@ async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let reject = async || {
@@ -90,6 +91,7 @@ async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_postgres() {
 
 /// Another client has locked the records of the inputs, on which the workers of the `bad` jobs may have crashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_locked_row_does_not_stop_the_rescue_of_others_on_postgres() {
     let (subject, _database) = databases::postgres().await;
     let store = subject.store.clone();

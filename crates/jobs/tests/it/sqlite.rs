@@ -1,3 +1,3 @@
 use crate::databases;
 
-stanchion_jobs::conformance_cases!(conformance_tests databases::sqlite;);
+stanchion_jobs::conformance_cases!(conformance_tests #[cfg(test)] databases::sqlite;);

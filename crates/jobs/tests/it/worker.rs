@@ -28,6 +28,7 @@ macro_rules! on_both {
 
         mod on_postgres {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
             async fn $case() {
                 let (subject, _database) = crate::databases::postgres().await;
                 super::$module::$case(subject).await;

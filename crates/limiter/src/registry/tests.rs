@@ -67,6 +67,7 @@ pub(crate) fn plan(connection: &Connection, sql: &str) -> Result<String, StoreEr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn every_statement_about_one_limit_is_served_by_an_index_on_postgres() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;

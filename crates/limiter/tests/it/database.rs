@@ -276,6 +276,7 @@ async fn registered_servers_are_counted(url: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_locked_row_of_an_expired_server_on_postgres_does_not_delay_renewals() {
     let database = Postgres::shared().await.empty_database().await;
     let store = store(database.url()).await;
@@ -302,6 +303,7 @@ async fn take(buckets: &Database, limit: &Limit, key: &str) -> Result<bool, Limi
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_row_that_another_client_has_locked_on_postgres_delays_only_its_own_bucket() {
     let database = Postgres::shared().await.empty_database().await;
     let store = store(database.url()).await;
@@ -334,6 +336,7 @@ async fn a_row_that_another_client_has_locked_on_postgres_delays_only_its_own_bu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let database = server.empty_database().await;

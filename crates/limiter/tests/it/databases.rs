@@ -44,6 +44,7 @@ macro_rules! on_both_databases {
         }
         mod postgres {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
             async fn $name() {
                 let database = stanchion_testkit::Postgres::shared().await.empty_database().await;
                 super::$name(database.url()).await;

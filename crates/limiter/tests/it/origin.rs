@@ -82,6 +82,7 @@ async fn unused_buckets_in_memory_follow_the_history() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn unused_buckets_in_redis_follow_the_history() {
     let server = Server::start(RedisOptions::default()).await;
     let patient = RedisConfig {

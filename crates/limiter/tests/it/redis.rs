@@ -72,6 +72,7 @@ async fn subject(server: &Arc<Server>) -> Subject {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn redis_conforms() {
     let server = Arc::new(Server::start(RedisOptions::default()).await);
     examine(CASES, async || subject(&server).await).await;
@@ -97,12 +98,14 @@ async fn lender(server: &Arc<Server>) -> LenderSubject {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn redis_lends() {
     let server = Arc::new(Server::start(RedisOptions::default()).await);
     examine(LENDER_CASES, async || lender(&server).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_without_replicas_is_exact() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(config(&server, "alone")).await;

@@ -10,7 +10,7 @@ use stanchion_testkit::{TempDir, eventually};
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
 use crate::program::{DEADLINE, folder_with_database};
-use crate::server::Server;
+use crate::server::{Server, serve};
 use crate::work::{metrics_at, work};
 
 /// Rule files of `deploy/prometheus`, each with the chapter that contains its runbook.
@@ -202,7 +202,7 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
 #[tokio::test]
 async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
     let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let server = Server::with_key(serve(folder.path())).await;
     let disk =
         |line: &str| line.starts_with(r#"stanchion_disk_available_bytes{folder="database"}"#);
     eventually("the free space is measured", DEADLINE, || async {

@@ -106,6 +106,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     let folder = TempDir::new().expect("a folder");
     let postgres = Postgres::start(PostgresOptions::default()).await;

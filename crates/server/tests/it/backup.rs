@@ -204,6 +204,7 @@ fn text(value: ValueRef<'_>) -> String {
 
 /// Each hop backs up a running server and restores the backup to another database.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let folder = TempDir::new().expect("a folder");
     let folder = folder.path();
@@ -283,6 +284,7 @@ async fn trade(server: &Server, end: &AtomicBool) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
     let folder = TempDir::new().expect("a folder");
     let folder = folder.path();
@@ -377,6 +379,7 @@ async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
 }
 
 #[tokio::test]
+#[ignore = "needs moto (S3)"]
 async fn a_backup_can_be_stored_on_s3() {
     let (folder, cloud) = (TempDir::new().expect("a folder"), S3::start().await);
     let folder = folder.path();

@@ -26,6 +26,7 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover() {
     let folder = TempDir::new().expect("a folder");
     let options = PostgresOptions {

@@ -86,6 +86,7 @@ async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
@@ -105,6 +106,7 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn auto_migrate_lets_every_command_migrate_postgres() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;

@@ -14,17 +14,17 @@ const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
     WHERE datname = current_database() AND pid <> pg_backend_pid()";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
     let folder = TempDir::new().expect("a folder");
     let program = serve(folder.path())
-        .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
-    let server = Server::start_demo(program).await;
+    let server = Server::with_key(program).await;
     let skus: Vec<_> = (0..200).map(|n| format!("BUSY-{n}")).collect();
     let created = join_all(skus.iter().map(|sku| server.create(&server.key, sku))).await;
     let statuses: BTreeSet<_> = created.iter().map(Response::status).collect();

@@ -22,6 +22,7 @@ const OPEN_CONNECTIONS: &str =
     "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'stanchion'";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgres() {
     let faults = FaultPlan::new();
     let postgres = Postgres::start(PostgresOptions {

@@ -55,14 +55,14 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
     let program = serve(folder.path())
-        .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    let server = Server::start_demo(program).await;
+    let server = Server::with_key(program).await;
     let damage = "CREATE FUNCTION damage() RETURNS trigger LANGUAGE plpgsql AS
             $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'XX001'; END $$;
         CREATE TRIGGER damage BEFORE INSERT ON stanchion_catalog.products EXECUTE FUNCTION damage();";

@@ -136,7 +136,7 @@ fn each_panel_is_complete(dashboard: &Value) {
 #[tokio::test]
 async fn a_server_on_sqlite_has_metrics_of_its_writer() {
     let folder = stanchion_testkit::TempDir::new().expect("a folder");
-    let server = crate::server::Server::demo(folder.path()).await;
+    let server = crate::server::Server::with_key(crate::server::serve(folder.path())).await;
     let exposition = server.text("/metrics").await;
     for name in [
         "stanchion_db_write_queue_depth ",

@@ -193,6 +193,7 @@ async fn a_demo_start_continues_an_interrupted_fill() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_demo_runs_on_postgres() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;

@@ -30,15 +30,13 @@ async fn assert_few_errors_are_logged(server: &Server) {
 #[tokio::test]
 async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
     let folder = TempDir::new().expect("a folder");
-    Server::demo(folder.path()).await.stop().await;
+    Server::with_key(serve(folder.path())).await.stop().await;
     let size = std::fs::metadata(folder.path().join("shop.db"))
         .expect("the file")
         .len();
     let bound = (size + 64 * 1024).to_string();
-    let program = serve(folder.path())
-        .arg("--demo")
-        .env("STANCHION_DATABASE__MAX_BYTES", &bound);
-    let server = Server::start_demo(program).await;
+    let program = serve(folder.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
+    let server = Server::with_key(program).await;
     let mut made = Vec::new();
     let refused = loop {
         let sku = format!("FILL-{}", made.len());
@@ -84,10 +82,8 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
     let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path())
-        .arg("--demo")
-        .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
-    let server = Server::start_demo(program).await;
+    let program = serve(folder.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
+    let server = Server::with_key(program).await;
     let other = Connection::open(folder.path().join("shop.db")).expect("opened");
     other.execute_batch("BEGIN IMMEDIATE").expect("locked");
     let refused = server.create(&server.key, "LOCK-1").await;
@@ -138,13 +134,12 @@ async fn every_dependency_has_a_gauge() {
     let folder = TempDir::new().expect("a folder");
     // No server listens on port 1.
     let program = serve(folder.path())
-        .arg("--demo")
         .env("STANCHION_LIMITER__BACKEND", "redis")
         .env("STANCHION_LIMITER__URLS", "redis://127.0.0.1:1")
         .env("STANCHION_AUTH__JWKS", "http://127.0.0.1:1/jwks")
         .env("STANCHION_AUTH__ISSUER", "https://issuer.example")
         .env("STANCHION_AUTH__AUDIENCE", "shop");
-    let server = Server::start_demo(program).await;
+    let server = Server::with_key(program).await;
     eventually("all states are known", DEADLINE, || async {
         let exposition = server.text("/metrics").await;
         let states = [
@@ -163,6 +158,7 @@ async fn every_dependency_has_a_gauge() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
@@ -209,7 +205,11 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
 
 /// Waits for the gauges of the queues, which appear with the first count of jobs.
 async fn wait_for_counted_jobs(server: &Server) {
-    eventually("the jobs of the demo are counted", DEADLINE, || async {
+    let job = serde_json::json!({"queue": "mail", "kind": "greet"});
+    let enqueue = server.with(&server.key, Method::POST, "/v1/jobs");
+    let enqueued = enqueue.json(&job).send().await.expect("a response");
+    assert!(enqueued.status().is_success());
+    eventually("the job is counted", DEADLINE, || async {
         let metrics = server.text("/metrics").await;
         metrics.contains("stanchion_jobs_backlog{")
     })
@@ -217,19 +217,19 @@ async fn wait_for_counted_jobs(server: &Server) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_server_returns_503_without_postgres_and_reconnects() {
     let folder = TempDir::new().expect("a folder");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
     let program = serve(folder.path())
-        .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
         // A server with cached products stays ready.
         .env("STANCHION_CACHE__WARM_PRODUCTS", "0");
-    let server = Server::start_demo(program).await;
+    let server = Server::with_key(program).await;
     assert_eq!(server.create(&server.key, "PG-1").await.status(), 201);
     assert!((metric(&server, DATABASE_UP).await - 1.0).abs() < f64::EPSILON);
     wait_for_counted_jobs(&server).await;

@@ -117,7 +117,7 @@ fn has_log(folder: &Path) -> bool {
 #[tokio::test]
 async fn a_stopped_server_leaves_all_data_in_one_file() {
     let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let server = Server::with_key(serve(folder.path())).await;
     assert_eq!(server.create(&server.key, "LAST-1").await.status(), 201);
     let exported = succeed(stanchion(folder.path()).arg("export")).await;
     assert!(has_log(folder.path()), "the server still uses its log");

@@ -60,6 +60,7 @@ async fn open_breaker(server: &Server, dependency: &str, path: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     let home = TempDir::new().expect("a folder");
     let folder = home.path();
@@ -179,6 +180,7 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterwards() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;

@@ -14,6 +14,7 @@ async fn export_import_export_is_byte_identical_on_sqlite() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn export_import_export_is_byte_identical_from_sqlite_to_postgres() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;

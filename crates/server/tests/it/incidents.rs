@@ -238,6 +238,7 @@ async fn a_server_forwards_its_requests_to_another() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;

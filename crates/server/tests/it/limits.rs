@@ -33,6 +33,7 @@ async fn two_servers_on_one_sqlite_file_share_a_changed_limit() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_share_a_changed_limit() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
@@ -82,8 +83,8 @@ async fn assert_change_is_shared(folder: &Path, on: impl Fn(Program) -> Program)
 #[tokio::test]
 async fn the_default_limit_applies_only_to_anonymous_callers() {
     let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path()).arg("--demo");
-    let server = Server::start_demo(program.env("STANCHION_LIMITER__ENABLED", "true")).await;
+    let program = serve(folder.path());
+    let server = Server::with_key(program.env("STANCHION_LIMITER__ENABLED", "true")).await;
     let answer = get(&server, "/v1/products?limit=1").await;
     assert_eq!(answer.status(), 200);
     assert_eq!(
@@ -169,6 +170,7 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_daily_limit_starts_full_in_a_new_redis() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;
@@ -243,6 +245,7 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;

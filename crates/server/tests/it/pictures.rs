@@ -108,6 +108,7 @@ async fn a_picture_is_rendered_and_delivered_until_it_is_deleted() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL and moto (S3)"]
 async fn pictures_can_be_stored_on_s3_and_postgres() {
     let (database, cloud) = (Postgres::shared().await, S3::start().await);
     let database = database.empty_database().await;
@@ -121,6 +122,7 @@ async fn pictures_can_be_stored_on_s3_and_postgres() {
 }
 
 #[tokio::test]
+#[ignore = "needs Azurite"]
 async fn pictures_can_be_stored_on_azure() {
     let cloud = Azure::start().await;
     let program = |program: Program| {

@@ -24,7 +24,7 @@ async fn wait_for_hit(server: &Server, path: &str) {
     eventually("the product is cached", DEADLINE, is_hit).await;
 }
 
-/// Creates a product and returns its path. Background tasks of the demo do not change it.
+/// Creates a product and returns its path.
 async fn new_product(server: &Server) -> String {
     let created = server.create(&server.key, "MINE-1").await;
     let location = created.headers()["location"].to_str();
@@ -34,8 +34,8 @@ async fn new_product(server: &Server) -> String {
 #[tokio::test]
 async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers() {
     let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path()).arg("--demo");
-    let server = Server::start_demo(program.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
+    let program = serve(folder.path());
+    let server = Server::with_key(program.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
     let path = new_product(&server).await;
     let id = path.rsplit('/').next().expect("an id");
     for purge in [&["cache", "purge", id][..], &["cache", "purge", "--all"]] {
@@ -77,8 +77,8 @@ async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
 async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_through() {
     for policy in ["aside", "through"] {
         let folder = TempDir::new().expect("a folder");
-        let program = serve(folder.path()).arg("--demo");
-        let server = Server::start_demo(program.env("STANCHION_CACHE__POLICY", policy)).await;
+        let program = serve(folder.path());
+        let server = Server::with_key(program.env("STANCHION_CACHE__POLICY", policy)).await;
         let path = new_product(&server).await;
         wait_for_hit(&server, &path).await;
         let (mut hits, mut reads) = (0, 0);
@@ -106,6 +106,7 @@ async fn popular_products_are_cached_before_the_first_request() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_starts_although_it_cannot_load_popular_products() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
@@ -122,14 +123,14 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_cached_product_that_differs_from_the_database_is_reported() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
     let program = serve(folder.path())
-        .arg("--demo")
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    let server = Server::start_demo(program).await;
+    let server = Server::with_key(program).await;
     let path = new_product(&server).await;
     let is_cached = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
     eventually("the product is loaded", DEADLINE, is_cached).await;
@@ -161,6 +162,7 @@ async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn servers_share_products_through_redis() {
     let folder = TempDir::new().expect("a folder");
     // Transactions of other tests would delay the use of shared values.
@@ -173,7 +175,7 @@ async fn servers_share_products_through_redis() {
             .env("STANCHION_CACHE__REDIS_URLS", redis)
             .env("STANCHION_CACHE__REDIS_REPLY_MS", "1000")
     };
-    let first = Server::start_demo(with(serve(folder.path()).arg("--demo"), redis.url())).await;
+    let first = Server::with_key(with(serve(folder.path()), redis.url())).await;
     let second = Server::start(with(serve(folder.path()), redis.url())).await;
     let number = AtomicU32::new(0);
     let is_shared = || async {

@@ -52,6 +52,7 @@ async fn client(server: &Server, number: usize) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn two_connections_of_a_pooler_serve_32_clients() {
     let folder = TempDir::new().expect("a folder");
     let postgres = Postgres::shared().await;

@@ -1,4 +1,4 @@
-//! Tests that need other programs: interpreters, compilers and test tools. `cargo xtask test` runs them only with `--all`.
+//! Tests that need other programs: interpreters, compilers and test tools. `cargo xtask test --all` runs them.
 
 mod changes;
 mod clients;

@@ -56,6 +56,7 @@ async fn a_sqlite_file_in_a_read_only_folder_can_be_read() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_standby_of_postgres_can_be_read() {
     let other = TempDir::new().expect("a folder");
     let postgres = Postgres::start(PostgresOptions::default()).await;

@@ -17,6 +17,7 @@ async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_reject_a_revoked_key() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;

@@ -4,14 +4,15 @@ use std::path::Path;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
+use stanchion_http::auth::Scope;
 use stanchion_testkit::{Program, Running};
 
-use crate::program::{DEADLINE, stanchion};
+use crate::program::{DEADLINE, new_key, stanchion};
 
 pub(crate) struct Server {
     pub(crate) running: Running,
     pub(crate) base: String,
-    /// The admin key, for a demo.
+    /// The admin key, if the server was started with one.
     pub(crate) key: String,
     client: Client,
 }
@@ -37,6 +38,14 @@ impl Server {
             key: String::new(),
             client: Client::new(),
         }
+    }
+
+    /// Starts `program` with an admin key. Use it instead of a demo, which renders 240 images.
+    pub(crate) async fn with_key(program: Program) -> Self {
+        let command = program.without_args();
+        let mut server = Self::start(program).await;
+        server.key = new_key(command, &Scope::ALL.map(Scope::as_str).join(",")).await;
+        server
     }
 
     /// Starts a demo in `folder`.

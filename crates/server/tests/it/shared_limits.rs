@@ -53,8 +53,8 @@ async fn two_servers(
     folder: &Path,
     configure: impl Fn(Program, usize) -> Program,
 ) -> (Server, Server) {
-    let demo = configure(serve(folder).arg("--demo"), 0);
-    let first = Server::start_demo(demo).await;
+    let demo = configure(serve(folder), 0);
+    let first = Server::with_key(demo).await;
     let second = Server::start(configure(serve(folder), 1)).await;
     (first, second)
 }
@@ -95,6 +95,7 @@ async fn assert_shared(first: &Server, second: &Server) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn two_servers_over_one_redis_share_a_limit() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;
@@ -106,6 +107,7 @@ async fn two_servers_over_one_redis_share_a_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
     let folder = TempDir::new().expect("a folder");
     let database = Postgres::shared().await.empty_database().await;
@@ -151,11 +153,12 @@ async fn servers_exchange_admitted_tokens_by_gossip() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;
-    let demo = on_redis(serve(folder.path()).arg("--demo"), &redis);
-    let server = Server::start_demo(demo).await;
+    let demo = on_redis(serve(folder.path()), &redis);
+    let server = Server::with_key(demo).await;
     for fallback in ["deny", "share"] {
         put_limit(&server, fallback, fallback).await;
     }
@@ -183,6 +186,7 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_check_reports_the_effect_of_a_redis_failover() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions::default()).await;
@@ -208,6 +212,7 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_wrong_password_for_redis_is_reported_at_the_start() {
     let folder = TempDir::new().expect("a folder");
     let redis = Redis::start(RedisOptions {
@@ -223,6 +228,7 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn the_service_for_envoy_listens_on_its_configured_address() {
     let folder = TempDir::new().expect("a folder");
     let address = format!("127.0.0.1:{}", free_port());

@@ -36,7 +36,7 @@ async fn send_chunk(stream: &mut TcpStream, line: &str) {
 #[tokio::test]
 async fn open_requests_finish_after_ctrl_c() {
     let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let server = Server::with_key(serve(folder.path())).await;
     let mut import = unfinished_import(&server).await;
     server.running.interrupt();
     server.running.wait_for_line("stopping", DEADLINE).await;
@@ -59,10 +59,8 @@ async fn open_requests_finish_after_ctrl_c() {
 #[tokio::test]
 async fn connections_are_closed_after_the_drain_timeout() {
     let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path())
-        .arg("--demo")
-        .env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
-    let server = Server::start_demo(program).await;
+    let program = serve(folder.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
+    let server = Server::with_key(program).await;
     let _import = unfinished_import(&server).await;
     server.running.terminate();
     let status = server.running.wait(Duration::from_secs(20)).await;
@@ -77,7 +75,7 @@ async fn connections_are_closed_after_the_drain_timeout() {
 #[tokio::test]
 async fn a_second_signal_stops_the_server_immediately() {
     let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let server = Server::with_key(serve(folder.path())).await;
     let _import = unfinished_import(&server).await;
     server.running.interrupt();
     server.running.wait_for_line("stopping", DEADLINE).await;

@@ -100,6 +100,7 @@ async fn each_breach_is_named_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn each_breach_is_named_on_postgres() {
     for (sql, sku, breaches) in CORRUPTIONS {
         let (subject, database): (_, Database) = databases::postgres(Strategy::Atomic).await;

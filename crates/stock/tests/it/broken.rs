@@ -38,11 +38,12 @@ async fn rejects(sound: Subject, wrong: Wrong, name: &str) -> bool {
 }
 
 macro_rules! rejected {
-    ($($database:ident { $($test:ident: $strategy:ident $wrong:ident by $case:ident,)* })*) => {
+    ($(#[$mark:meta] $database:ident { $($test:ident: $strategy:ident $wrong:ident by $case:ident,)* })*) => {
         $(mod $database {
             use super::*;
 
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[$mark]
             async fn $test() {
                 let (sound, _database) = databases::$database(Strategy::$strategy).await;
                 let case = stringify!($case);
@@ -53,6 +54,7 @@ macro_rules! rejected {
 }
 
 rejected! {
+    #[ignore = "needs PostgreSQL"]
     postgres {
         check_then_write: Pessimistic CheckThenWrite by concurrent_calls_on_two_servers_never_oversell,
         lost_updates: Pessimistic CheckThenWrite by no_adjustment_is_lost_between_two_servers,
@@ -64,6 +66,7 @@ rejected! {
         a_separate_transaction:
             Pessimistic OwnTransaction by a_rollback_undoes_all_changes_of_a_shared_transaction,
     }
+    #[cfg(test)]
     sqlite {
         check_then_write: Pessimistic CheckThenWrite by concurrent_calls_on_two_servers_never_oversell,
         a_constant_version: Pessimistic VersionStays by every_change_bumps_the_version,

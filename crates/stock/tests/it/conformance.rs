@@ -1,45 +1,72 @@
-//! Every case with every strategy on both databases.
+//! All cases for the default strategy on both databases. The strategies share their decisions and differ in their locks and
+//! retries, so the other ones run the cases with concurrent or repeated calls. `.ci/release` runs all cases for them too.
 
+use stanchion_stock::Strategy;
+use stanchion_stock::conformance::CASES;
+
+macro_rules! concurrency_cases {
+    ($callback:ident) => {
+        $callback! {
+            reservations::concurrent_calls_on_two_servers_never_oversell,
+            reservations::opposite_line_orders_on_two_servers_never_fail,
+            reservations::exhausted_attempts_return_the_current_row,
+            settlements::exactly_one_of_commit_release_and_expiry_wins,
+            keys::concurrent_calls_with_one_key_have_one_effect,
+            ledger::no_adjustment_is_lost_between_two_servers,
+            ledger::a_new_sku_is_created_once,
+            unknown::an_unknown_commit_is_looked_up_and_not_repeated,
+            unknown::a_commit_that_did_not_happen_is_repeated,
+        }
+    };
+}
+
+/// Defines tests on both databases for the `STRATEGY` of the calling module.
 macro_rules! tests {
     ($($module:ident :: $name:ident),* $(,)?) => {
-        $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-        async fn $name() {
-            conforms(stringify!($name)).await;
-        })*
+        tests! { #[cfg(test)] sqlite $($name)* }
+        tests! { #[ignore = "needs PostgreSQL"] postgres $($name)* }
     };
-}
-
-macro_rules! suites {
-    ($($database:ident { $($module:ident $strategy:ident)* })*) => {
-        $(mod $database {
-            $(mod $module {
-                use stanchion_stock::Strategy;
-                use stanchion_stock::conformance::CASES;
-
-                /// Runs a case on a new database.
-                async fn conforms(name: &str) {
-                    let case = CASES.iter().find(|case| case.name == name).unwrap();
-                    let (subject, _database) = crate::databases::$database(Strategy::$strategy).await;
-                    (case.examine)(subject).await;
-                }
-
-                stanchion_stock::conformance_cases!(tests);
+    (#[$mark:meta] $database:ident $($name:ident)*) => {
+        mod $database {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[$mark]
+            async fn $name() {
+                let case = crate::conformance::CASES.iter().find(|case| case.name == stringify!($name));
+                let (subject, _database) = crate::databases::$database(super::STRATEGY).await;
+                (case.unwrap().examine)(subject).await;
             })*
-        })*
+        }
     };
 }
 
-suites! {
-    sqlite {
-        optimistic Optimistic
-        pessimistic Pessimistic
-        atomic Atomic
-        batched Batched
-    }
-    postgres {
-        optimistic Optimistic
-        pessimistic Pessimistic
-        atomic Atomic
-        batched Batched
+macro_rules! suite {
+    ($module:ident $strategy:ident $($cases:ident)::+) => {
+        mod $module {
+            const STRATEGY: super::Strategy = super::Strategy::$strategy;
+            $($cases)::+!(tests);
+        }
+    };
+}
+
+suite!(batched Batched stanchion_stock::conformance_cases);
+suite!(optimistic Optimistic concurrency_cases);
+suite!(pessimistic Pessimistic concurrency_cases);
+suite!(atomic Atomic concurrency_cases);
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn slow_the_other_strategies_pass_all_cases() {
+    for strategy in [
+        Strategy::Optimistic,
+        Strategy::Pessimistic,
+        Strategy::Atomic,
+    ] {
+        for case in CASES {
+            eprintln!("{strategy:?}: {}", case.name);
+            let (subject, _folder) = crate::databases::sqlite(strategy).await;
+            (case.examine)(subject).await;
+            let (subject, _database) = crate::databases::postgres(strategy).await;
+            (case.examine)(subject).await;
+        }
     }
 }

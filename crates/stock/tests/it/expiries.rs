@@ -82,6 +82,7 @@ async fn rejected_reservations_hide_no_others_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn rejected_reservations_hide_no_others_on_postgres() {
     for corruption in CORRUPTIONS {
         let (subject, database) = databases::postgres(Strategy::Batched).await;

@@ -14,6 +14,7 @@ use crate::databases::{self, receive, reserve};
 const PATIENCE: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_reservation_whose_answer_was_lost_is_found_on_postgres() {
     let (subject, database) = databases::postgres(Strategy::Atomic).await;
     receive(&subject.stock, "A", 100).await;

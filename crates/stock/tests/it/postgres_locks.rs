@@ -44,6 +44,7 @@ fn service() -> StockConfig {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_ten_seconds() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let stock = over(subject.stock.port(), service());
@@ -91,6 +92,7 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     for sku in ["A", "B"] {
@@ -121,6 +123,7 @@ async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn expired_reservations_of_other_skus_end_while_a_row_is_locked() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let stock = &subject.stock;
@@ -143,6 +146,7 @@ async fn expired_reservations_of_other_skus_end_while_a_row_is_locked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_uncommitted_new_row_delays_only_its_own_sku() {
     let (subject, _database) = databases::postgres(Strategy::Batched).await;
     receive(&subject.stock, "A", 100).await;
@@ -171,6 +175,7 @@ async fn an_uncommitted_new_row_delays_only_its_own_sku() {
 
 /// Otherwise the pieces would stay at the old SKU, where no product can sell them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_first_pieces_of_a_sku_wait_for_its_transfer() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let mut tx = subject.store.begin().await.unwrap();

@@ -178,6 +178,7 @@ async fn a_waiting_command_is_decided_after_its_caller_went_away() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn busy_queues_leave_connections_for_other_calls_on_postgres() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let skus = ["A", "B", "C", "D"];

@@ -44,6 +44,7 @@ async fn the_end_is_known_beside_many_later_reservations_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_end_is_known_beside_many_later_reservations_on_postgres() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let fill = async || drop(database.psql(FILL_POSTGRES).await);

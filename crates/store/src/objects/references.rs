@@ -352,6 +352,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
     async fn an_object_can_be_used_after_a_cancelled_deletion_on_sqlite_and_postgres() {
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite:{}", folder.path().join("kept.db").display());
@@ -361,6 +362,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
     async fn every_statement_uses_an_index_on_postgres() {
         let database = Postgres::shared().await.empty_database().await;
         let config = StoreConfig::new(database.url());

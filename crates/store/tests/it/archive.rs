@@ -18,8 +18,10 @@ use crate::feed::{change, commit};
 
 on_both! {
     an_interrupted_backup_leaves_nothing_and_can_be_repeated
-    an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated
     unreadable_objects_are_reported_and_the_others_are_copied
+    #[ignore = "needs PostgreSQL"]
+    an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated
+    #[ignore = "needs PostgreSQL"]
     durable_consumers_learn_of_a_restore_to_sqlite_or_postgres
 }
 

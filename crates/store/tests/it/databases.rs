@@ -68,11 +68,12 @@ async fn ready(store: Store) -> Store {
     store
 }
 
-/// Defines a test for each database.
+/// Defines a test for each database. An attribute of a case applies to its test on SQLite.
 macro_rules! on_both {
-    ($($name:ident)*) => {
+    ($($(#[$mark:meta])? $name:ident)*) => {
         mod on_sqlite {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            $(#[$mark])?
             async fn $name() {
                 let (store, guard) = crate::databases::sqlite().await;
                 super::$name(store, guard).await;
@@ -80,6 +81,7 @@ macro_rules! on_both {
         }
         mod on_postgres {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
             async fn $name() {
                 let (store, guard) = crate::databases::postgres().await;
                 super::$name(store, guard).await;

@@ -147,6 +147,7 @@ async fn a_consumer_knows_the_transactions_that_it_has_read(store: Store, _guard
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_consumer_can_start_with_the_newest_entries_on_postgres() {
     let (store, _guard) = postgres_alone().await;
     let mut slow = store.begin().await.unwrap();
@@ -221,6 +222,7 @@ async fn a_consumer_that_was_offline_too_long_gets_a_notice_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_consumer_that_was_offline_too_long_gets_a_notice_on_postgres() {
     let (_store, guard) = postgres_alone().await;
     a_consumer_that_was_offline_too_long_gets_a_notice(guard).await;
@@ -249,6 +251,7 @@ async fn a_consumer_that_was_offline_too_long_gets_a_notice(guard: Guard) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_slow_transaction_delays_only_its_own_changes_on_postgres() {
     let (store, _guard) = postgres().await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
@@ -280,6 +283,7 @@ async fn a_slow_transaction_delays_only_its_own_changes_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn pruning_during_a_slow_transaction_loses_nothing_on_postgres() {
     let (_store, guard) = postgres_alone().await;
     let store = without_retention(&guard).await;
@@ -299,6 +303,7 @@ async fn pruning_during_a_slow_transaction_loses_nothing_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_backlog_that_is_pruned_between_two_pages_is_reported_on_postgres() {
     let (_store, guard) = postgres_alone().await;
     let store = without_retention(&guard).await;
@@ -317,6 +322,7 @@ async fn commit_third(store: &Store) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn random_interleavings_deliver_every_commit_once_and_in_order_on_postgres() {
     let (store, _guard) = postgres().await;
     let mut tail = store.tail("test", Start::Now).await.unwrap().page(3);

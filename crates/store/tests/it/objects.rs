@@ -21,6 +21,7 @@ on_both! {
     referenced_objects_are_never_collected
     only_the_owner_of_a_store_deletes_objects
     a_store_without_the_newest_objects_gets_no_owner
+    #[ignore = "needs moto (S3)"]
     a_slow_deletion_in_s3_delays_only_its_own_object
 }
 
@@ -426,6 +427,7 @@ async fn a_slow_deletion_in_s3_delays_only_its_own_object(store: Store, _guard: 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and moto (S3)"]
 async fn another_collector_finishes_an_interrupted_deletion_in_s3_with_postgres() {
     let (store, guard) = crate::databases::postgres().await;
     let Guard::Database(database) = guard else {
@@ -532,12 +534,14 @@ async fn keeps_objects(url: &str, settings: &[(String, String)]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs moto (S3)"]
 async fn s3_keeps_objects() {
     let s3 = S3::start().await;
     keeps_objects(&s3.url("pictures/here"), &s3.settings()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Azurite"]
 async fn azure_keeps_objects() {
     let azure = Azure::start().await;
     keeps_objects(&azure.url("pictures"), &azure.settings()).await;

@@ -7,6 +7,7 @@ use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
 use crate::databases::{Guard, open, postgres};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_lost_server_is_unavailable_until_it_returns() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let store = open(StoreConfig::new(server.url())).await;
@@ -34,6 +35,7 @@ async fn a_lost_server_is_unavailable_until_it_returns() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let config = StoreConfig {
@@ -61,6 +63,7 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_pool_without_a_free_connection_is_busy() {
     let (_store, guard) = postgres().await;
     let config = StoreConfig {
@@ -87,6 +90,7 @@ async fn a_pool_without_a_free_connection_is_busy() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_connection_is_encrypted_and_the_server_verified() {
     let server = Postgres::start(PostgresOptions {
         tls: true,
@@ -112,6 +116,7 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn an_unreachable_server_is_unavailable() {
     let port = stanchion_testkit::free_port();
     let config = StoreConfig {
@@ -148,6 +153,7 @@ async fn insert(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_lost_session_makes_only_a_commit_unknown() {
     let (store, guard) = postgres().await;
     let Guard::Database(database) = guard else {
@@ -176,6 +182,7 @@ async fn a_lost_session_makes_only_a_commit_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn connections_to_a_dead_server_time_out_and_are_closed() {
     let (_store, guard) = postgres().await;
     let address = guard.url().split(['@', '/']).nth(3).map(str::to_owned);
@@ -215,6 +222,7 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_file_size_limit_is_reported_as_a_full_disk() {
     let options = PostgresOptions {
         wal_segment_mb: 1,
@@ -238,6 +246,7 @@ async fn a_file_size_limit_is_reported_as_a_full_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_error_of_a_read_only_database_names_the_reason() {
     let (_store, guard) = postgres().await;
     let Guard::Database(database) = &guard else {
@@ -256,6 +265,7 @@ async fn the_error_of_a_read_only_database_names_the_reason() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_futures_of_statements_are_small() {
     let database = Postgres::shared().await.empty_database().await;
     let store = open(StoreConfig::new(database.url())).await;
@@ -278,6 +288,7 @@ async fn the_futures_of_statements_are_small() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_cancelled_begin_leaves_no_open_transaction() {
     let server = Postgres::shared().await;
     let database = server.empty_database().await;
@@ -312,6 +323,7 @@ async fn a_cancelled_begin_leaves_no_open_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn open_connections_are_used_while_the_server_rejects_new_ones() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let config = StoreConfig {

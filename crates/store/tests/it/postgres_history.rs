@@ -48,6 +48,7 @@ async fn ready(url: &str) -> Store {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer() {
     let old = Postgres::start(PostgresOptions::default()).await;
     let source = old.empty_database().await;
@@ -88,6 +89,7 @@ async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_dump_of_an_older_schema_hides_no_changes() {
     let database = Postgres::shared().await.empty_database().await;
     let old = Migrations {
@@ -108,6 +110,7 @@ async fn a_dump_of_an_older_schema_hides_no_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
     let (store, guard) = postgres_alone().await;
     let server = server(&guard);
@@ -148,6 +151,7 @@ async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change() {
     let settings = [("wal_writer_delay", "10s"), ("checkpoint_timeout", "1d")];
     let options = PostgresOptions {
@@ -183,6 +187,7 @@ async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn the_feed_is_not_read_from_a_standby_and_a_promotion_is_detected() {
     let (store, guard) = postgres_alone().await;
     let server = server(&guard);
@@ -204,6 +209,7 @@ async fn the_feed_is_not_read_from_a_standby_and_a_promotion_is_detected() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_start_of_another_server_keeps_the_history_of_postgres() {
     let (store, guard) = postgres_alone().await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();

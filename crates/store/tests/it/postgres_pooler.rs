@@ -34,6 +34,7 @@ async fn pooled() -> (PgBouncer, Database, StoreConfig) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn single_statements_behind_a_pooler_have_timeouts_and_are_committed() {
     let (_pooler, database, config) = pooled().await;
     let store = ready(config).await;
@@ -56,6 +57,7 @@ async fn single_statements_behind_a_pooler_have_timeouts_and_are_committed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn the_error_for_an_unexpected_pooler_names_the_setting() {
     let (_pooler, _database, config) = pooled().await;
     let config = StoreConfig {
@@ -68,6 +70,7 @@ async fn the_error_for_an_unexpected_pooler_names_the_setting() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn a_direct_url_delivers_notifications_behind_a_pooler() {
     let (_pooler, database, config) = pooled().await;
     let config = StoreConfig {
@@ -89,6 +92,7 @@ async fn a_direct_url_delivers_notifications_behind_a_pooler() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn a_lost_server_behind_a_pooler_is_unavailable_until_it_returns() {
     let server = Postgres::start(PostgresOptions::default()).await;
     let pooler = PgBouncer::start(&server, 2).await;

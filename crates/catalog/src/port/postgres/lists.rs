@@ -187,6 +187,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
     async fn every_list_uses_its_index() {
         let database = Server::shared().await.empty_database().await;
         let (store, _catalog) = plans::filled(database.url()).await;

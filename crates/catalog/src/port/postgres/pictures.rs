@@ -195,6 +195,7 @@ mod tests {
     ";
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
     async fn every_statement_for_pictures_uses_an_index() {
         let database = Server::shared().await.empty_database().await;
         plans::filled(database.url()).await;

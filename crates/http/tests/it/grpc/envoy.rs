@@ -91,6 +91,7 @@ fn field<'a>(response: &'a Response, name: &str) -> Option<&'a str> {
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn envoy_enforces_the_limit_and_forwards_the_headers() {
     let service = Service::start().await;
     let proxy = EnvoyProxy::start(&service, true).await;
@@ -135,16 +136,19 @@ async fn without_the_service(failure_mode_deny: bool, expected: StatusCode) {
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn envoy_with_failure_mode_deny_refuses_requests_if_the_service_is_down() {
     without_the_service(true, StatusCode::INTERNAL_SERVER_ERROR).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn envoy_without_failure_mode_deny_allows_requests_if_the_service_is_down() {
     without_the_service(false, StatusCode::OK).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Envoy"]
 async fn no_header_value_avoids_a_limit_behind_envoy() {
     let service = Service::start().await;
     let action = "- request_headers: { header_name: x-client, descriptor_key: remote_address }";

@@ -96,6 +96,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn known_queues_are_counted_from_their_cursors_and_others_are_found() {
         let database = Postgres::shared().await.empty_database().await;
         migrated(database.url()).await;

@@ -136,6 +136,7 @@ async fn is_served(database: &Database, when: &str, plans: &[Plan]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn every_statement_is_served_by_an_index() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;

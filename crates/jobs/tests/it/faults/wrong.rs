@@ -120,6 +120,7 @@ async fn a_correct_implementation_passes_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_correct_implementation_passes_on_postgres() {
     let (subject, _database) = databases::postgres().await;
     passes(subject).await;
@@ -133,8 +134,9 @@ async fn breaches(subject: Subject, wrong: Wrong) -> Vec<Breach> {
 }
 
 macro_rules! found {
-    ($($test:ident: $database:ident $wrong:ident by $breach:pat,)*) => {
+    ($($(#[$mark:meta])? $test:ident: $database:ident $wrong:ident by $breach:pat,)*) => {
         $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+        $(#[$mark])?
         async fn $test() {
             let (subject, _database) = databases::$database().await;
             let breaches = breaches(subject, Wrong::$wrong).await;
@@ -146,8 +148,10 @@ macro_rules! found {
 
 found! {
     a_completion_without_a_fence_is_found_on_sqlite: sqlite CompletesWithoutFence by Breach::EffectOfOldAttempt,
+    #[ignore = "needs PostgreSQL"]
     a_completion_without_a_fence_is_found_on_postgres:
         postgres CompletesWithoutFence by Breach::EffectOfOldAttempt,
+    #[ignore = "needs PostgreSQL"]
     an_acknowledgement_before_the_effect_is_found_on_postgres: postgres AcknowledgesBeforeTheEffect by Breach::NoEffect,
     a_rescue_of_a_completed_job_is_found: sqlite RescuesCompleted by Breach::Unexpected,
     a_reused_attempt_number_is_found:

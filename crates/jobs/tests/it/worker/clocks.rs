@@ -67,6 +67,7 @@ async fn jobs_continue_after_the_clock_was_ahead_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let ids = fill(&subject).await;
@@ -103,6 +104,7 @@ async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_postgres() {
     let (subject, database) = databases::postgres().await;
     let id = prolonged(&subject, &subject).await;

@@ -155,6 +155,7 @@ CREATE TRIGGER slow BEFORE UPDATE ON stanchion_jobs.jobs EXECUTE FUNCTION slow()
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_slow_claim_gives_a_full_lease_on_postgres() {
     let (subject, database) = crate::databases::postgres().await;
     enqueue(&subject, "suspected").await;

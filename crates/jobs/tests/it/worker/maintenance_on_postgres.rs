@@ -20,6 +20,7 @@ FROM generate_series(1, 45000);
 const COUNT: &str = "SELECT count(*) FROM stanchion_jobs.history";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_large_history_is_deleted_without_long_pauses() {
     let (subject, database) = databases::postgres().await;
     database.psql(HISTORY).await;

@@ -46,6 +46,7 @@ async fn every_statement_about_buckets_is_served_by_an_index_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn every_statement_about_buckets_is_served_by_an_index_on_postgres() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;
@@ -63,6 +64,7 @@ async fn every_statement_about_buckets_is_served_by_an_index_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_that_stops_in_a_transaction_keeps_its_locks_for_a_second_on_postgres() {
     let database = Server::shared().await.empty_database().await;
     let store = migrated(database.url()).await;

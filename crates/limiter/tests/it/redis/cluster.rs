@@ -65,6 +65,7 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
 
 /// Tests without faults, which share one cluster.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_cluster_conforms_and_spreads_a_hot_key() {
     let cluster = Arc::new(RedisCluster::start().await);
     examine(CASES, async || subject(&cluster).await).await;
@@ -147,6 +148,7 @@ async fn slot(cluster: &RedisCluster, prefix: &str) -> u16 {
 
 /// A migration of the slot fails, because its target is killed. The second migration succeeds. Then the new primary is killed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn moving_slots_and_primaries_grant_nothing_twice() {
     let cluster = RedisCluster::start().await;
     let mut fleet = Fleet::new(limit());
@@ -196,6 +198,7 @@ async fn apart(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_suspended_node_delays_only_its_own_buckets() {
     let cluster = RedisCluster::start().await;
     let redis = Arc::new(
@@ -242,6 +245,7 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
 
 /// Concurrent calls on closed connections make the client reconnect and read the slots at the same time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn calls_continue_after_the_nodes_have_closed_their_connections() {
     let cluster = RedisCluster::start().await;
     let redis = connect(RedisConfig {
@@ -271,6 +275,7 @@ async fn calls_continue_after_the_nodes_have_closed_their_connections() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn an_unreachable_cluster_is_unavailable() {
     let port = stanchion_testkit::free_port();
     let unreachable = RedisConfig {

@@ -34,6 +34,7 @@ fn impatient(url: String) -> RedisConfig {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_wrong_password_is_an_error_at_the_start() {
     let server = Server::start(RedisOptions {
         password: Some("right".to_owned()),
@@ -53,6 +54,7 @@ async fn a_wrong_password_is_an_error_at_the_start() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn the_error_for_an_invalid_address_does_not_contain_it() {
     let url = "nonsense://:secret@host".to_owned();
     let error = Redis::connect(impatient(url), Clock::system(), &Entropy::system())
@@ -63,6 +65,7 @@ async fn the_error_for_an_invalid_address_does_not_contain_it() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_can_start_after_the_limiter() {
     let port = free_port();
     let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
@@ -83,6 +86,7 @@ async fn a_server_can_start_after_the_limiter() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server_with_invalid_answers_is_unavailable() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let port = listener.local_addr().expect("an address").port();
@@ -114,6 +118,7 @@ async fn a_server_with_invalid_answers_is_unavailable() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(config(&server, "silent")).await;
@@ -135,6 +140,7 @@ async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn calls_beyond_the_queue_fail_immediately() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(RedisConfig {
@@ -157,6 +163,7 @@ async fn calls_beyond_the_queue_fail_immediately() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_writable_replica_is_not_used() {
     let primary = Server::start(RedisOptions::default()).await;
     let replica = Server::start(RedisOptions {

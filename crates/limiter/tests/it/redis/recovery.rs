@@ -55,6 +55,7 @@ async fn replica(primary: &Server) -> Server {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snapshot() {
     for is_promoted_afterwards in [false, true] {
         let primary = Server::start(RedisOptions::default()).await;
@@ -88,6 +89,7 @@ async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snaps
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn an_acknowledged_promotion_keeps_all_buckets() {
     let old = Server::start(RedisOptions::default()).await;
     let new = replica(&old).await;
@@ -102,6 +104,7 @@ async fn an_acknowledged_promotion_keeps_all_buckets() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn only_a_limit_that_starts_full_continues_after_a_planned_restart() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(fenced(&server)).await;
@@ -119,6 +122,7 @@ async fn only_a_limit_that_starts_full_continues_after_a_planned_restart() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn the_fallback_applies_during_the_quarantine() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = Arc::new(connect(fenced(&server)).await);
@@ -148,6 +152,7 @@ async fn the_fallback_applies_during_the_quarantine() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn no_call_fails_after_redis_has_closed_its_connections() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(RedisConfig {
@@ -172,6 +177,7 @@ async fn no_call_fails_after_redis_has_closed_its_connections() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn the_sentinels_tell_when_a_node_counts_as_lost() {
     let server = Server::start(RedisOptions::default()).await;
     let options = SentinelsOptions {

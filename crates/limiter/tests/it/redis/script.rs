@@ -164,6 +164,7 @@ fn us(time: Duration) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn the_script_gives_the_same_results_as_the_bucket() {
     let server = Server::start(RedisOptions::default()).await;
     let client = redis::Client::open(server.url()).expect("an address");

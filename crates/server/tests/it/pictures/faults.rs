@@ -152,6 +152,7 @@ async fn a_picture_fails_if_a_remote_worker_completes_its_job_without_rendering(
 }
 
 #[tokio::test]
+#[ignore = "needs moto (S3)"]
 async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
     let cloud = S3::start().await;
     let in_cloud = |program: Program| {

@@ -10,6 +10,7 @@ use crate::program::{DEADLINE, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python and PostgreSQL"]
 async fn the_example_copies_all_products_and_follows_their_changes() {
     let folder = TempDir::new().expect("a folder");
     succeed(stanchion(folder.path()).arg("migrate")).await;

@@ -93,6 +93,7 @@ impl Project {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the client generators"]
 async fn the_typescript_client_sells_a_product() {
     let project = Project::new().await;
     let folder = project.folder.path();
@@ -111,6 +112,7 @@ async fn the_typescript_client_sells_a_product() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the client generators"]
 async fn the_client_of_openapi_python_client_sells_a_product() {
     let project = Project::new().await;
     let (output, errors) = project
@@ -134,7 +136,8 @@ async fn the_client_of_openapi_python_client_sells_a_product() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_python_client_of_openapi_generator_sells_a_product() {
+#[ignore = "needs the client generators"]
+async fn slow_the_python_client_of_openapi_generator_sells_a_product() {
     let project = Project::generated("python").await;
     project.run(import_all(".", "openapi_client")).await;
     let program = command("python").arg(example("shop_urllib3.py"));
@@ -142,7 +145,8 @@ async fn the_python_client_of_openapi_generator_sells_a_product() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_java_client_sells_a_product() {
+#[ignore = "needs the client generators"]
+async fn slow_the_java_client_sells_a_product() {
     let project = Project::generated("java").await;
     project
         .run(command(
@@ -154,7 +158,8 @@ async fn the_java_client_sells_a_product() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_go_client_compiles() {
+#[ignore = "needs the client generators"]
+async fn slow_the_go_client_compiles() {
     let project = Project::generated("go").await;
     project.run(command("go build .")).await;
 }

@@ -118,6 +118,7 @@ impl Load {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs HAProxy"]
 async fn a_rolling_restart_behind_haproxy_fails_no_request() {
     let folder = folder_with_database().await;
     let folder = folder.path();

@@ -13,6 +13,7 @@ const EXAMPLES: &str = "15";
 const SEED: &str = "20261124";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Schemathesis"]
 async fn generated_requests_get_documented_statuses_and_no_5xx() {
     let folder = TempDir::new().expect("a folder");
     // Claims would otherwise wait for jobs until their timeout.

@@ -65,6 +65,7 @@ fn common(mode: &str, delta: i64) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
 async fn concurrent_changes_in_three_languages_lose_no_update() {
     let database = Postgres::shared().await.empty_database().await;
     let folder = TempDir::new().expect("a folder");
@@ -116,6 +117,7 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
 async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
@@ -157,6 +159,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
 async fn both_programs_end_at_their_deadline_on_a_silent_network() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;

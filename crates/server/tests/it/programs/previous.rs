@@ -9,7 +9,8 @@ use stanchion_testkit::{Program, TempDir};
 use crate::server::{Server, serve};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_server_of_the_previous_tag_runs_on_the_new_schema() {
+#[ignore = "needs git"]
+async fn slow_the_server_of_the_previous_tag_runs_on_the_new_schema() {
     let Some(tag) = previous_tag() else {
         eprintln!("no tag exists, so there is no previous release");
         return;
@@ -52,8 +53,13 @@ fn previous_tag() -> Option<String> {
     git(&["describe", "--tags", "--abbrev=0", "--match", "v*", "HEAD^"])
 }
 
-/// Builds the server of a tag.
+/// Builds the server of a tag, unless the build directory has it from an earlier run.
 fn build(tag: &str, folder: &Path) -> std::path::PathBuf {
+    let commit = git(&["rev-parse", tag]).expect("the tag exists");
+    let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("stanchion-{commit}"));
+    if kept.exists() {
+        return kept;
+    }
     let tree = folder.join("tree");
     let worktree = tree.to_string_lossy();
     git(&["worktree", "add", "--detach", &worktree, tag]).expect("a worktree of the tag");
@@ -69,8 +75,9 @@ fn build(tag: &str, folder: &Path) -> std::path::PathBuf {
         .current_dir(&tree)
         .status();
     assert!(built.expect("cargo").success(), "{tag} does not build");
-    let kept = folder.join("stanchion");
-    std::fs::copy(tree.join("target/debug/stanchion"), &kept).expect("the binary");
+    let copy = kept.with_extension("partial");
+    std::fs::copy(tree.join("target/debug/stanchion"), &copy).expect("the binary");
+    std::fs::rename(copy, &kept).expect("the build directory is writable");
     git(&["worktree", "remove", "--force", &worktree]);
     kept
 }

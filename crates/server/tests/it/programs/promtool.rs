@@ -24,6 +24,7 @@ fn test_rules(file: &str, rules: &str) -> (bool, String) {
 }
 
 #[test]
+#[ignore = "needs promtool"]
 fn prometheus_accepts_its_configuration() {
     let path = in_repository("deploy/prometheus/prometheus.yml");
     let run = Command::new("promtool")
@@ -39,6 +40,7 @@ fn prometheus_accepts_its_configuration() {
 }
 
 #[test]
+#[ignore = "needs promtool"]
 fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
     for (file, _) in FILES {
         let rules = read(&format!("deploy/prometheus/{file}.rules.yml"));
@@ -60,6 +62,7 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
 }
 
 #[test]
+#[ignore = "needs promtool"]
 fn the_queries_of_the_runbook_are_valid_and_documented() {
     let (chapter, folder) = (read("docs/incidents.md"), TempDir::new().expect("a folder"));
     let rules = stanchion_incident::ingest::Scraper::queries()

@@ -72,11 +72,13 @@ async fn assert_processes_jobs(program: &str, file: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python, Node.js or Java"]
 async fn the_python_worker_processes_jobs() {
     assert_processes_jobs("python3", "python/worker.py").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python, Node.js or Java"]
 async fn the_node_worker_processes_jobs() {
     assert_processes_jobs("node", "node/worker.mjs").await;
 }
@@ -115,11 +117,13 @@ async fn assert_retries_rejected_completions(program: &str, file: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python, Node.js or Java"]
 async fn the_python_worker_retries_rejected_completions() {
     assert_retries_rejected_completions("python3", "python/worker.py").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python, Node.js or Java"]
 async fn the_node_worker_retries_rejected_completions() {
     assert_retries_rejected_completions("node", "node/worker.mjs").await;
 }

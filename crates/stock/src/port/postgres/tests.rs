@@ -56,6 +56,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn every_statement_uses_an_index() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;

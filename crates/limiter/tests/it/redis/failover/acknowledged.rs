@@ -21,11 +21,13 @@ fn acknowledged(place: Place) -> RedisConfig {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_partition_admits_nothing_more_when_the_replica_acknowledges_everything() {
     assert_eq!(partition(Vec::new(), acknowledged, true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     let primary = primary(Vec::new()).await;
     let proxy = Proxy::start(("127.0.0.1", primary.port()));

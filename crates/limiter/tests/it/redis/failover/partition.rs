@@ -38,11 +38,13 @@ pub(super) async fn partition(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_partition_of_the_primary_admits_nothing_more_behind_the_fence() {
     assert_eq!(partition(fencing(1), fenced, true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_partition_of_the_primary_breaks_the_promise_without_the_fence() {
     assert!(partition(Vec::new(), unfenced, false).await > 0);
 }

@@ -61,6 +61,7 @@ async fn backend(url: String, is_leased: bool, clock: &Clock) -> Arc<dyn Backend
 
 /// Takes tokens until the process is killed. Prints the times of each admission since boot.
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_server() {
     let Ok(url) = std::env::var(URL) else {
         return;
@@ -151,6 +152,7 @@ async fn suspend(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_suspended_server_spends_nothing_of_an_expired_lease() {
     let is_done = |suspensions, _: &[Admission]| suspensions == SUSPENSIONS;
     let (suspended, other) = suspend(Some(IS_LEASED), is_done).await;
@@ -170,6 +172,7 @@ fn late(admissions: &[Admission]) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn an_answer_that_arrives_during_a_suspension_admits_nothing() {
     let is_done = |suspensions, _: &[Admission]| suspensions == SUSPENSIONS;
     let (suspended, _) = suspend(None, is_done).await;
@@ -178,6 +181,7 @@ async fn an_answer_that_arrives_during_a_suspension_admits_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn with_a_long_timeout_an_answer_is_accepted_after_a_suspension() {
     let is_done = |suspensions, admissions: &[Admission]| {
         assert!(suspensions < 10 * SUSPENSIONS, "no answer was late");

@@ -54,11 +54,13 @@ async fn there_and_back(is_fenced: bool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn there_and_back_admits_nothing_more_behind_the_fence() {
     assert_eq!(there_and_back(true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn there_and_back_breaks_the_promise_without_the_fence() {
     assert!(there_and_back(false).await > 0);
 }
@@ -109,11 +111,13 @@ async fn clock_ahead(is_fenced: bool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_new_primary_whose_clock_is_ahead_admits_nothing_more_behind_the_fence() {
     assert_eq!(clock_ahead(true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_new_primary_whose_clock_is_ahead_breaks_the_promise_without_the_fence() {
     assert!(clock_ahead(false).await > 0);
 }
@@ -132,11 +136,13 @@ async fn lag(is_fenced: bool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_replica_that_lags_admits_nothing_more_behind_the_fence() {
     assert_eq!(lag(true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_replica_that_lags_breaks_the_promise_without_the_fence() {
     assert!(lag(false).await > 0);
 }
@@ -166,11 +172,13 @@ async fn beside_another_replica(min_replicas: u32, is_exact: bool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_promotion_beside_another_replica_admits_nothing_more_when_all_must_follow() {
     assert_eq!(beside_another_replica(2, true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_promotion_beside_another_replica_breaks_the_promise_when_one_suffices() {
     assert!(beside_another_replica(1, false).await > 0);
 }

@@ -27,16 +27,19 @@ async fn restart(is_full: bool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_restart_without_data_does_not_grant_the_burst_again() {
     assert_eq!(restart(false).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_restart_with_full_buckets_breaks_the_promise() {
     assert!(restart(true).await > 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn a_replica_replaces_a_killed_primary_and_grants_nothing_twice() {
     let old = primary(fencing(1)).await;
     let _replica = replica(old.port(), fencing(1)).await;
@@ -57,6 +60,7 @@ async fn a_replica_replaces_a_killed_primary_and_grants_nothing_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis"]
 async fn nothing_is_admitted_during_the_quarantine() {
     let server = Server::start(RedisOptions::default()).await;
     let mut fleet = Fleet::new(limit());
