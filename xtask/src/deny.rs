@@ -63,6 +63,7 @@ mod tests {
         }
 
         #[test]
+        #[ignore = "needs cargo-deny"]
         fn a_licence_outside_of_the_list_is_an_error() {
             let (passed, text) = checked(str::to_owned, OFFLINE, &[]);
             assert!(passed, "{text}");
@@ -96,6 +97,7 @@ mod tests {
         }
 
         #[test]
+        #[ignore = "needs cargo-deny"]
         fn an_advisory_for_a_dependency_is_an_error() {
             let folder = tempfile::tempdir().unwrap();
             let (origin, copy) = (folder.path().join("origin"), folder.path().join("copy"));

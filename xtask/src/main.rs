@@ -3,6 +3,7 @@
 mod deny;
 mod dist;
 mod fuzz;
+mod lab;
 mod metadata;
 mod openapi;
 mod protobuf;
@@ -29,7 +30,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Run the tests; `--all` adds those that need servers
+    /// Run the tests that need servers or optional features, and install what they need
     Test(test::Options),
     /// Check the project rules that no lint can check
     Tidy,
@@ -41,8 +42,10 @@ enum Task {
     Dist,
     /// Print the licences of all packages in the binary, for a container image
     Notices(dist::NoticesOptions),
-    /// Start the binary of the archive with the demo catalogue and run the example commands twice
-    Walk,
+    /// Start the demo and run the example commands twice
+    Walk(walk::Options),
+    /// Run a cargo command in the workspace of the benchmarks
+    Lab(lab::Options),
     /// Update docs/openapi.json from the handlers
     Openapi,
     /// Generate the messages of the gRPC service from `messages.proto`
@@ -61,7 +64,8 @@ fn main() -> ExitCode {
         Task::Advisories => deny::advisories(),
         Task::Dist => dist::run(),
         Task::Notices(options) => dist::print_notices(&options),
-        Task::Walk => walk::run(),
+        Task::Walk(options) => walk::run(&options),
+        Task::Lab(options) => lab::run(&options),
         Task::Openapi => openapi::run(),
         Task::Protobuf => protobuf::run(),
         Task::Soak(options) => soak::run(&options),

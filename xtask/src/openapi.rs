@@ -5,13 +5,7 @@ use crate::shell;
 pub(crate) fn run() -> anyhow::Result<()> {
     let mut command = shell::cargo();
     command
-        .args([
-            "test",
-            "--all-features",
-            "--locked",
-            "--package",
-            "stanchion-http",
-        ])
+        .args(["test", "--locked", "--package", "stanchion-http"])
         .args([
             "--test",
             "it",

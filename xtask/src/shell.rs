@@ -28,7 +28,11 @@ pub(crate) fn cargo() -> Command {
 
 /// Prints the command and runs it. An exit status other than 0 is an error.
 pub(crate) fn run(command: &mut Command) -> anyhow::Result<()> {
-    let line = line(command);
+    run_as(&line(command), command)
+}
+
+/// Like [`run`], but prints `line` instead of a command that is too long to read.
+pub(crate) fn run_as(line: &str, command: &mut Command) -> anyhow::Result<()> {
     eprintln!("$ {line}");
     let status = command
         .status()

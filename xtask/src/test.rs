@@ -1,92 +1,169 @@
-//! `cargo xtask test`: runs the tests. `--all` adds the tests that need servers, and all features. `--servers` runs only
-//! those.
+//! `cargo xtask test`: runs the tests that `cargo test --workspace` cannot run, because they need a server or an optional feature.
 
 mod needs;
 
+use std::collections::BTreeSet;
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::Context as _;
 
 pub(crate) use self::needs::Need;
 use crate::metadata::Metadata;
 use crate::shell;
 
-/// Programs that only `--all` starts. A test that starts one has its name in its path, for example `postgres::a_lost_connection…`.
-///
-/// `testkit` refuses to start a server in a run without `--all`, so a test with a wrong name fails.
-const SERVERS: &[&str] = &[
-    "postgres", "redis", "sentinel", "envoy", "s3", "azure", "programs",
+/// Packages with features that the default build lacks. Their ignored tests run with all features.
+const WITH_FEATURES: &[&str] = &[
+    "stanchion",
+    "stanchion-limiter",
+    "stanchion-media",
+    "stanchion-store",
 ];
+/// Package whose feature replaces a codec, so that all its tests run with both.
+const CODECS: &str = "stanchion-media";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Include the tests that need PostgreSQL, Redis, Envoy or other programs, and build all features
-    #[arg(long)]
-    all: bool,
-    /// Only the tests that `--all` adds, with all features
-    #[arg(long, conflicts_with = "all")]
-    servers: bool,
+    #[command(flatten)]
+    suite: Suite,
     /// Test only this package
     #[arg(short, long)]
     package: Option<String>,
-    /// Arguments for the test binaries, after `--`
+    /// Run only the tests whose name contains one of these strings, after `--`
     #[arg(last = true)]
-    rest: Vec<String>,
+    names: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+struct Suite {
+    /// Run all tests: `cargo test`, and those of `--servers` and `--slow`
+    #[arg(long)]
+    all: bool,
+    /// Run the tests that need a server, another program or an optional feature, except for the slow ones
+    #[arg(long)]
+    servers: bool,
+    /// Run the tests whose name starts with `slow_`
+    #[arg(long)]
+    slow: bool,
+}
+
+impl Suite {
+    fn contains(&self, test: &str) -> bool {
+        self.all
+            || self.slow
+                == test
+                    .rsplit(':')
+                    .next()
+                    .is_some_and(|name| name.starts_with("slow_"))
+    }
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    let mut command = shell::cargo();
-    command.args(["test", "--locked", "--no-fail-fast"]);
-    match &options.package {
-        Some(name) => command.args(["--package", name]),
-        None => command.arg("--workspace"),
-    };
-    announce_data();
-    if options.all || options.servers {
-        prepare(options, &mut command)?;
-        command.arg("--");
-        command.args(SERVERS.iter().filter(|_| options.servers));
-    } else {
-        command.env("STANCHION_TEST_SERVERS", "none").arg("--");
-        command.args(SERVERS.iter().flat_map(|name| ["--skip", name]));
-    }
-    shell::run(command.args(&options.rest))
-}
-
-/// Installs the programs that the tests start, and adds them to the environment of the command.
-fn prepare(options: &Options, command: &mut Command) -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let packages: Vec<&str> = match &options.package {
         Some(name) => vec![metadata.package(name)?.name.as_str()],
-        None => {
-            let members = metadata.members();
-            members.map(|package| package.name.as_str()).collect()
-        }
+        None => metadata.members().map(|package| &*package.name).collect(),
     };
+    // The same selection as that of `cargo test`, because another one would build our crates with other features.
+    let default_build = match &options.package {
+        Some(name) => vec!["--package", name],
+        None => vec!["--workspace"],
+    };
+    if options.suite.all {
+        let mut test = shell::cargo();
+        test.args(["test", "--locked", "--no-fail-fast"])
+            .args(&default_build);
+        shell::run(test.arg("--").args(&options.names))?;
+    }
     let tools = metadata.target_directory.join("tools");
-    for need in needs::of(&packages) {
+    for need in needs::of(&packages, !options.suite.servers) {
         need.provide(&tools)?;
     }
-    command.arg("--all-features");
-    command.env("PATH", path_with(&tools)?);
-    command.env("STANCHION_JDBC_JAR", needs::jdbc_driver(&tools));
-    command.env(
-        "STANCHION_OPENAPI_GENERATOR_JAR",
-        needs::openapi_generator(&tools),
+    let postgres = SharedPostgres::start(&metadata.target_directory)?;
+    let nextest = |action: &str, build: &[&str]| {
+        let mut command = shell::cargo();
+        command.args(["nextest", action, "--locked"]).args(build);
+        needs::add_to(&mut command, &tools).env("STANCHION_TEST_POSTGRES", &postgres.folder);
+        command
+    };
+    let list = |build: &[&str], ignored: &str| -> anyhow::Result<BTreeSet<String>> {
+        let mut command = nextest("list", build);
+        command.args(["--message-format=oneline", "--run-ignored", ignored]);
+        let lines = shell::output(command.args(&options.names))?;
+        Ok(lines.lines().map(str::to_owned).collect())
+    };
+    let run = |build: &[&str], tests: Vec<&String>| {
+        let mut command = nextest("run", build);
+        command.args(["--run-ignored=all", "--no-tests=pass", "--filterset=none()"]);
+        let tests = tests.into_iter().filter_map(|test| test.split_once(' '));
+        for (binary, name) in tests.filter(|(_, name)| options.suite.contains(name)) {
+            command.arg(format!("--filterset=binary_id(={binary}) & test(={name})"));
+        }
+        shell::run_as(
+            &format!("cargo nextest run {}", build.join(" ")),
+            &mut command,
+        )
+    };
+
+    let (done, ignored) = (
+        list(&default_build, "default")?,
+        list(&default_build, "only")?,
     );
-    command.env("STANCHION_NODE_MODULES", tools.join("node_modules"));
-    Ok(())
+    let is_plain = |test: &&String| !WITH_FEATURES.contains(&package_of(test));
+    let plain = run(&default_build, ignored.iter().filter(is_plain).collect());
+    let featured = packages
+        .into_iter()
+        .filter(|name| WITH_FEATURES.contains(name));
+    let mut full_build: Vec<_> = featured.flat_map(|name| ["--package", name]).collect();
+    if full_build.is_empty() {
+        return plain;
+    }
+    full_build.push("--all-features");
+    let is_new = |test: &&String| !done.contains(*test) || package_of(test) == CODECS;
+    let all = list(&full_build, "all")?;
+    run(&full_build, all.iter().filter(is_new).collect()).and(plain)
 }
 
-fn announce_data() {
-    match std::env::var_os("STANCHION_DATA") {
-        Some(folder) => eprintln!("STANCHION_DATA: {}", Path::new(&folder).display()),
-        None => eprintln!("STANCHION_DATA is not set: the tests generate their input"),
+/// Returns the package of a line of `cargo nextest list`, such as `stanchion::it tls::a_test`.
+fn package_of(test: &str) -> &str {
+    test.split([':', ' ']).next().unwrap_or(test)
+}
+
+/// The server of `testkit::Postgres::shared`. It stops when its input is closed, so also if this process is killed.
+struct SharedPostgres {
+    process: Child,
+    folder: String,
+}
+
+impl SharedPostgres {
+    fn start(target: &Path) -> anyhow::Result<Self> {
+        let mut build = shell::cargo();
+        shell::run(build.args([
+            "test",
+            "--locked",
+            "--quiet",
+            "--no-run",
+            "--package",
+            "stanchion-testkit",
+        ]))?;
+        let mut process = Command::new(target.join("debug/private-postgres"))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()?;
+        let output = BufReader::new(process.stdout.take().context("no output")?);
+        let folder = output
+            .lines()
+            .nth(2)
+            .context("PostgreSQL has not started")??;
+        Ok(Self { process, folder })
     }
 }
 
-fn path_with(tools: &Path) -> anyhow::Result<std::ffi::OsString> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let ours = [tools.join("bin"), tools.join("node_modules/.bin")];
-    let folders = ours.into_iter().chain(std::env::split_paths(&path));
-    Ok(std::env::join_paths(folders)?)
+impl Drop for SharedPostgres {
+    fn drop(&mut self) {
+        // `wait` closes the input first.
+        let _already_ended = self.process.wait();
+    }
 }

@@ -2,6 +2,7 @@
 
 mod commands;
 mod deploy;
+mod features;
 mod layers;
 mod rust;
 mod sizes;
@@ -38,6 +39,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     let files = files()?;
     let rules: &[(&str, Vec<Violation>)] = &[
         ("layers", layers::check(metadata.members())),
+        ("features", features::check(&metadata)?),
         ("sources", sources::check(&files)),
         ("statements", statements::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),

@@ -1,4 +1,4 @@
-//! `cargo xtask walk`: starts the binary of the release archive as a new user does, and runs the examples of the README and two scripts.
+//! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README and two scripts.
 //!
 //! The scripts run twice, because their commands must also work on data that they created before.
 
@@ -26,7 +26,14 @@ const SERVICE: &str = include_str!("../walk/service.sh");
 /// Commands that start servers and workers themselves.
 const PROCESSES: &str = include_str!("../walk/processes.sh");
 
-/// The unpacked release archive, and a working directory that contains only [`PICTURE`].
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Use the archive of `cargo xtask dist` instead of the debug binary
+    #[arg(long)]
+    archive: bool,
+}
+
+/// A copy of the binary, and a working directory that contains only [`PICTURE`].
 struct Walk {
     _folder: tempfile::TempDir,
     program: PathBuf,
@@ -34,7 +41,7 @@ struct Walk {
     path: OsString,
 }
 
-pub(crate) fn run() -> anyhow::Result<()> {
+pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let readme = fs::read_to_string(shell::root().join("README.md"))?;
     let blocks = blocks::marked(&readme)?;
     let mark = blocks::MARK;
@@ -43,8 +50,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         "README.md has no block marked with {mark}"
     );
 
-    let walk = Walk::unpack()?;
-    check_cargo_run(&walk.program)?;
+    let walk = Walk::prepare(options)?;
     let server = Server::start(&walk.program, &walk.empty)?;
     for block in &blocks {
         let script = block.script.replace(README_ADDRESS, &server.address);
@@ -61,14 +67,12 @@ pub(crate) fn run() -> anyhow::Result<()> {
 }
 
 impl Walk {
-    fn unpack() -> anyhow::Result<Self> {
-        let release = Release::of(&Metadata::load()?)?;
-        let folder = tempfile::tempdir()?;
-        let path = release.archive();
-        let archive = fs::File::open(&path)
-            .with_context(|| format!("{}: run cargo xtask dist first", path.display()))?;
-        tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(folder.path())?;
-        let unpacked = folder.path().join(&release.name);
+    fn prepare(options: &Options) -> anyhow::Result<Self> {
+        let (metadata, folder) = (Metadata::load()?, tempfile::tempdir()?);
+        let unpacked = match options.archive {
+            true => unpack(&Release::of(&metadata)?, folder.path())?,
+            false => copy_debug_binary(&metadata, folder.path())?,
+        };
         let empty = folder.path().join("empty");
         let picture = empty.join(PICTURE);
         fs::create_dir_all(picture.with_file_name(""))?;
@@ -111,6 +115,27 @@ impl Walk {
         }
         Ok(text)
     }
+}
+
+/// Unpacks the archive into `folder`, and returns the directory of its binary.
+fn unpack(release: &Release, folder: &Path) -> anyhow::Result<PathBuf> {
+    let path = release.archive();
+    let archive = fs::File::open(&path)
+        .with_context(|| format!("{}: run cargo xtask dist first", path.display()))?;
+    tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(folder)?;
+    let unpacked = folder.join(&release.name);
+    check_cargo_run(&unpacked.join("stanchion"))?;
+    Ok(unpacked)
+}
+
+/// Copies the binary that `cargo test --workspace` builds into `folder`. `cargo build` would compile all crates again.
+fn copy_debug_binary(metadata: &Metadata, folder: &Path) -> anyhow::Result<PathBuf> {
+    shell::run(shell::cargo().args(["test", "--workspace", "--locked", "--quiet", "--no-run"]))?;
+    fs::copy(
+        metadata.target_directory.join("debug/stanchion"),
+        folder.join("stanchion"),
+    )?;
+    Ok(folder.to_owned())
 }
 
 /// Checks that `cargo run`, the first command of the README, starts the same version as the archive.

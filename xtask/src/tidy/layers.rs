@@ -31,10 +31,11 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion", Layer::Server),
     ("stanchion-testkit", Layer::Outside),
     ("stanchion-sim", Layer::Outside),
-    ("stanchion-lab", Layer::Outside),
+    (WORKSPACE_HACK, Layer::Outside),
     ("xtask", Layer::Outside),
 ];
 const TESTKIT: &str = "stanchion-testkit";
+const WORKSPACE_HACK: &str = "stanchion-workspace-hack";
 
 fn layer(name: &str) -> Option<Layer> {
     let (_, layer) = LAYERS.iter().find(|(known, _)| *known == name)?;
@@ -65,6 +66,7 @@ pub(super) fn check<'a>(members: impl Iterator<Item = &'a Package>) -> Vec<Viola
 
 fn problem(from: Layer, to: Layer, name: &str, for_tests: bool) -> Option<&'static str> {
     match (from, to) {
+        (_, Layer::Outside) if name == WORKSPACE_HACK && for_tests => None,
         (_, Layer::Outside) if name == TESTKIT && (for_tests || from == Layer::Outside) => None,
         (_, Layer::Outside) if name == TESTKIT => Some("testkit is a dev-dependency only"),
         (_, Layer::Outside) => Some("nothing may import it"),
@@ -108,8 +110,8 @@ mod tests {
             ("stanchion-http", "stanchion-app"),
             ("stanchion-http", "stanchion-catalog"),
             ("stanchion", "stanchion-http"),
-            ("stanchion-lab", "stanchion"),
-            ("stanchion-lab", "stanchion-testkit"),
+            ("stanchion-sim", "stanchion"),
+            ("stanchion-sim", "stanchion-testkit"),
             ("stanchion-store", "serde"),
         ] {
             assert_eq!(violations(name, imports, None), [""; 0], "{name} {imports}");
@@ -144,13 +146,13 @@ mod tests {
     }
 
     #[test]
-    fn nothing_imports_the_lab() {
+    fn nothing_imports_the_simulations() {
         assert_eq!(
-            violations("stanchion-testkit", "stanchion-lab", None).len(),
+            violations("stanchion-testkit", "stanchion-sim", None).len(),
             1
         );
         assert_eq!(
-            violations("stanchion", "stanchion-lab", Some("dev")).len(),
+            violations("stanchion", "stanchion-sim", Some("dev")).len(),
             1
         );
     }

@@ -9,8 +9,8 @@ const EMPTY_NAMES: &[&str] = &["util", "utils", "common", "helper", "helpers", "
 /// Forbidden code, with the reason.
 const BANNED_CODE: &[(&str, &str)] = &[
     (
-        "#[ignore",
-        "every test must run; move a long one to `cargo xtask soak`",
+        "#[ignore]",
+        "say what the test needs, as in #[ignore = \"needs Redis\"]",
     ),
     ("todo!", "unfinished code must not be committed"),
     ("unimplemented!", "unfinished code must not be committed"),
@@ -33,7 +33,11 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
         if is_crate_document(&file.path) {
             uncompiled_blocks(file, &file.text, &mut violations);
         }
-        if is_member_manifest(&file.path) && !file.text.contains("[lints]\nworkspace = true") {
+        if is_member_manifest(&file.path)
+            && !["[lints]\nworkspace = true", "[workspace]"]
+                .iter()
+                .any(|text| file.text.contains(text))
+        {
             let what = "does not use the workspace lints; add `[lints] workspace = true`";
             violations.push(Violation::new(&file.path, what));
         }
@@ -143,10 +147,8 @@ mod tests {
             found[0].starts_with("crates/a/src/x.rs:2: `todo!`"),
             "{found:?}"
         );
-        assert_eq!(
-            violations("a.rs", "#[ignore = \"slow\"]\nfn f() {}").len(),
-            1
-        );
+        assert_eq!(violations("a.rs", "#[ignore]\nfn f() {}").len(), 1);
+        assert_eq!(violations("a.rs", "#[ignore = \"needs Redis\"]"), [""; 0]);
         assert_eq!(violations("a.rs", "unsafe { f() }").len(), 1);
         assert_eq!(violations("a.rs", "unsafe fn f() {}").len(), 1);
     }
