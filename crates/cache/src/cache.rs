@@ -176,12 +176,24 @@ where
         self.0.table.forget_all();
     }
 
-    /// Outdates all entries and detaches all loads, after unknown changes. Values in Redis are not used until the feed was read again.
+    /// Removes an entry and detaches its load, after a change that the feed has not delivered yet. The transaction of the change is
+    /// unknown, so no value in Redis is used until the feed was read again.
+    pub fn evict(&self, key: &K) {
+        self.distrust_shared();
+        self.0.table.forget(key);
+    }
+
+    /// Like [`Cache::evict`] for all keys, after unknown changes. No entry remains to be returned as [`Source::Outdated`].
     pub fn forget_all(&self) {
+        self.distrust_shared();
+        self.0.table.clear();
+        self.0.observed.size(self.0.table.size());
+    }
+
+    fn distrust_shared(&self) {
         if let Some(shared) = self.0.shared.get() {
-            shared.record_unknown(self.0.clock.monotonic());
+            shared.record_unknown(&self.0.clock);
         }
-        self.0.table.forget_all();
     }
 
     /// Returns the value of a key if the cache has one without a known change.

@@ -9,7 +9,7 @@ pub struct CacheConfig {
     pub max_bytes: u64,
     /// Time after which an entry is loaded again. Each entry gets up to 10 % less, so that entries do not expire together.
     pub ttl: Duration,
-    /// Maximum age of an entry that [`Cache::forget_all`](crate::Cache::forget_all) has outdated. It is returned for
+    /// Maximum age of an entry that [`Cache::forget_all_after`](crate::Cache::forget_all_after) has outdated. It is returned for
     /// [`Need::Recent`] while one load replaces it. Zero for never.
     pub max_outdated: Duration,
     /// Maximum number of concurrent loads.

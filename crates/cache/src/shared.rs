@@ -140,9 +140,11 @@ impl<K: std::hash::Hash, V> Shared<K, V> {
             .record(feed.range().incarnation, slot, transaction);
     }
 
-    /// Refuses all values until a read of the feed that begins after `now`. Call it before the values are forgotten.
-    pub(crate) fn record_unknown(&self, now: Duration) {
-        self.recorded().unknown_at = Some(now);
+    /// Refuses all values until a read of the feed that begins after this call. Call it before the values are forgotten.
+    pub(crate) fn record_unknown(&self, clock: &Clock) {
+        // The clock is read under the lock, so that a concurrent call cannot store an earlier time.
+        let mut recorded = self.recorded();
+        recorded.unknown_at = Some(clock.monotonic());
     }
 
     fn slot(&self, key: &K, coverage: &Coverage) -> usize {

@@ -177,6 +177,13 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.epoch.fetch_add(1, Ordering::AcqRel);
     }
 
+    /// Removes all entries and detaches all loads.
+    pub(crate) fn clear(&self) {
+        let mut loads = self.loads();
+        loads.by_key.clear();
+        self.entries.clear();
+    }
+
     fn loads(&self) -> MutexGuard<'_, Loads<K, V, E>> {
         self.loads.lock().unwrap_or_else(PoisonError::into_inner)
     }

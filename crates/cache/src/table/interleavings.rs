@@ -10,8 +10,10 @@ const KEY: u8 = 0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Variant {
     Correct,
-    /// The feed reports unknown changes, for example after a failover.
+    /// The feed reports a change of all values.
     CorrectWithoutTheKey,
+    /// The feed reports unknown changes, for example after a failover.
+    Cleared,
     NeverForgotten,
     ForgottenBeforeTheCommit,
     LoadStaysRegistered,
@@ -117,6 +119,7 @@ impl World {
         match self.variant {
             Variant::Correct | Variant::CheckedAndStoredInTwoSteps => self.table.forget(&KEY),
             Variant::CorrectWithoutTheKey => self.table.forget_all(),
+            Variant::Cleared => self.table.clear(),
             Variant::NeverForgotten | Variant::ForgottenBeforeTheCommit => {}
             Variant::LoadStaysRegistered => drop(self.table.entries.remove(&KEY)),
         }
@@ -229,7 +232,11 @@ fn explore(variant: Variant) -> Result<usize, Vec<usize>> {
 
 #[test]
 fn no_interleaving_returns_a_value_older_than_an_acknowledged_write() {
-    for variant in [Variant::Correct, Variant::CorrectWithoutTheKey] {
+    for variant in [
+        Variant::Correct,
+        Variant::CorrectWithoutTheKey,
+        Variant::Cleared,
+    ] {
         let runs = explore(variant);
         assert!(
             runs.as_ref().is_ok_and(|runs| *runs > 1_000),

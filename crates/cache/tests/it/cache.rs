@@ -133,7 +133,7 @@ async fn an_expired_value_replaces_an_error_but_a_changed_one_does_not() {
 async fn an_outdated_value_is_returned_for_a_limited_time_while_one_load_replaces_it() {
     let subject = Subject::new(|config| config.max_outdated = Duration::from_secs(1));
     subject.read(Need::Recent).await;
-    subject.cache.forget_all();
+    subject.cache.forget_all_after(1);
     assert_eq!(
         subject.read(Need::Recent).await,
         cached(1, Source::Outdated)
@@ -141,9 +141,12 @@ async fn an_outdated_value_is_returned_for_a_limited_time_while_one_load_replace
     // The read above has started a load.
     assert_eq!(subject.read(Need::Current).await.value, 2);
     assert_eq!(subject.read(Need::Recent).await, cached(2, Source::Hit));
-    subject.cache.forget_all();
+    subject.cache.forget_all_after(2);
     subject.advance(Duration::from_secs(1));
     assert_eq!(subject.read(Need::Recent).await, cached(3, Source::Loaded));
+    subject.cache.forget_all();
+    assert!(!subject.cache.can_serve());
+    assert_eq!(subject.read(Need::Recent).await, cached(4, Source::Loaded));
 }
 
 #[tokio::test]
