@@ -58,6 +58,9 @@ pub struct Schema {
     pub references: &'static [Reference],
     /// Query for the keys of objects that a client can request and that are missing in the table `archived_objects`.
     pub missing_objects: &'static str,
+    /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` or `bytes` contradict the key or another table. These
+    /// objects were damaged before the backup. They are treated as missing, so that a restore never replaces an intact copy with them.
+    pub damaged_objects: &'static str,
     /// Builds the search index in a restored SQLite file.
     pub index_sqlite: fn(&Connection) -> Result<(), StoreError>,
     /// Builds the search index in a restored PostgreSQL database.
@@ -236,7 +239,8 @@ impl NewArchive {
         let path = self.folder.path().join(DATABASE);
         let database = snapshot(store, schema, &path).await?;
         let backup = &self.archive.0;
-        let counts = objects::back_up(&database, &objects.place(), backup, on_event).await?;
+        let mut counts = objects::back_up(&database, &objects.place(), backup, on_event).await?;
+        objects::forget_damaged(&database, schema, &mut counts)?;
         file::report_missing(&database, schema, on_event)?;
         file::close(database, &path)?;
         let upload = self.path.is_none().then(|| self.archive.at(DATABASE));

@@ -12,7 +12,7 @@ use crate::wiring::{database, pictures};
 /// Back up the database and the pictures, while servers are running
 ///
 /// The backup works with either database: `stanchion restore` can also move a shop from SQLite to PostgreSQL or back. Pictures that are
-/// missing in `media.store` are printed; the exit code is then 1.
+/// missing or damaged in `media.store` are printed; the exit code is then 1.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion backup /backups/monday")]
 pub(crate) struct Arguments {

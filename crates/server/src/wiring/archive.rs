@@ -34,6 +34,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         target: "stanchion_catalog_products",
     }],
     missing_objects: include_str!("archive/missing_objects.sql"),
+    damaged_objects: include_str!("archive/damaged_objects.sql"),
     index_sqlite: search_index::build_sqlite,
     index_postgres: search_index::build_postgres,
 };

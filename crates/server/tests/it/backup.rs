@@ -363,6 +363,46 @@ async fn missing_and_damaged_files_are_reported() {
 }
 
 #[tokio::test]
+async fn truncated_images_are_not_certified() {
+    let folder = TempDir::new().expect("a directory");
+    let (folder, database) = (folder.path(), "sqlite:shop.db");
+    let server = start(folder, database).await;
+    fill(&server).await;
+    let files = ["/o-", ".webp"].map(|name| find(&folder.join(media(database)), name));
+    for file in &files {
+        std::fs::write(file, b"").expect("a truncated file");
+    }
+    for arguments in [&["backup", "one"][..], &["restore", "--check", "one"]] {
+        let (_, ended) = finish(program(folder, database, arguments)).await;
+        let printed = ended.stdout();
+        let summary = "5 files of pictures; 2 missing";
+        assert!(printed.contains(summary), "{printed}");
+    }
+}
+
+#[tokio::test]
+async fn a_restore_repairs_damaged_images_of_the_right_size() {
+    let folder = TempDir::new().expect("a directory");
+    let (folder, database) = (folder.path(), "sqlite:shop.db");
+    let server = start(folder, database).await;
+    fill(&server).await;
+    succeed(program(folder, database, &["backup", "one"])).await;
+    let files = ["/o-", ".webp"].map(|name| find(&folder.join(media(database)), name));
+    let read = |file| std::fs::read(file).expect("an image");
+    let intact = files.each_ref().map(read);
+    for file in &files {
+        std::fs::write(file, vec![0; read(file).len()]).expect("a damaged file");
+    }
+    let restore = program(folder, "sqlite:new.db", &["restore", "one"]);
+    succeed(restore.env(
+        "STANCHION_MEDIA__STORE",
+        format!("file:{}", media(database)),
+    ))
+    .await;
+    assert!(files.each_ref().map(read) == intact, "still damaged");
+}
+
+#[tokio::test]
 async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
     let folder = TempDir::new().expect("a folder");
     let folder = folder.path();

@@ -1,11 +1,10 @@
 //! Copies objects between the object store of a server and a backup.
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use object_store::ObjectStoreExt as _;
 use rusqlite::Connection;
 
 use super::transfer::{Digest, transfer};
-use super::{ArchiveError, Counts, Event};
+use super::{ArchiveError, Counts, Event, Schema};
 use crate::StoreError;
 use crate::objects::place::{Place, answers, at};
 
@@ -52,6 +51,24 @@ pub(super) async fn back_up(
     }
 }
 
+/// Removes the objects of [`Schema::damaged_objects`] from `database` and `counts`. Their files remain, because an operator may be able
+/// to salvage them.
+pub(super) fn forget_damaged(
+    database: &Connection,
+    schema: &Schema,
+    counts: &mut Counts,
+) -> Result<(), StoreError> {
+    let mut statement = database.prepare(schema.damaged_objects)?;
+    let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+    for (key, bytes) in rows.collect::<Result<Vec<(String, i64)>, _>>()? {
+        tracing::warn!(key, "skipped an object with damaged content");
+        database.prepare_cached(REMOVE)?.execute([key])?;
+        counts.objects -= 1;
+        counts.bytes -= bytes.unsigned_abs();
+    }
+    Ok(())
+}
+
 /// Copies the objects of a backup to an object store; without one, only checks them. Removes damaged objects from `database`.
 pub(super) async fn restore(
     database: &Connection,
@@ -83,19 +100,20 @@ pub(super) async fn restore(
     }
 }
 
-/// Copies an object unless it exists. Returns `false` if it is missing, unreadable or damaged.
+/// Copies an object unless the target has an intact copy. Returns `false` if it is missing, unreadable or damaged.
 async fn restore_object(
     backup: &Place,
     key: &str,
     to: Option<Place>,
     digest: &Digest,
 ) -> Result<bool, ArchiveError> {
-    if let Some((store, at)) = &to {
-        // The same key has the same content.
-        match store.head(at).await {
-            Ok(found) if found.size == digest.bytes => return Ok(true),
-            Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
-            Err(error) => return Err(error.into()),
+    if let Some(to) = &to {
+        match transfer(to, None, Some(digest)).await {
+            Ok(Some(_)) => return Ok(true),
+            Ok(None) => {}
+            Err(ArchiveError::Damaged(_)) => tracing::warn!(key, "the target has a damaged copy"),
+            // If the whole object store is unavailable, the write fails.
+            Err(error) => tracing::warn!(key, %error, "the target has no readable copy"),
         }
     }
     let source = archived(backup, key);

@@ -141,7 +141,8 @@ impl Archive {
 
     /// Restores the database and its objects. `folder` is used for temporary files.
     ///
-    /// The restored database has a new identity, and its change feed is empty. Objects that exist in the target are not written.
+    /// The restored database has a new identity, and its change feed is empty. Objects that exist in the target are read, and
+    /// replaced if they differ from the backup.
     ///
     /// # Errors
     /// [`ArchiveError::Damaged`] for the database, the errors of [`Archive::manifest`], and those of the target. Other commands then

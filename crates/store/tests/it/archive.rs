@@ -37,6 +37,7 @@ const SCHEMA: Schema = Schema {
     references: &[],
     missing_objects: "SELECT DISTINCT key FROM stanchion_store_object_references
         WHERE key NOT IN (SELECT key FROM archived_objects) ORDER BY key",
+    damaged_objects: "SELECT key, bytes FROM archived_objects WHERE bytes = 0",
     index_sqlite: |_| Ok(()),
     index_postgres: |_| Box::pin(async { Ok(()) }),
 };
