@@ -83,10 +83,12 @@ impl Freshness {
 }
 
 /// A product as its JSON document.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CachedProduct {
     /// The JSON document.
     pub json: Bytes,
+    /// [`body_hash`] of the document. Unlike the revision, it also changes with a manual change in the database.
+    pub hash: u64,
     /// Revision of the product.
     pub revision: Revision,
     /// Status of the product.
@@ -99,12 +101,21 @@ impl CachedProduct {
     /// # Errors
     /// If the product cannot be written.
     pub fn new(product: &Product) -> Result<Self, CatalogError> {
+        let json = json(product)?;
         Ok(Self {
-            json: json(product)?,
+            hash: body_hash(&json),
+            json,
             revision: product.revision(),
             status: product.status,
         })
     }
+}
+
+/// Hashes a response body for its `ETag`. The result is the same on all servers.
+#[must_use]
+pub fn body_hash(body: &[u8]) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = *blake3::hash(body).as_bytes();
+    u64::from_le_bytes([a, b, c, d, e, f, g, h])
 }
 
 /// Writes a value of the catalogue as JSON.
@@ -189,7 +200,7 @@ impl CatalogCache {
             lists,
             catalog,
             follower,
-            auditor: Arc::new(Auditor::new()),
+            auditor: Arc::new(Auditor::new(store.clone())),
             write_through: config.write_through,
         }
     }
@@ -338,9 +349,15 @@ impl CatalogCache {
     }
 
     /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
-    pub async fn apply_write(&self) {
+    ///
+    /// If the feed cannot be read, it evicts the `written` products and all lists, so that the other products can be served during an
+    /// outage. `None` means that the written products are unknown, and evicts everything.
+    pub async fn apply_write(&self, written: Option<&[Uuid]>) {
         if self.follower.catch_up().await.is_err() {
-            self.forget_all();
+            match written {
+                Some(ids) => ids.iter().for_each(|id| self.evict(*id)),
+                None => self.forget_all(),
+            }
         }
     }
 
@@ -386,6 +403,12 @@ impl CatalogCache {
         if self.write_through {
             self.products.refresh(&id, || self.load(id));
         }
+    }
+
+    /// Removes a product, and all lists because any of them may depend on it, without the feed.
+    fn evict(&self, id: Uuid) {
+        self.products.evict(&id);
+        self.lists.forget_all();
     }
 
     fn forget_all(&self) {

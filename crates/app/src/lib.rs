@@ -8,7 +8,7 @@ pub mod pictures;
 mod sales;
 
 pub use catalog_cache::{
-    CachedProduct, CatalogCache, CatalogCacheConfig, Freshness, ListKey, json,
+    CachedProduct, CatalogCache, CatalogCacheConfig, Freshness, ListKey, body_hash, json,
 };
 pub use error::AppError;
 pub use idempotency::{KeyedAnswer, run_once};

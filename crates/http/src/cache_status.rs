@@ -1,4 +1,4 @@
-//! `Cache-Status` (RFC 9211), and requests that bypass caches.
+//! `Cache-Status` (RFC 9211), requests that bypass caches, and responses that update them.
 
 use std::convert::Infallible;
 
@@ -10,11 +10,17 @@ use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
 use bytes::Bytes;
 use stanchion_app::{Cached, Source};
+use stanchion_kernel::Uuid;
 
 /// Name of the header.
 pub(crate) const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
 /// Number of headers of a response with rate limits.
 const USUAL_HEADERS: usize = 12;
+
+/// Response extension with the only product that a write has changed. If the change feed cannot be read, a write without it empties the
+/// whole cache.
+#[derive(Clone, Copy)]
+pub(crate) struct WrittenProduct(pub(crate) Uuid);
 
 /// Whether the request has `Cache-Control: no-cache`.
 pub(crate) struct NoCache(pub(crate) bool);

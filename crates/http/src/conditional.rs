@@ -3,10 +3,13 @@
 use std::fmt::{self, Write as _};
 
 use axum::extract::FromRequestParts;
-use axum::http::header::IF_NONE_MATCH;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
+use axum::response::{IntoResponse as _, Response};
+use stanchion_app::body_hash;
 
+use crate::app::App;
 use crate::problem::{Problem, ProblemKind};
 
 /// Maximum number of tags in a header.
@@ -14,7 +17,7 @@ const MAX_TAGS: usize = 64;
 /// Suffixes that Apache and Caddy add to the tag of a response that they compress.
 const CODINGS: [&str; 3] = ["-gzip", "-br", "-zstd"];
 /// Memory that is enough for the tag of a product.
-const USUAL_BYTES: usize = 48;
+const USUAL_BYTES: usize = 64;
 
 /// Strong entity tag, including the quotes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,6 +127,30 @@ pub fn required_if_match(headers: &HeaderMap) -> Result<Tags, Problem> {
         Problem::new(ProblemKind::PreconditionRequired)
             .detail("send `If-Match` with the `ETag` of the version that you read")
     })
+}
+
+/// Creates a private JSON response. With a version, its tag has the incarnation of the database, the version and the hash of the body.
+pub(crate) fn versioned(app: &App, version: Option<i64>, view: &impl serde::Serialize) -> Response {
+    let Ok(body) = serde_json::to_vec(view) else {
+        return Problem::new(ProblemKind::Internal).into_response();
+    };
+    let (incarnation, hash) = (app.store.incarnation(), body_hash(&body));
+    let tag =
+        version.map(|version| ETag::new(format_args!("{incarnation:x}.{version:x}.{hash:x}")));
+    let headers = [
+        (CONTENT_TYPE, HeaderValue::from_static("application/json")),
+        (CACHE_CONTROL, HeaderValue::from_static("private, no-cache")),
+    ];
+    (headers, tag.map(|tag| [(ETAG, tag.header())]), body).into_response()
+}
+
+/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another incarnation of the database.
+pub(crate) fn version(app: &App, opaque: &str) -> Option<i64> {
+    let (incarnation, rest) = opaque.split_once('.')?;
+    let (version, _hash) = rest.split_once('.')?;
+    let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
+    let version = i64::from_str_radix(version, 16).ok()?;
+    (incarnation == app.store.incarnation()).then_some(version)
 }
 
 fn malformed(name: &HeaderName) -> Problem {

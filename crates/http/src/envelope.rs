@@ -31,6 +31,7 @@ use tracing::{Instrument as _, Span};
 use crate::auth::{self, Access, Authenticator, Caller, Identity, Scope};
 use crate::authority::Authority;
 use crate::body::{self, BodyLimits};
+use crate::cache_status::WrittenProduct;
 use crate::client_addr::TrustedProxies;
 use crate::config::HttpConfig;
 use crate::guard::{self, Guard};
@@ -423,7 +424,8 @@ impl Envelope {
             guard::finish(slot, response.status());
         }
         if self.route.access == Access::Key(Scope::CatalogWrite) {
-            self.update_cache(response.status()).await;
+            let written = response.extensions().get().copied();
+            self.update_cache(response.status(), written).await;
         }
         match permit {
             Some(permit) => GuardedBody::attach(response, permit),
@@ -460,10 +462,11 @@ impl Envelope {
 
     /// Applies a write to the cache before the client learns of it, so that its next read contains the write. This is also needed
     /// after a rejected write: the client reads the present state and tries again.
-    async fn update_cache(&self, status: StatusCode) {
+    async fn update_cache(&self, status: StatusCode, written: Option<WrittenProduct>) {
         let cache = &self.shared.cache;
+        let written = written.as_ref().map(|it| std::slice::from_ref(&it.0));
         match status {
-            _ if status.is_success() => cache.apply_write().await,
+            _ if status.is_success() => cache.apply_write(written).await,
             StatusCode::NOT_FOUND | StatusCode::CONFLICT | StatusCode::PRECONDITION_FAILED => {
                 cache.catch_up().await;
             }

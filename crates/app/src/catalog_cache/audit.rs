@@ -1,16 +1,17 @@
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use metrics::{Counter, counter};
 use stanchion_kernel::Uuid;
+use stanchion_store::Store;
 
-use super::{CachedProduct, CatalogCache};
+use super::CatalogCache;
 
 /// Number of cached reads for each compared one.
 const INTERVAL: u64 = 1_000;
 
-/// Compares some cached products with the database. A difference is a fault of this program.
+/// Compares some cached products with the database, and evicts those that differ. The cause is a manual change or a bug.
 pub(super) struct Auditor {
+    store: Store,
     reads: AtomicU64,
     is_running: AtomicBool,
     current: Counter,
@@ -24,10 +25,11 @@ impl std::fmt::Debug for Auditor {
 }
 
 impl Auditor {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(store: Store) -> Self {
         let audits =
             |result: &'static str| counter!("stanchion_cache_audits_total", "result" => result);
         Self {
+            store,
             reads: AtomicU64::new(0),
             is_running: AtomicBool::new(false),
             current: audits("current"),
@@ -55,6 +57,11 @@ impl CatalogCache {
                     Some(false) => {
                         cache.auditor.stale.increment(1);
                         tracing::error!(%id, "a cached product is older than the database");
+                        cache.evict(id);
+                        // Redis and the other servers may have the same value, and only the feed reaches them.
+                        if let Err(error) = Self::purge(&cache.auditor.store, Some(id)).await {
+                            tracing::warn!(%id, %error, "cannot purge an outdated product");
+                        }
                     }
                     None => {}
                 }
@@ -63,15 +70,13 @@ impl CatalogCache {
         }
     }
 
-    /// Whether the cached product is current; `None` if it is not cached any more, or has changed during the comparison.
+    /// Whether the cached product has the content in the database; `None` if it is not cached any more, or has changed during the comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
-        let revision =
-            |product: Option<Arc<CachedProduct>>| product.map(|product| product.revision);
-        let before = revision(self.load(id).await.ok()?);
+        let before = self.load(id).await.ok()?;
         // All changes up to `before` are applied now.
         self.follower.catch_up().await.ok()?;
-        let cached = revision(self.products.peek(&id)?);
-        let after = revision(self.load(id).await.ok()?);
+        let cached = self.products.peek(&id)?;
+        let after = self.load(id).await.ok()?;
         (before == after).then_some(cached == after)
     }
 }

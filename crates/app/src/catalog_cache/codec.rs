@@ -7,7 +7,7 @@ use stanchion_cache::Codec;
 use stanchion_catalog::{Revision, Status};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use super::{CachedProduct, ListKey};
+use super::{CachedProduct, ListKey, body_hash};
 
 pub(super) const PRODUCTS: Codec<Uuid, Option<Arc<CachedProduct>>> = Codec {
     key: |id| id.to_string(),
@@ -53,6 +53,7 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
         },
         status: *Status::ALL.get(usize::from(*status))?,
         json: bytes.slice(HEADER..),
+        hash: body_hash(&bytes[HEADER..]),
     };
     Some(Some(Arc::new(product)))
 }
@@ -66,6 +67,7 @@ mod tests {
         for status in Status::ALL {
             let product = CachedProduct {
                 json: Bytes::from_static(b"{}"),
+                hash: body_hash(b"{}"),
                 revision: Revision {
                     version: 7,
                     updated_at: Timestamp::from_micros(8),
@@ -74,10 +76,7 @@ mod tests {
             };
             let written = write_product(&Some(Arc::new(product.clone())));
             let read = read_product(&written.into()).flatten().unwrap();
-            assert_eq!(
-                (&read.json, read.revision, read.status),
-                (&product.json, product.revision, product.status)
-            );
+            assert_eq!(*read, product);
         }
         assert!(
             read_product(&write_product(&None).into())

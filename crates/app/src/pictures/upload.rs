@@ -196,19 +196,19 @@ impl Pictures {
         Ok((id, false))
     }
 
-    /// Deletes a picture. Its renditions can be read until they are collected.
+    /// Deletes a picture and returns the id of its product. Its renditions can be read until they are collected.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`], errors of the database.
-    pub async fn delete(&self, picture: Uuid) -> Result<(), AppError> {
+    pub async fn delete(&self, picture: Uuid) -> Result<Uuid, AppError> {
         let mut tx = self.store.begin().await?;
-        self.catalog.remove_picture(Some(&mut tx), picture).await?;
+        let product = self.catalog.remove_picture(Some(&mut tx), picture).await?;
         Objects::release(&mut tx, picture).await?;
         tx.commit().await?;
         // A failure is harmless: the job finds no picture and ends.
         if let Err(error) = self.jobs.ledger().cancel(JobId(picture)).await {
             tracing::debug!(%error, %picture, "cannot cancel the job of a deleted picture");
         }
-        Ok(())
+        Ok(product.id)
     }
 }

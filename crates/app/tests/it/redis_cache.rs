@@ -62,7 +62,7 @@ impl Server {
     async fn create(&self) -> Uuid {
         let sku = Uuid::from_bytes(Entropy::system().bytes()).to_string();
         let product = self.catalog.create(None, new_product(&sku, "active")).await;
-        self.cache.apply_write().await;
+        self.cache.apply_write(None).await;
         product.unwrap().id
     }
 
@@ -70,7 +70,7 @@ impl Server {
         let edit = Edit::Patch(json!({ "name": name }));
         let renamed = self.catalog.update(None, id, &Precondition::Exists, edit);
         renamed.await.unwrap();
-        self.cache.apply_write().await;
+        self.cache.apply_write(Some(&[id])).await;
     }
 
     /// JSON document of a product, and its source. The document of a missing product is empty.
@@ -229,6 +229,45 @@ async fn old_and_damaged_values_are_not_used() {
         assert!(json.contains("\"New\""), "{json}");
         redis.command(&["COPY", "old", &key, "REPLACE"]).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
+async fn the_auditor_evicts_a_product_with_other_content_from_all_servers() {
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let (_redis, place) = one_redis().await;
+    let [a, b] = two_servers(&postgres, &place).await;
+    let id = a.create().await;
+    a.read(id, Freshness::Known).await;
+    b.read(id, Freshness::Latest).await;
+    let change = "UPDATE stanchion_catalog.products SET name = 'Manual'";
+    postgres.psql(change).await;
+    let is_evicted = || async {
+        for _ in 0..1_000 {
+            a.read(id, Freshness::Known).await;
+        }
+        // This server has too few reads for an audit of its own.
+        b.read(id, Freshness::Known).await.0.contains("Manual")
+    };
+    eventually("the product is evicted", DEADLINE, is_evicted).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
+async fn redis_does_not_undo_a_write_that_the_feed_cannot_deliver() {
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let (redis, place) = one_redis().await;
+    let [a, _b] = two_servers(&postgres, &place).await;
+    redis.command(&["FLUSHALL"]).await;
+    let id = a.create().await;
+    a.read(id, Freshness::Known).await;
+    new_key(&redis, &mut Vec::new()).await;
+    // Only readers of the feed need this table, so writes still commit.
+    let break_feed = "ALTER TABLE stanchion_store.feed_pruned RENAME TO gone";
+    postgres.psql(break_feed).await;
+    a.rename(id, "New").await;
+    let (json, source) = a.read(id, Freshness::Known).await;
+    assert!(json.contains("\"New\""), "{source:?}: {json}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,7 +3,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{ClientPosition, Entry, Kind};
 use utoipa::ToSchema;
 
@@ -142,7 +142,7 @@ async fn wait(
         let took = app.clock.monotonic().saturating_sub(started);
         if !items.is_empty() {
             // The client reads the changed products next.
-            app.cache.apply_write().await;
+            app.cache.apply_write(products(&items).as_deref()).await;
             return Ok((items, position));
         }
         if took >= longest || app.stop.is_cancelled() {
@@ -227,6 +227,16 @@ impl Request {
             },
         })
     }
+}
+
+/// Returns the ids of the changed products; `None` if there is an image, because its change does not name its product.
+fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
+    let id = |item: &ChangeView| match item.topic {
+        Topic::Product => Some(item.key.parse().ok()),
+        Topic::Picture => Some(None),
+        Topic::Stock | Topic::Job | Topic::Reservation => None,
+    };
+    items.iter().filter_map(id).collect()
 }
 
 fn too_old() -> Problem {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_app::CatalogCacheConfig;
+use stanchion_app::{CatalogCache, CatalogCacheConfig};
 use stanchion_http::auth::Scope;
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
 
@@ -192,6 +192,85 @@ on_both! {
     a_client_can_repeat_a_rejected_write
     lists_are_current_for_callers_that_write_or_revalidate
     an_announced_change_can_be_read
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_manual_change_gives_a_new_etag_that_names_the_same_version() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let old = tag(&server.get(&shop.path).fetch().await);
+    let change = "UPDATE stanchion_catalog.products SET name = 'Manual'";
+    database.psql(change).await;
+    CatalogCache::purge(&server.store, None).await.unwrap();
+    let revalidate = |tag: &str| server.get(&shop.path).header("if-none-match", tag);
+    let changed = revalidate(&old).header("cache-control", "no-cache");
+    let new = tag(&changed.fetch().await);
+    assert_eq!(revalidate(&new).status().await, StatusCode::NOT_MODIFIED);
+    assert_eq!(shop.name(0, &[("if-none-match", &old)]).await, "Manual");
+    assert_eq!(shop.rename(0, &old, "New").await.status(), StatusCode::OK);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
+    let database = Postgres::shared().await.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
+    world.product(&key, "A", "active").await;
+    let adjust = world.request(Method::POST, "/v1/stock/A/adjustments");
+    adjust
+        .bearer_auth(&key)
+        .json(&json!({"delta": 1}))
+        .fetch()
+        .await;
+    let read = async || tag(&world.get("/v1/stock/A").bearer_auth(&key).fetch().await);
+    let old = read().await;
+    let change = "UPDATE stanchion_stock.stock SET on_hand = 9";
+    database.psql(change).await;
+    assert_ne!(read().await, old);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_write_evicts_only_its_product_and_the_lists_if_the_feed_cannot_be_read() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let (other, _) = server.product(&shop.writer, "OTHER", "active").await;
+    let other = format!("/v1/products/{}", other["id"].as_str().unwrap());
+    for path in [&other, &shop.path, "/v1/products"] {
+        status_of(server, path).await;
+    }
+    // Only readers of the feed need this table, so writes still commit.
+    let break_feed = "ALTER TABLE stanchion_store.feed_pruned RENAME TO gone";
+    database.psql(break_feed).await;
+    let write = |method, path| server.request(method, path).bearer_auth(&shop.writer);
+
+    shop.rename(0, "*", "Renamed").await;
+    assert_eq!(status_of(server, &other).await, "stanchion; hit");
+    assert_eq!(shop.name(0, &[]).await, "Renamed");
+    let list = server.get("/v1/products").read_json().await;
+    assert!(list.to_string().contains("Renamed"), "{list}");
+
+    let create = write(Method::POST, "/v1/products").header("idempotency-key", "1");
+    let create = create.json(&product("NEW", "active"));
+    assert_eq!(create.status().await, StatusCode::CREATED);
+    let delete = write(Method::DELETE, &shop.path).header("if-match", "*");
+    assert_eq!(delete.status().await, StatusCode::NO_CONTENT);
+    problem(server.get(&shop.path).fetch().await, "not-found").await;
+    let import = || write(Method::POST, "/v1/products/import");
+    let import = || import().header("content-type", "application/x-ndjson");
+    let refuse = "ALTER TABLE stanchion_catalog.products ADD CHECK (sku <> 'BAD')";
+    database.psql(refuse).await;
+    let failed = import().json(&product("BAD", "active")).status().await;
+    assert!(!failed.is_success());
+    assert_eq!(status_of(server, &other).await, "stanchion; hit");
+
+    // The server does not know the products of an import.
+    import().json(&product("OTHER", "draft")).read_json().await;
+    problem(server.get(&other).fetch().await, "not-found").await;
 }
 
 /// Number of products that are read during an outage.

@@ -17,6 +17,7 @@ use utoipa::ToSchema;
 
 use crate::app::App;
 use crate::body::{self, BodyError, Drainable};
+use crate::cache_status::WrittenProduct;
 use crate::describe::PictureProblems;
 use crate::extract::{Id, media_type};
 use crate::problem::{Problem, ProblemKind};
@@ -109,7 +110,14 @@ pub(crate) async fn create_image(
         job_id: id,
         image_ids,
     };
-    Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(view)).into_response())
+    let written = Extension(WrittenProduct(product));
+    Ok((
+        StatusCode::ACCEPTED,
+        [(LOCATION, location)],
+        written,
+        Json(view),
+    )
+        .into_response())
 }
 
 fn count(uploaded: &Result<Vec<Uuid>, Problem>) {

@@ -1,7 +1,8 @@
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 
 use crate::app::App;
+use crate::cache_status::WrittenProduct;
 use crate::describe::PictureNameProblems;
 use crate::extract::Id;
 use crate::problem::Problem;
@@ -15,7 +16,7 @@ use crate::problem::Problem;
 pub(crate) async fn delete_image(
     State(app): State<App>,
     Id(id): Id,
-) -> Result<StatusCode, Problem> {
-    app.pictures.delete(id).await?;
-    Ok(StatusCode::NO_CONTENT)
+) -> Result<(StatusCode, Extension<WrittenProduct>), Problem> {
+    let product = app.pictures.delete(id).await?;
+    Ok((StatusCode::NO_CONTENT, Extension(WrittenProduct(product))))
 }

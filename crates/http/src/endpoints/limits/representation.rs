@@ -2,9 +2,8 @@
 
 use std::num::NonZeroU16;
 
-use axum::Json;
-use axum::http::header::{CACHE_CONTROL, ETAG, IF_MATCH};
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::http::header::IF_MATCH;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
@@ -13,7 +12,7 @@ use stanchion_limiter::{Fallback, Initial, Limit};
 use utoipa::ToSchema;
 
 use crate::app::App;
-use crate::conditional::{ETag, Tags};
+use crate::conditional::{Tags, version, versioned};
 use crate::problem::Problem;
 
 /// Rate at which tokens are added to a bucket, evenly over the period.
@@ -138,17 +137,7 @@ impl LimitView {
 
     /// Creates a response with an `ETag`. Limits from the configuration file have none.
     pub(super) fn answer(self, app: &App, status: StatusCode) -> Response {
-        let incarnation = app.store.incarnation();
-        let tag = self
-            .version
-            .map(|version| ETag::new(format_args!("{incarnation:x}.{version:x}")));
-        let mut response = (status, Json(self)).into_response();
-        let headers = response.headers_mut();
-        if let Some(tag) = tag {
-            headers.insert(ETAG, tag.header());
-        }
-        headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-        response
+        (status, versioned(app, self.version, &self)).into_response()
     }
 }
 
@@ -165,11 +154,4 @@ pub(super) fn precondition(app: &App, headers: &HeaderMap) -> Result<Preconditio
     };
     let ours = tags.filter_map(|tag| version(app, tag));
     Ok(Precondition::OneOf(ours.collect()))
-}
-
-fn version(app: &App, opaque: &str) -> Option<i64> {
-    let (incarnation, version) = opaque.split_once('.')?;
-    let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
-    let version = i64::from_str_radix(version, 16).ok()?;
-    (incarnation == app.store.incarnation()).then_some(version)
 }

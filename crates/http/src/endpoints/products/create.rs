@@ -1,12 +1,13 @@
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::{NewProduct, Product, ProductInput};
 
 use super::representation::answer;
 use crate::app::App;
 use crate::auth::Caller;
+use crate::cache_status::WrittenProduct;
 use crate::describe::{CreateProblems, IdempotencyKey};
 use crate::extract::Strict;
 use crate::idempotency;
@@ -32,11 +33,15 @@ pub(crate) async fn create_product(
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
     let new = NewProduct::from_json(input.value)?;
-    idempotency::once(&app, key, async |tx| {
+    let response = idempotency::once(&app, key, async |tx| {
         let product = app.catalog.create(tx, new).await?;
         Ok(created(&app, &product))
     })
-    .await
+    .await?;
+    // The id comes from a header, because a stored response has no extensions.
+    let location = response.headers().get(LOCATION);
+    let id = location.and_then(|path| path.to_str().ok()?.rsplit('/').next()?.parse().ok());
+    Ok((id.map(WrittenProduct).map(Extension), response).into_response())
 }
 
 fn created(app: &App, product: &Product) -> Response {

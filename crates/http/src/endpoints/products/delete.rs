@@ -1,8 +1,9 @@
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
 
 use super::representation::precondition;
 use crate::app::App;
+use crate::cache_status::WrittenProduct;
 use crate::describe::{DeleteProblems, IfMatch};
 use crate::extract::Id;
 use crate::problem::Problem;
@@ -20,8 +21,8 @@ pub(crate) async fn delete_product(
     State(app): State<App>,
     Id(id): Id,
     headers: HeaderMap,
-) -> Result<StatusCode, Problem> {
+) -> Result<(StatusCode, Extension<WrittenProduct>), Problem> {
     let precondition = precondition(&app, &headers)?;
     app.sales.delete_product(id, &precondition).await?;
-    Ok(StatusCode::NO_CONTENT)
+    Ok((StatusCode::NO_CONTENT, Extension(WrittenProduct(id))))
 }

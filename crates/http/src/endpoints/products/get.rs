@@ -67,8 +67,8 @@ pub(crate) async fn get_product(
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NotFound))?;
     let mut response = cache_status::response(Body::empty(), found.source);
     let headers = response.headers_mut();
-    describe(&app, product.revision, product.status, headers);
-    if known.is_some_and(|known| known.has(&etag(&app, product.revision))) {
+    describe(&app, &product, headers);
+    if known.is_some_and(|known| known.has(&etag(&app, &product))) {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         return Ok(response);
     }

@@ -141,7 +141,10 @@ async fn run(
 ) -> Outcome {
     let input = StreamReader::new(Box::pin(input));
     let outcome = app.catalog.import(input, options, events).await;
-    app.cache.apply_write().await;
+    // An import that an outage has stopped before its first commit must not empty the cache.
+    if !matches!(&outcome, Err(error) if error.committed == ImportSummary::default()) {
+        app.cache.apply_write(None).await;
+    }
     outcome
 }
 

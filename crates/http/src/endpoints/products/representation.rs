@@ -3,26 +3,26 @@
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use stanchion_app::CachedProduct;
 use stanchion_catalog::{Precondition, Product, Revision, Status};
 use stanchion_kernel::Timestamp;
 
 use crate::app::App;
+use crate::cache_status::WrittenProduct;
 use crate::conditional::{ETag, Tags, required_if_match};
 use crate::problem::Problem;
 
 pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
-/// Entity tag of a revision. It contains the incarnation of the database, the version and the time of the change.
-pub(super) fn etag(app: &App, revision: Revision) -> ETag {
+/// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
+pub(super) fn etag(app: &App, product: &CachedProduct) -> ETag {
     let incarnation = app.store.incarnation();
-    let at = revision.updated_at.as_micros();
-    ETag::new(format_args!(
-        "{incarnation:x}.{:x}.{at:x}",
-        revision.version
-    ))
+    let (version, hash) = (product.revision.version, product.hash);
+    let at = product.revision.updated_at.as_micros();
+    ETag::new(format_args!("{incarnation:x}.{version:x}.{at:x}.{hash:x}"))
 }
 
-/// Parses an entity tag; `None` if it is invalid or belongs to another incarnation of the database.
+/// Parses an entity tag and ignores its hash; `None` if it is invalid or belongs to another incarnation of the database.
 fn revision(app: &App, opaque: &str) -> Option<Revision> {
     let mut parts = opaque.split('.');
     let incarnation = u64::from_str_radix(parts.next()?, 16).ok()?;
@@ -32,7 +32,7 @@ fn revision(app: &App, opaque: &str) -> Option<Revision> {
         version,
         updated_at: Timestamp::from_micros(at),
     };
-    let is_valid = incarnation == app.store.incarnation() && parts.next().is_none();
+    let is_valid = incarnation == app.store.incarnation() && parts.count() == 1;
     is_valid.then_some(revision)
 }
 
@@ -65,15 +65,15 @@ pub(super) fn precondition(app: &App, headers: &HeaderMap) -> Result<Preconditio
     })
 }
 
-/// Creates a response with a product.
+/// Creates the response to a write of a product.
 pub(super) fn answer(app: &App, status: StatusCode, product: &Product) -> Response {
-    match serde_json::to_vec(product) {
-        Ok(body) => {
-            let mut response = body.into_response();
-            *response.status_mut() = status;
+    match CachedProduct::new(product) {
+        Ok(document) => {
+            let mut response = (status, document.json.clone()).into_response();
+            response.extensions_mut().insert(WrittenProduct(product.id));
             let headers = response.headers_mut();
             headers.insert(CONTENT_TYPE, JSON);
-            describe(app, product.revision(), product.status, headers);
+            describe(app, &document, headers);
             response
         }
         Err(error) => {
@@ -84,9 +84,9 @@ pub(super) fn answer(app: &App, status: StatusCode, product: &Product) -> Respon
 }
 
 /// Adds `ETag` and `Cache-Control`. Only active products can be stored by shared caches.
-pub(super) fn describe(app: &App, revision: Revision, status: Status, headers: &mut HeaderMap) {
-    headers.insert(ETAG, etag(app, revision).header());
-    let caching = if app.auth.anonymous_read() && status == Status::Active {
+pub(super) fn describe(app: &App, product: &CachedProduct, headers: &mut HeaderMap) {
+    headers.insert(ETAG, etag(app, product).header());
+    let caching = if app.auth.anonymous_read() && product.status == Status::Active {
         app.surface.public_caching.clone()
     } else {
         HeaderValue::from_static("private, no-cache")

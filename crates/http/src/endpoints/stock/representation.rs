@@ -1,16 +1,15 @@
 //! The JSON form of a stock level, and its entity tag.
 
-use axum::Json;
-use axum::http::header::{CACHE_CONTROL, ETAG, IF_MATCH};
-use axum::http::{HeaderMap, HeaderValue};
-use axum::response::{IntoResponse as _, Response};
+use axum::http::HeaderMap;
+use axum::http::header::IF_MATCH;
+use axum::response::Response;
 use serde::Serialize;
 use stanchion_kernel::Timestamp;
 use stanchion_stock::StockRow;
 use utoipa::ToSchema;
 
 use crate::app::App;
-use crate::conditional::{ETag, Tags};
+use crate::conditional::{Tags, version, versioned};
 use crate::problem::{Problem, ProblemKind};
 
 /// A version that no row can have.
@@ -54,16 +53,7 @@ impl StockView {
 
     /// The response with its entity tag.
     pub(super) fn answer(self, app: &App) -> Response {
-        let tag = ETag::new(format_args!(
-            "{:x}.{:x}",
-            app.store.incarnation(),
-            self.version
-        ));
-        let mut response = Json(self).into_response();
-        let headers = response.headers_mut();
-        headers.insert(ETAG, tag.header());
-        headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-        response
+        versioned(app, Some(self.version), &self)
     }
 }
 
@@ -99,11 +89,4 @@ pub(super) fn demanded_version(app: &App, headers: &HeaderMap) -> Result<Option<
         _ => Err(Problem::new(ProblemKind::BadRequest)
             .detail("`If-Match` may name only one version of the stock")),
     }
-}
-
-fn version(app: &App, opaque: &str) -> Option<i64> {
-    let (incarnation, version) = opaque.split_once('.')?;
-    let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
-    let version = i64::from_str_radix(version, 16).ok()?;
-    (incarnation == app.store.incarnation()).then_some(version)
 }
