@@ -139,6 +139,11 @@ impl Pictures {
         Ok(checked?)
     }
 
+    /// Shows copies of the database that the owner of the object store is alive, forever. See [`Objects::heartbeat`].
+    pub async fn heartbeat(&self) {
+        self.objects.heartbeat().await;
+    }
+
     /// Reads a rendition by its name. Originals are private, because their metadata can contain a location.
     ///
     /// # Errors

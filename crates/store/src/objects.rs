@@ -46,6 +46,7 @@ use crate::{Store, StoreError, Tx, observe};
 pub use error::ObjectsError;
 pub(crate) use error::is_full_disk;
 pub use key::{NotAKey, ObjectKey};
+pub use owner::IfAlive;
 
 /// Size of the parts of an upload. S3 does not accept smaller ones.
 const PART_BYTES: usize = 5 << 20;

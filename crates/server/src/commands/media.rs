@@ -1,6 +1,7 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use stanchion_store::objects::IfAlive;
 
 use super::{Session, print};
 use crate::wiring::{database, pictures};
@@ -17,18 +18,28 @@ pub(crate) struct Arguments {
 enum Action {
     /// Let this database delete the unused pictures of `media.store`
     ///
-    /// One database owns the store. Copies of it use the pictures, but delete none. Run this command after a restore or a move of
-    /// the database, when no server uses the previous one any more. Each `ETag` becomes invalid.
+    /// One database owns the store. Copies of it use the pictures, but delete none. Run this command only if this database has
+    /// replaced the owner for good, never on a test copy. It refuses if a server or worker of the owner ran in the last two minutes.
+    /// Each `ETag` becomes invalid.
     #[command(after_help = "Example: stanchion media adopt --config stanchion.toml")]
-    Adopt,
+    Adopt {
+        /// Take the store even if its owner seems alive. An owner that is still in use then loses images
+        #[arg(long)]
+        force: bool,
+    },
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let Action::Adopt = arguments.action;
+    let Action::Adopt { force } = arguments.action;
+    let if_alive = match force {
+        true => IfAlive::Force,
+        false => IfAlive::Refuse,
+    };
     let store = database::open(session).await?;
+    let objects = pictures::objects(session, &store)?;
+    let previous = objects.take_ownership(if_alive).await?;
     // A copy of the SQLite file has the incarnation of the original. Its new versions must not match tags of the original.
     store.renew_incarnation().await?;
-    let previous = pictures::objects(session, &store)?.take_ownership().await?;
     let url = &session.config.media.store;
     print(match previous {
         Some(previous) => {

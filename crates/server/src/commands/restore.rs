@@ -2,7 +2,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use stanchion_store::archive::{Archive, Target};
-use stanchion_store::objects::ObjectsError;
+use stanchion_store::objects::{IfAlive, ObjectsError};
 
 use super::Session;
 use super::backup::Report;
@@ -55,10 +55,17 @@ async fn claim_pictures(session: &Session) -> anyhow::Result<()> {
     let store = database::open(session).await?;
     if session.config.media.collect {
         let objects = pictures::objects(session, &store)?;
-        match objects.claim().await {
-            Err(error @ ObjectsError::NotOwner { .. }) => eprintln!("note: {error}"),
+        let claimed = match objects.claim().await {
             // All pictures of the backup are missing.
-            Err(ObjectsError::OtherStore) => drop(objects.take_ownership().await?),
+            Err(ObjectsError::OtherStore) => {
+                objects.take_ownership(IfAlive::Refuse).await.map(drop)
+            }
+            claimed => claimed,
+        };
+        match claimed {
+            Err(error @ (ObjectsError::NotOwner { .. } | ObjectsError::OwnerAlive { .. })) => {
+                eprintln!("note: {error}");
+            }
             claimed => claimed?,
         }
     }

@@ -91,6 +91,9 @@ pub(crate) fn start_common(
     background.run("leftovers", pictures.clone(), |pictures| async move {
         pictures.remove_leftovers().await;
     });
+    background.run("heartbeat", pictures.clone(), |pictures| async move {
+        pictures.heartbeat().await;
+    });
     background.run("disks", disks::folders(&session.config), disks::watch);
     background.run("sample", (store.clone(), metrics.clone()), sample);
     background.run(

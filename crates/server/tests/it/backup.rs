@@ -257,7 +257,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     delete(&server, &paths[1]).await;
     eventually("the unused pictures are deleted", DEADLINE, || async {
         let files = std::fs::read_dir(folder.join(media(database)));
-        files.expect("a folder").count() == 1
+        // `OWNER` and `HEARTBEAT` remain.
+        files.expect("a folder").count() == 2
     })
     .await;
 }
@@ -400,6 +401,28 @@ async fn a_restore_repairs_damaged_images_of_the_right_size() {
     ))
     .await;
     assert!(files.each_ref().map(read) == intact, "still damaged");
+}
+
+#[tokio::test]
+async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
+    let folder = TempDir::new().expect("a directory");
+    let (folder, database) = (folder.path(), "sqlite:shop.db");
+    let server = start(folder, database).await;
+    fill(&server).await;
+    let store = folder.join(media(database));
+    for name in ["/o-"].into_iter().chain(["/r-"; 6]) {
+        std::fs::remove_file(find(&store, name)).expect("an image");
+    }
+    fail(program(folder, database, &["backup", "one"])).await;
+    let owner = || std::fs::read_to_string(store.join("OWNER")).expect("an owner");
+    let before = owner();
+    let restore = program(folder, "sqlite:new.db", &["restore", "one"]);
+    let note = fail(restore.env(
+        "STANCHION_MEDIA__STORE",
+        format!("file:{}", media(database)),
+    ))
+    .await;
+    assert_eq!(owner(), before, "{note}");
 }
 
 #[tokio::test]

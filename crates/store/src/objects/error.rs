@@ -1,5 +1,6 @@
 use std::error::Error;
 use std::io::{self, ErrorKind};
+use std::time::Duration;
 
 use crate::StoreError;
 
@@ -27,12 +28,23 @@ pub enum ObjectsError {
     Unavailable(String),
     /// Another database owns the store. This one can read and write objects, but deletes none.
     #[error(
-        "the objects belong to another database ({owner}), so that this one deletes none; if it has replaced the other one, run \
-         `stanchion media adopt`"
+        "the objects belong to another database ({owner}), so that this one deletes none; only if it has replaced the other one \
+         for good, run `stanchion media adopt`"
     )]
     NotOwner {
         /// Text that identifies the owner.
         owner: String,
+    },
+    /// The database that owns the store is still in use.
+    #[error(
+        "another database owns the object store and was alive {} s ago, so it could lose images: give this database its own \
+         `media.store`; to replace the owner, stop its servers and workers, wait two minutes and run `stanchion media adopt`, or add \
+         `--force` if you know that they have stopped",
+        age.as_secs()
+    )]
+    OwnerAlive {
+        /// Age of its last heartbeat.
+        age: Duration,
     },
     /// The store contains none of the newest objects of this database. Another server uses another store, or the objects are lost.
     #[error(

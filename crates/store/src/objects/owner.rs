@@ -2,20 +2,36 @@
 //!
 //! A copy of a database contains the same references, but does not see the references that the original adds later. If it deleted
 //! objects, the original would lose them. Therefore the store names one database, by properties that a copy does not share.
+//! The processes of that database write a heartbeat to the store, because the store is all that they share with a copy.
 
 use std::os::unix::fs::MetadataExt as _;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use object_store::{ObjectStoreExt as _, PutMode, PutOptions, PutPayload};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 
 use super::{Objects, ObjectsError, references};
 use crate::{Backend, StoreError};
 
 /// Name of the object that contains the owner. Keys of other objects have no capital letters.
 const NAME: &str = "OWNER";
+/// Name of the object with the time at which the owner was last alive, in microseconds since the Unix epoch. It is separate from
+/// [`NAME`], so that a late heartbeat cannot undo a change of the owner.
+const HEARTBEAT: &str = "HEARTBEAT";
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
+/// Age at which a heartbeat expires. It allows for failed writes and for clock skew.
+const HEARTBEAT_EXPIRY: Duration = Duration::from_mins(2);
 /// Id of the cluster and of the database. Both are new after a restore with `pg_restore`.
 const DATABASE: &str = include_str!("database_postgres.sql");
+
+/// Behavior of [`Objects::take_ownership`] if another database owns the store and is alive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IfAlive {
+    /// Change nothing.
+    Refuse,
+    /// Take the store. The previous owner can then lose objects.
+    Force,
+}
 
 impl Objects {
     /// Checks that this database is the owner of the store. A store without an owner gets this database as its owner.
@@ -47,12 +63,51 @@ impl Objects {
     /// Makes this database the owner of the store. Returns the previous owner if it was another database.
     ///
     /// # Errors
-    /// Errors of the object store and the database.
-    pub async fn take_ownership(&self) -> Result<Option<String>, ObjectsError> {
-        let (database, previous) = (self.database().await?, self.owner().await?);
-        let payload = PutPayload::from(database.clone());
-        self.objects.put(&self.at(NAME), payload).await?;
-        Ok(previous.filter(|owner| *owner != database))
+    /// [`ObjectsError::OwnerAlive`] if that database has a heartbeat of the last two minutes, or errors of the object store and the
+    /// database.
+    pub async fn take_ownership(&self, if_alive: IfAlive) -> Result<Option<String>, ObjectsError> {
+        let database = self.database().await?;
+        let previous = self.owner().await?.filter(|owner| *owner != database);
+        if previous.is_some()
+            && if_alive == IfAlive::Refuse
+            && let Some(heartbeat) = self.text(HEARTBEAT).await?
+        {
+            // A damaged heartbeat does not prove that the owner has stopped.
+            let now = self.store.clock().now();
+            let age = now.since(heartbeat.parse().map_or(now, Timestamp::from_micros));
+            if age < HEARTBEAT_EXPIRY {
+                return Err(ObjectsError::OwnerAlive { age });
+            }
+        }
+        self.objects.put(&self.at(NAME), database.into()).await?;
+        self.write_heartbeat().await?;
+        Ok(previous)
+    }
+
+    /// Writes a heartbeat every 30 seconds while this database owns the store, forever. Run it in each process that uses the objects.
+    pub async fn heartbeat(&self) {
+        let mut ticks = tokio::time::interval(HEARTBEAT_INTERVAL);
+        let mut database = None;
+        loop {
+            ticks.tick().await;
+            // The heartbeat continues during an outage of the database, which is when an operator tries a restore.
+            if let Ok(Ok(current)) = tokio::time::timeout(self.timeout, self.database()).await {
+                database = Some(current);
+            }
+            let written = match self.owner().await {
+                Ok(owner) if owner.is_some() && owner == database => self.write_heartbeat().await,
+                other => other.map(drop),
+            };
+            if let Err(error) = written {
+                tracing::warn!(%error, "cannot write the heartbeat to the object store");
+            }
+        }
+    }
+
+    async fn write_heartbeat(&self) -> Result<(), ObjectsError> {
+        let now = self.store.clock().now().as_micros().to_string();
+        self.objects.put(&self.at(HEARTBEAT), now.into()).await?;
+        Ok(())
     }
 
     /// Checks that the store contains one of the newest objects of this database, if there are any. Objects that were lost before
@@ -88,10 +143,14 @@ impl Objects {
     }
 
     async fn owner(&self) -> Result<Option<String>, ObjectsError> {
-        match self.objects.get(&self.at(NAME)).await {
+        self.text(NAME).await
+    }
+
+    async fn text(&self, name: &str) -> Result<Option<String>, ObjectsError> {
+        match self.objects.get(&self.at(name)).await {
             Ok(found) => {
-                let owner = found.bytes().await?;
-                Ok(Some(String::from_utf8_lossy(&owner).into_owned()))
+                let bytes = found.bytes().await?;
+                Ok(Some(String::from_utf8_lossy(&bytes).into_owned()))
             }
             Err(object_store::Error::NotFound { .. }) => Ok(None),
             Err(error) => Err(error.into()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::objects::{Collected, ObjectKey, Objects, ObjectsError, Wanted};
+use stanchion_store::objects::{Collected, IfAlive, ObjectKey, Objects, ObjectsError, Wanted};
 use stanchion_store::{Store, StoreError};
 use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, eventually};
 use tokio::task::JoinHandle;
@@ -300,8 +300,9 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
     }
     assert!(read(&original, &key, Wanted::All).await.is_ok());
 
-    assert!(copied.take_ownership().await.unwrap().is_some());
-    assert_eq!(copied.take_ownership().await.unwrap(), None);
+    let take = async || copied.take_ownership(IfAlive::Refuse).await.unwrap();
+    assert!(take().await.is_some());
+    assert_eq!(take().await, None);
     assert_eq!(copied.collect(Duration::ZERO, 10).await.unwrap().deleted, 1);
     release(&store, owner).await;
     let refused = original.collect(Duration::ZERO, 10).await;
@@ -309,6 +310,39 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
         matches!(refused, Err(ObjectsError::NotOwner { .. })),
         "{refused:?}"
     );
+}
+
+#[tokio::test]
+async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
+    let (store, guard) = crate::databases::sqlite().await;
+    let (copy, _guard) = crate::databases::sqlite().await;
+    let folder = TempDir::new().unwrap();
+    let (original, copied) = (open(&store, &folder), open(&copy, &folder));
+    original.claim().await.unwrap();
+    tokio::time::pause();
+    let heartbeat = folder.path().join("HEARTBEAT");
+    let expired = Clock::system().now().saturating_sub(Duration::from_mins(2));
+    let expire = || std::fs::write(&heartbeat, expired.as_micros().to_string()).unwrap();
+    let take_after_a_minute = async || {
+        stanchion_testkit::hold("heartbeats are due", Duration::from_secs(70)).await;
+        copied.take_ownership(IfAlive::Refuse).await
+    };
+    let during_an_outage = async {
+        take_after_a_minute().await.unwrap_err();
+        std::fs::remove_file(guard.url().trim_start_matches("sqlite:")).unwrap();
+        expire();
+        take_after_a_minute().await
+    };
+    tokio::select! {
+        () = original.heartbeat() => unreachable!(),
+        taken = during_an_outage => assert!(matches!(taken, Err(ObjectsError::OwnerAlive { .. }))),
+    }
+    expire();
+    // The servers of the copy do not keep the owner alive.
+    tokio::select! {
+        () = copied.heartbeat() => unreachable!(),
+        taken = take_after_a_minute() => assert!(taken.unwrap().is_some()),
+    }
 }
 
 async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: Guard) {
@@ -336,7 +370,8 @@ async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: 
         matches!(refused, Err(ObjectsError::OtherStore)),
         "{refused:?}"
     );
-    assert!(other.take_ownership().await.unwrap().is_some());
+    let previous = other.take_ownership(IfAlive::Refuse).await;
+    assert!(previous.unwrap().is_some());
     other.claim().await.unwrap();
     other.check_content().await.unwrap();
     hold(&store, ids().next(), &key("new")).await;

@@ -248,10 +248,10 @@ impl PicturesClient {
         );
     }
 
-    /// Returns the files in the object store, without the one that contains its owner.
+    /// Returns the files in the object store, without those that describe its owner.
     pub(super) fn stored(&self) -> Vec<PathBuf> {
         let mut files = files(&self.folder.path().join("media"));
-        files.retain(|file| !file.ends_with("OWNER"));
+        files.retain(|file| !file.ends_with("OWNER") && !file.ends_with("HEARTBEAT"));
         files
     }
 

@@ -31,13 +31,15 @@ async fn a_copy_of_the_database_deletes_no_pictures_until_it_adopts_them() {
     let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
     let deleted = delete.header("if-match", "*").send().await;
     assert_eq!(deleted.expect("an answer").status(), 204);
+    let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
+    let refusal = fail(adopt()).await;
+    assert!(refusal.contains("--force"), "{refusal}");
     // The server deletes its own unused pictures within 1.1 s.
     hold("the copy could delete files", Duration::from_secs(3)).await;
     assert_eq!(client.stored().len(), stored);
     client.assert_served(&ready["renditions"][0]).await;
 
-    let adopt = client.with_database("sqlite:copy.db", &["media", "adopt"]);
-    let printed = succeed(adopt).await;
+    let printed = succeed(adopt().arg("--force")).await;
     assert!(printed.contains("the previous owner was"), "{printed}");
     eventually("the files are deleted", DEADLINE, || async {
         client.stored().is_empty()
