@@ -31,7 +31,7 @@ fn python(database: &str, mode: &str, delta: i64) -> Program {
 
 fn java(database: &str, mode: &str, delta: i64) -> Program {
     let jar = std::env::var("STANCHION_JDBC_JAR")
-        .expect("`cargo xtask test -p stanchion` installs the driver");
+        .expect("`cargo xtask test --all -p stanchion` installs the driver");
     let (_, rest) = database.split_once("://").expect("a URL");
     let (user, place) = rest.split_once('@').expect("a user");
     let more = if place.contains('?') { '&' } else { '?' };

@@ -17,7 +17,7 @@ fn test_rules(file: &str, rules: &str) -> (bool, String) {
         .args(["test", "rules"])
         .arg(&tests)
         .output()
-        .expect("promtool is missing; `cargo xtask test -p stanchion` installs it");
+        .expect("promtool is missing; `cargo xtask test --all -p stanchion` installs it");
     let said = [run.stdout, run.stderr].concat();
     let said = String::from_utf8_lossy(&said).into_owned();
     (run.status.success(), said)
