@@ -61,6 +61,11 @@ impl Proxy {
         self.address
     }
 
+    /// Sends new connections to another loopback port, like a changed DNS name. Open connections stay.
+    pub fn redirect(&self, port: u16) {
+        self.command(|done| Command::Redirect(([127, 0, 0, 1], port).into(), done));
+    }
+
     /// Delays all bytes in both directions. Zero ends the delay.
     pub fn delay(&self, delay: Duration) {
         self.shared.change(|faults| faults.delay = delay);
@@ -107,7 +112,7 @@ impl Proxy {
         self.shared.dropped.sum(direction)
     }
 
-    fn command(&self, command: fn(oneshot::Sender<()>) -> Command) {
+    fn command(&self, command: impl FnOnce(oneshot::Sender<()>) -> Command) {
         let (done, wait) = oneshot::channel();
         let commands = self.commands.as_ref().expect("open until dropped");
         commands

@@ -15,6 +15,7 @@ use super::faults::Shared;
 pub(super) enum Command {
     Cut(oneshot::Sender<()>),
     Listen(oneshot::Sender<()>),
+    Redirect(SocketAddr, oneshot::Sender<()>),
 }
 
 /// Runs until the sender of the commands is dropped.
@@ -33,7 +34,7 @@ pub(super) fn run(
 
 async fn serve(
     socket: std::net::TcpListener,
-    target: SocketAddr,
+    mut target: SocketAddr,
     shared: Arc<Shared>,
     mut commands: mpsc::UnboundedReceiver<Command>,
 ) {
@@ -49,6 +50,10 @@ async fn serve(
                 Some(Command::Cut(done)) => {
                     listener = None;
                     connections.shutdown().await;
+                    let _receiver_gone = done.send(());
+                }
+                Some(Command::Redirect(address, done)) => {
+                    target = address;
                     let _receiver_gone = done.send(());
                 }
                 Some(Command::Listen(done)) => {
