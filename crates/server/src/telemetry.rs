@@ -70,7 +70,7 @@ impl Telemetry {
     /// Returns an error if the log level is invalid, if spans cannot be exported, or at a second call.
     pub fn install(section: &TelemetrySection, clock: Clock) -> Result<Self, TelemetryError> {
         let filter: Targets = section.level.parse()?;
-        // It logs unknown parameters of a URL with their values, which can be secrets.
+        // It logs malformed lines of `.pgpass`, which contain passwords.
         let filter = filter.with_target("sqlx_postgres::options", LevelFilter::OFF);
         let metrics = recorder::install()?;
         let queue = LogQueue::start(section.log_queue_lines)?;

@@ -3,7 +3,8 @@ use std::time::Duration;
 /// URL and limits of a database.
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
-    /// `sqlite:PATH` or `postgres://user:password@host:port/database?sslmode=verify-full&sslrootcert=FILE`.
+    /// `sqlite:PATH` or `postgres://user:password@host:port/database?sslmode=verify-full&sslrootcert=FILE`. PostgreSQL can
+    /// have several hosts, separated by commas. An unsupported parameter is an error.
     pub url: String,
     /// SQLite: whether a missing database is created. Otherwise it is an error.
     pub create: bool,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
-use metrics::{counter, gauge, histogram};
+use metrics::{Gauge, counter, gauge, histogram};
 use stanchion_kernel::breaker::{Breaker, BreakerConfig, Event, Reason, State};
 use stanchion_kernel::{Clock, Entropy};
 
@@ -20,6 +20,11 @@ pub fn statement(name: &'static str, took: Duration, ok: bool) {
 /// Records the wait for a connection, as `stanchion_db_pool_wait_seconds`.
 pub(crate) fn pool_wait(lane: &'static str, took: Duration) {
     histogram!("stanchion_db_pool_wait_seconds", "lane" => lane).record(took.as_secs_f64());
+}
+
+/// The gauge `stanchion_db_read_only`: 1 while new connections to PostgreSQL cannot write.
+pub(crate) fn read_only() -> Gauge {
+    gauge!("stanchion_db_read_only")
 }
 
 /// State of a service that this process depends on, as `stanchion_dependency_up`. Each change is logged once.
@@ -122,8 +127,9 @@ impl Fault {
         }
     }
 
-    /// Creates the metric `stanchion_db_faults_total`, so that an alert notices its first increase.
+    /// Creates the metrics of faults, so that an alert notices their first increase.
     pub(crate) fn register() {
+        read_only().increment(0);
         for fault in Self::ALL {
             counter!("stanchion_db_faults_total", "fault" => fault.label()).increment(0);
         }

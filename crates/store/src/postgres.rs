@@ -1,24 +1,29 @@
 //! PostgreSQL connection pool.
 
 mod connection;
+mod hosts;
 mod pool;
 mod reachability;
 mod timeouts;
+mod url;
 
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::Postgres as Pg;
+use futures_util::future::join_all;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
+use sqlx::{PgPool, Postgres as Pg};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::BreakerConfig;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use hosts::Hosts;
 use reachability::Reachability;
 use timeouts::Timeouts;
 
 use crate::calls::{self, CallKind};
+use crate::error::Unreachable;
 use crate::{StoreConfig, StoreError, observe};
 
 pub use connection::Connection;
@@ -35,8 +40,6 @@ pub struct Postgres {
     acquire_timeout: Duration,
 }
 
-/// Idle time after which a connection is checked before its next use.
-const PING_AFTER: Duration = Duration::from_secs(1);
 const BEGIN_POOLED: &str = include_str!("postgres/begin_pooled.sql");
 
 impl Postgres {
@@ -45,32 +48,23 @@ impl Postgres {
     /// # Errors
     /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the server cannot be reached.
     pub async fn open(config: &StoreConfig, clock: &Clock) -> Result<Self, StoreError> {
-        let options = connect_options(config)?;
-        reachability::connect(&options).await?;
+        let mut hosts = hosts(config)?;
+        let listening = direct(config).as_ref().map(self::hosts).transpose()?;
+        hosts.select().await?;
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
         let breaker = observe::breaker("database", breaker, clock);
-        let reachability = Reachability::watch(options.clone(), breaker);
         let timeouts = Timeouts::new(config, clock);
-        let returned = timeouts.clone();
-        let connections = PgPoolOptions::new()
-            .max_connections(config.max_connections.max(2))
-            .acquire_timeout(config.acquire_timeout)
-            .test_before_acquire(false)
-            .before_acquire(|connection, meta| {
-                Box::pin(async move {
-                    if meta.idle_for > PING_AFTER {
-                        timeouts::ping(connection).await?;
-                    }
-                    Ok(true)
-                })
-            })
-            .after_release(move |connection, _| {
-                let timeouts = returned.clone();
-                Box::pin(async move { timeouts.accepts(connection).await })
-            })
-            .connect_lazy_with(options);
+        let connections = connections(config, &hosts, &timeouts);
+        let (pool, checks) = (connections.clone(), timeouts.clone());
+        let reachability = Reachability::watch(hosts, breaker, move |options| {
+            tracing::warn!(
+                host = hosts::name(&options),
+                "the database has another primary"
+            );
+            pool.set_connect_options(options);
+            checks.retire_connections();
+        });
         let pool = if config.pooler {
-            let listening = listening(config)?;
             Pool::pooled(connections, reachability, begin_pooled(config), listening)
         } else {
             Pool::direct(connections, reachability)
@@ -258,18 +252,49 @@ fn most_writes(max_connections: u32) -> usize {
     most.saturating_sub(1).max(1) as usize
 }
 
-fn connect_options(config: &StoreConfig) -> Result<PgConnectOptions, StoreError> {
-    let options: PgConnectOptions = config
-        .url
-        .parse()
-        .map_err(|error: sqlx::Error| StoreError::Config(error.to_string()))?;
-    let options = options.application_name("stanchion");
-    if config.pooler {
-        // A pooler rejects unknown settings, and the next transaction can have another server connection.
-        return Ok(options.extra_float_digits(None).statement_cache_capacity(0));
+fn connections(config: &StoreConfig, hosts: &Hosts, timeouts: &Timeouts) -> PgPool {
+    let (lent, returned) = (timeouts.clone(), timeouts.clone());
+    let needs_writable = hosts.needs_writable;
+    PgPoolOptions::new()
+        .max_connections(config.max_connections.max(2))
+        .acquire_timeout(config.acquire_timeout)
+        .test_before_acquire(false)
+        .after_connect(move |connection, _| {
+            Box::pin(async move {
+                if needs_writable && timeouts::is_read_only(connection).await? {
+                    return Err(Unreachable("the server is read-only".into()).into());
+                }
+                Ok(())
+            })
+        })
+        .before_acquire(move |connection, meta| {
+            let timeouts = lent.clone();
+            Box::pin(async move { timeouts.lends(connection, meta).await })
+        })
+        .after_release(move |connection, meta| {
+            let timeouts = returned.clone();
+            Box::pin(async move { timeouts.accepts(connection, meta.age).await })
+        })
+        .connect_lazy_with(hosts.current())
+}
+
+fn hosts(config: &StoreConfig) -> Result<Hosts, StoreError> {
+    let mut hosts = url::parse(&config.url)?;
+    for options in &mut hosts.all {
+        *options = with_settings(options.clone(), config)?;
+    }
+    Ok(hosts)
+}
+
+fn with_settings(
+    mut options: PgConnectOptions,
+    config: &StoreConfig,
+) -> Result<PgConnectOptions, StoreError> {
+    if options.get_application_name().is_none() {
+        options = options.application_name("stanchion");
     }
     let [statement, lock, idle] = server_timeouts(config);
-    Ok(options.statement_cache_capacity(256).options([
+    let settings = [
         ("statement_timeout", statement),
         ("lock_timeout", lock),
         ("idle_in_transaction_session_timeout", idle),
@@ -277,7 +302,41 @@ fn connect_options(config: &StoreConfig) -> Result<PgConnectOptions, StoreError>
         // Statements take milliseconds, so that parallel workers and JIT compilation would cost more than they save.
         ("max_parallel_workers_per_gather", "0".to_owned()),
         ("jit", "off".to_owned()),
-    ]))
+    ];
+    // PostgreSQL accepts `-c name=`, `-cname=` and `--name=`, with `-` for `_`.
+    let given = options
+        .get_options()
+        .unwrap_or_default()
+        .to_lowercase()
+        .replace('-', "_");
+    for (name, _) in &settings {
+        if [" ", "_c", "__"]
+            .iter()
+            .any(|start| given.contains(&format!("{start}{name}=")))
+        {
+            let reason = format!("Stanchion sets `{name}`: remove it from `options` or PGOPTIONS");
+            return Err(StoreError::Config(reason));
+        }
+    }
+    if config.pooler {
+        // A pooler rejects unknown settings, and the next transaction can have another server connection.
+        return Ok(options.extra_float_digits(None).statement_cache_capacity(0));
+    }
+    Ok(options.statement_cache_capacity(256).options(settings))
+}
+
+impl StoreConfig {
+    /// Connects to each host of PostgreSQL in `url` and `direct_url`, and describes whether it is encrypted and verified.
+    ///
+    /// # Errors
+    /// [`StoreError::Config`] if a URL is not a valid one of PostgreSQL.
+    pub async fn check_encryption(&self) -> Result<Vec<String>, StoreError> {
+        let mut all = hosts(self)?.all;
+        if let Some(direct) = direct(self) {
+            all.extend(hosts(&direct)?.all);
+        }
+        Ok(join_all(all.into_iter().map(hosts::encryption)).await)
+    }
 }
 
 /// Timeouts of the server for a statement, a lock and an idle transaction, in milliseconds.
@@ -307,12 +366,4 @@ pub(crate) fn direct(config: &StoreConfig) -> Option<StoreConfig> {
         direct_url: None,
         ..config.clone()
     })
-}
-
-fn listening(config: &StoreConfig) -> Result<Option<sqlx::PgPool>, StoreError> {
-    let Some(direct) = direct(config) else {
-        return Ok(None);
-    };
-    let pool = PgPoolOptions::new().max_connections(1);
-    Ok(Some(pool.connect_lazy_with(connect_options(&direct)?)))
 }

@@ -85,6 +85,10 @@ impl Connector {
     /// # Errors
     /// If an address is invalid, or `place` is a cluster.
     pub fn new(place: &Place, timeouts: Timeouts) -> Result<Self, InvalidAddress> {
+        reject_parameters(match place {
+            Place::Single(url) => std::slice::from_ref(url),
+            Place::Sentinel { urls, .. } | Place::Cluster { urls } => urls,
+        })?;
         let route = route(place)?;
         let config = AsyncConnectionConfig::new()
             .set_connection_timeout(Some(timeouts.connect))
@@ -116,6 +120,7 @@ pub fn cluster_client(
     timeouts: Timeouts,
     retries: u32,
 ) -> Result<ClusterClient, InvalidAddress> {
+    reject_parameters(urls)?;
     let client = ClusterClientBuilder::new(urls.iter().map(String::as_str))
         .connection_timeout(timeouts.connect)
         .response_timeout(timeouts.reply)
@@ -124,6 +129,15 @@ pub fn cluster_client(
         .retries(retries)
         .build();
     Ok(client?)
+}
+
+/// The client ignores parameters such as `ssl=true`, and would connect in clear text.
+fn reject_parameters(urls: &[String]) -> Result<(), InvalidAddress> {
+    if urls.iter().any(|url| url.contains(['?', '#'])) {
+        let reason = "`?` and `#` are not supported; for TLS, use `rediss://`";
+        return Err(InvalidAddress(reason.to_owned()));
+    }
+    Ok(())
 }
 
 fn route(place: &Place) -> RedisResult<Route> {

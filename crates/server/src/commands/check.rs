@@ -4,7 +4,7 @@ mod failover;
 
 use std::process::ExitCode;
 
-use anyhow::bail;
+use anyhow::{Context as _, bail};
 use stanchion_app::Redis;
 use stanchion_limiter::port::{FailoverStatus, Promise};
 use stanchion_store::{Backend, Store, StoreError};
@@ -34,6 +34,7 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         BackendWord::Gossip => print("# gossip admits up to `bound` tokens beyond the limits")?,
     }
     if let Some(redis) = cache::redis_config(&session.config.cache) {
+        Redis::new(redis.clone()).context("cannot use `cache.redis_urls`")?;
         print(shared_cache(&Redis::check(&redis).await))?;
     }
     pictures::check(session)?;
@@ -48,6 +49,11 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         }
         Err(error) => return Err(error),
     };
+    if let Backend::Postgres(_) = store.backend() {
+        for line in store.config().check_encryption().await? {
+            print(format_args!("# {line}"))?;
+        }
+    }
     let current = schema(&store, session).await?;
     print(format_args!("# {current}"))?;
     if !store.is_writable().await? {

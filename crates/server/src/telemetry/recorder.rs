@@ -85,6 +85,7 @@ fn describe() {
         "stanchion_dependency_up",
         "Whether a dependency is reachable: `database`, `redis`, `picture_store` or `issuer`"
     );
+    describe_gauge!("stanchion_db_read_only", "Whether PostgreSQL is read-only");
     describe_gauge!(
         "stanchion_build_info",
         "Always 1, with the version as label"

@@ -41,6 +41,7 @@ async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover
     succeed(on_postgres().arg("migrate")).await;
     let printed = succeed(on_postgres().args(["serve", "--check"])).await;
     assert!(printed.contains("may be LOST in a failover"), "{printed}");
+    assert!(printed.contains("is NOT encrypted"), "{printed}");
     for (value, is_read_only) in [("on", true), ("off", false)] {
         let name = database.name();
         let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");

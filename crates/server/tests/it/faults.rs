@@ -203,6 +203,24 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     server.stop().await;
 }
 
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_gauge_shows_that_postgres_is_read_only() {
+    let folder = TempDir::new().expect("a folder");
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let program = serve(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let server = Server::start(program.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
+    for (value, gauge) in [("on", 1), ("off", 0)] {
+        let name = database.name();
+        let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
+        postgres.psql(&set).await;
+        let is_shown = || async { metric(&server, "stanchion_db_read_only").await as u8 == gauge };
+        eventually("the gauge follows", DEADLINE, is_shown).await;
+    }
+    server.stop().await;
+}
+
 /// Waits for the gauges of the queues, which appear with the first count of jobs.
 async fn wait_for_counted_jobs(server: &Server) {
     let job = serde_json::json!({"queue": "mail", "kind": "greet"});

@@ -34,9 +34,9 @@ pub(crate) fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsErro
     }
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-    if bucket.is_empty() {
+    if bucket.is_empty() || rest.contains('?') {
         return Err(invalid(
-            "the URL must be `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`",
+            "the URL must be `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, without parameters",
         ));
     }
     let store = match scheme {

@@ -4,14 +4,16 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use sqlx::pool::PoolConnection;
-use sqlx::postgres::{PgListener, PgQueryResult, PgRow, PgStatement, PgTypeInfo};
+use sqlx::postgres::{PgListener, PgPoolOptions, PgQueryResult, PgRow, PgStatement, PgTypeInfo};
 use sqlx::{
     AssertSqlSafe, Either, Error, Execute, Executor, PgPool, Postgres as Pg, SqlStr, Transaction,
 };
 
 use super::connection::{Connection, Inner};
+use super::hosts::Hosts;
 use super::reachability::Reachability;
 use crate::calls::{self, CallKind};
+use crate::error::Unreachable;
 
 /// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.
 #[derive(Clone, Debug)]
@@ -20,14 +22,14 @@ pub struct Pool {
     reachability: Reachability,
     /// Behind a pooler: the statements that begin a transaction.
     begin: Option<Arc<str>>,
-    /// Connections for notifications; `None` if only the pooler is known.
-    listening: Option<PgPool>,
+    /// Behind a pooler: the hosts for notifications; `None` if only the pooler is known.
+    listening: Option<Arc<Hosts>>,
 }
 
 impl Pool {
     pub(super) fn direct(connections: PgPool, reachability: Reachability) -> Self {
         Self {
-            listening: Some(connections.clone()),
+            listening: None,
             connections,
             reachability,
             begin: None,
@@ -39,13 +41,13 @@ impl Pool {
         connections: PgPool,
         reachability: Reachability,
         begin: String,
-        listening: Option<PgPool>,
+        listening: Option<Hosts>,
     ) -> Self {
         Self {
             connections,
             reachability,
             begin: Some(begin.into()),
-            listening,
+            listening: listening.map(Arc::new),
         }
     }
 
@@ -97,10 +99,16 @@ impl Pool {
 
     /// Takes a connection for notifications; `None` if there can be none behind a pooler.
     pub(crate) async fn listener(&self) -> Result<Option<PgListener>, Error> {
-        let Some(connections) = &self.listening else {
-            return Ok(None);
+        let connections = match self.listening.as_deref().cloned() {
+            None if self.begin.is_some() => return Ok(None),
+            None => self.connections.clone(),
+            Some(mut hosts) => {
+                let selected = hosts.select().await;
+                selected.map_err(|error| Unreachable(error.to_string().into()))?;
+                PgPoolOptions::new().connect_lazy_with(hosts.current())
+            }
         };
-        let listener = PgListener::connect_with(connections);
+        let listener = PgListener::connect_with(&connections);
         self.reachability.or_unreachable(listener).await.map(Some)
     }
 }

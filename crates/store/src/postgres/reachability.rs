@@ -3,22 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::postgres::{PgConnectOptions, PgConnection};
-use sqlx::{Connection as _, Executor as _};
+use sqlx::postgres::PgConnectOptions;
 use stanchion_kernel::breaker::Breaker;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
-use super::timeouts;
+use super::hosts::{Hosts, Selected};
 use crate::StoreError;
 use crate::error::Unreachable;
-use crate::observe::Dependency;
+use crate::observe::{self, Dependency};
 
-const PING: &str = include_str!("../ping.sql");
 /// Interval of the checks.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Timeout of the first connection and of each check. It is long, because a busy server is slow to accept connections and must not count as unreachable.
-const TIMEOUT: Duration = Duration::from_secs(5);
 /// Shortest pause between two checks. A busy pool requests checks continuously, and each one opens a connection.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Time in which a caller can get a free connection of an unreachable server. Afterwards it requests a check.
@@ -40,12 +36,16 @@ pub(super) struct Reachability {
 }
 
 impl Reachability {
-    /// Starts regular checks of a reachable server. Each check makes a new connection.
-    pub(super) fn watch(options: PgConnectOptions, breaker: Breaker) -> Self {
+    /// Starts regular checks of a reachable server. Each check makes a new connection. `moved` gets each new primary.
+    pub(super) fn watch(
+        hosts: Hosts,
+        breaker: Breaker,
+        moved: impl Fn(PgConnectOptions) + Send + 'static,
+    ) -> Self {
         let (sender, reason) = watch::channel(None);
         let wanted = Arc::new(Notify::new());
         let mut task = JoinSet::new();
-        task.spawn(check(options, sender, Arc::clone(&wanted)));
+        task.spawn(check(hosts, moved, sender, Arc::clone(&wanted)));
         Self {
             reason,
             wanted,
@@ -101,14 +101,21 @@ impl Reachability {
     }
 }
 
-async fn check(options: PgConnectOptions, reason: watch::Sender<Reason>, wanted: Arc<Notify>) {
+async fn check(
+    mut hosts: Hosts,
+    moved: impl Fn(PgConnectOptions),
+    reason: watch::Sender<Reason>,
+    wanted: Arc<Notify>,
+) {
     DATABASE.record(Ok(()));
-    let mut was_accepted = true;
+    let (mut was_accepted, mut is_read_only) = (true, false);
     loop {
         tokio::time::sleep(PAUSE).await;
-        let _wanted_or_timeout = tokio::time::timeout(INTERVAL, wanted.notified()).await;
+        if !is_read_only {
+            let _wanted_or_timeout = tokio::time::timeout(INTERVAL, wanted.notified()).await;
+        }
         let connected = loop {
-            match connect(&options).await {
+            match hosts.select().await {
                 Err(StoreError::Unavailable(error)) => {
                     DATABASE.record(Err(&error));
                     reason.send_replace(Some(error.into()));
@@ -117,6 +124,13 @@ async fn check(options: PgConnectOptions, reason: watch::Sender<Reason>, wanted:
                 connected => break connected,
             }
         };
+        if let Ok(selected) = connected {
+            is_read_only = selected == Selected::ReadOnly;
+            observe::read_only().set(u8::from(is_read_only));
+            if selected == Selected::Moved {
+                moved(hosts.current());
+            }
+        }
         // At the connection limit of the server, callers wait for the open connections.
         if let (true, Err(error)) = (was_accepted, &connected) {
             tracing::warn!(%error, "the database rejects new connections");
@@ -125,31 +139,4 @@ async fn check(options: PgConnectOptions, reason: watch::Sender<Reason>, wanted:
         DATABASE.record(Ok(()));
         reason.send_replace(None);
     }
-}
-
-/// Makes a new connection and runs a statement.
-///
-/// # Errors
-/// [`StoreError::Unavailable`] if the server is unreachable, or another error if it rejects the connection.
-pub(super) async fn connect(options: &PgConnectOptions) -> Result<(), StoreError> {
-    let connect = async {
-        let connect = PgConnection::connect_with(options);
-        let mut connection = tokio::time::timeout(TIMEOUT, connect)
-            .await
-            .unwrap_or_else(|_| Err(timeouts::timed_out()))?;
-        // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
-        let ping = tokio::time::timeout(TIMEOUT, connection.execute(PING)).await;
-        ping.map_or(Ok(()), |response| response.map(drop))?;
-        connection.close().await
-    };
-    let reason = match connect.await.map_err(StoreError::from) {
-        Err(StoreError::Unavailable(reason)) => reason,
-        connected_or_rejected => return connected_or_rejected,
-    };
-    let server = match options.get_socket() {
-        Some(socket) => socket.display().to_string(),
-        None => format!("{}:{}", options.get_host(), options.get_port()),
-    };
-    let failed = format!("cannot connect to {server}: {reason}");
-    Err(StoreError::Unavailable(failed))
 }

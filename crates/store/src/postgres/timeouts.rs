@@ -1,20 +1,27 @@
 //! Timeouts for a server that disappears without closing its connections. TCP alone would wait for about 15 minutes.
+//!
+//! The same checks replace read-only connections, which would stay on the former primary after a switchover.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use sqlx::Connection as _;
+use sqlx::pool::PoolConnectionMetadata;
 use sqlx::postgres::PgConnection;
+use sqlx::{Executor as _, Row as _};
 use stanchion_kernel::Clock;
 
 use crate::StoreConfig;
 
 /// Timeout for the check of a connection.
 const PING: Duration = Duration::from_secs(1);
+/// Idle time after which a connection is checked before its next use.
+const PING_AFTER: Duration = Duration::from_secs(1);
+/// Lifetime of a read-only connection. A command that reads a standby must not reconnect for each statement.
+const READ_ONLY_LIFETIME: Duration = Duration::from_secs(1);
 /// Additional time for the network.
 const NETWORK: Duration = Duration::from_secs(1);
-/// Time after an aborted statement during which connections are checked before they return to the pool.
+/// Time after an aborted statement or a read-only connection during which connections are checked before they return to the pool.
 const CHECK_PERIOD: Duration = Duration::from_mins(1);
 
 /// Timeout for statements, and the end of the period in which connections are checked.
@@ -23,6 +30,10 @@ pub(super) struct Timeouts {
     clock: Clock,
     limit: Duration,
     check_until: Arc<AtomicU64>,
+    /// Last second in which a connection was checked as a sample.
+    sampled: Arc<AtomicU64>,
+    /// Time of the last change of the host.
+    moved_at: Arc<AtomicU64>,
 }
 
 impl Timeouts {
@@ -32,6 +43,8 @@ impl Timeouts {
             clock: clock.clone(),
             limit: config.statement_timeout + config.acquire_timeout + NETWORK,
             check_until: Arc::default(),
+            sampled: Arc::default(),
+            moved_at: Arc::default(),
         }
     }
 
@@ -56,19 +69,64 @@ impl Timeouts {
         }
     }
 
-    /// Whether a connection can return to the pool.
-    pub(super) async fn accepts(&self, connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
-        if micros(self.clock.monotonic()) > self.check_until.load(Ordering::Relaxed) {
+    /// Ends the use of all open connections, because another host has become the primary.
+    pub(super) fn retire_connections(&self) {
+        self.moved_at
+            .store(micros(self.clock.monotonic()), Ordering::Relaxed);
+    }
+
+    /// Whether a free connection can be used.
+    pub(super) async fn lends(
+        &self,
+        connection: &mut PgConnection,
+        meta: PoolConnectionMetadata,
+    ) -> Result<bool, sqlx::Error> {
+        let opened_at = micros(self.clock.monotonic().saturating_sub(meta.age));
+        Ok(opened_at >= self.moved_at.load(Ordering::Relaxed)
+            && (meta.idle_for <= PING_AFTER || self.check(connection, meta.age).await?))
+    }
+
+    /// Whether a connection can return to the pool. One in each second is checked, because those of a busy pool are never idle.
+    pub(super) async fn accepts(
+        &self,
+        connection: &mut PgConnection,
+        age: Duration,
+    ) -> Result<bool, sqlx::Error> {
+        let now = self.clock.monotonic();
+        let is_sample = self.sampled.swap(now.as_secs(), Ordering::Relaxed) != now.as_secs();
+        if !is_sample && micros(now) > self.check_until.load(Ordering::Relaxed) {
             return Ok(true);
         }
-        ping(connection).await.map(|()| true)
+        self.check(connection, age).await
+    }
+
+    /// Checks that the server answers, and returns whether the connection is kept.
+    async fn check(
+        &self,
+        connection: &mut PgConnection,
+        age: Duration,
+    ) -> Result<bool, sqlx::Error> {
+        let response = tokio::time::timeout(PING, is_read_only(connection)).await;
+        let is_read_only = response.map_err(|_| timed_out())??;
+        if is_read_only {
+            self.start_check_period();
+        }
+        Ok(!is_read_only || age < READ_ONLY_LIFETIME)
+    }
+
+    fn start_check_period(&self) {
+        let until = self.clock.monotonic() + CHECK_PERIOD;
+        self.check_until.store(micros(until), Ordering::Relaxed);
     }
 }
 
-/// Checks that the server answers.
-pub(super) async fn ping(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
-    let ping = tokio::time::timeout(PING, connection.ping());
-    ping.await.unwrap_or_else(|_| Err(timed_out()))
+/// Whether the server is a standby, or the session is read-only for another reason.
+pub(super) async fn is_read_only(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
+    // A statement without arguments is a single message, so that it needs no transaction behind a pooler.
+    connection
+        .fetch_one(include_str!("is_read_only.sql"))
+        .await?
+        .try_get(0)
 }
 
 /// Error of a timeout.
@@ -81,8 +139,7 @@ struct Unanswered<'a>(Option<&'a Timeouts>);
 impl Drop for Unanswered<'_> {
     fn drop(&mut self) {
         if let Some(timeouts) = self.0 {
-            let until = timeouts.clock.monotonic() + CHECK_PERIOD;
-            timeouts.check_until.store(micros(until), Ordering::Relaxed);
+            timeouts.start_check_period();
         }
     }
 }

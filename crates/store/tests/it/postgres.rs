@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind};
+use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind, redis};
 use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
 
 use crate::databases::{Guard, open, postgres};
@@ -97,22 +97,56 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
         ..PostgresOptions::default()
     })
     .await;
-    let url = |mode: &str| {
-        format!(
-            "{}?sslmode={mode}&sslrootcert={}",
-            server.url(),
-            server.authority().display()
-        )
-    };
-    let store = open(StoreConfig::new(url("verify-full"))).await;
-    store.ping().await.unwrap();
-    let elsewhere = server.url().replace("127.0.0.1", "localhost.localdomain");
-    let config = StoreConfig::new(format!("{elsewhere}?sslmode=verify-full"));
-    assert!(
-        Store::open(config, Clock::system(), Entropy::system())
-            .await
-            .is_err()
-    );
+    let (address, authority) = (format!("127.0.0.1:{}", server.port()), server.authority());
+    let config = |query: &str| StoreConfig::new(format!("postgres://postgres@{address}?{query}"));
+    let verified = format!("sslmode=verify-full&sslrootcert={}", authority.display());
+    open(config(&verified)).await.ping().await.unwrap();
+    let other_name = format!("{verified}&host=db.example&hostaddr=127.0.0.1");
+    for (query, state) in [
+        (&*verified, "is encrypted and verified"),
+        ("sslmode=require", "is encrypted, but NOT verified"),
+        ("", "is encrypted, but NOT verified"),
+        ("sslmode=verify-full", "UnknownIssuer"),
+        (&other_name, "not valid for name"),
+    ] {
+        let lines = config(query).check_encryption().await.unwrap();
+        assert!(lines[0].contains(state), "{query}: {lines:?}");
+    }
+}
+
+#[tokio::test]
+async fn url_parameters_that_would_be_ignored_are_rejected() {
+    for (url, named) in [
+        ("postgres://h/d?ssl=true", "`ssl`"),
+        ("postgres://h/d?ssl_mode=verify-full", "`ssl_mode`"),
+        (
+            "postgres://h/d#?channel_binding=require",
+            "`channel_binding`",
+        ),
+        ("postgres://h/d?sslmode=allow", "`sslmode`"),
+        ("postgres://h/d?sslmode=verify-ca", "verify-full"),
+        (
+            "postgres://h/d?sslmode=require&sslrootcert=a",
+            "verify-full",
+        ),
+        ("postgres://h/d?target_session_attrs=standby", "read-write"),
+        (
+            "postgres://h/d?options=--Lock-Timeout%3D0",
+            "`lock_timeout`",
+        ),
+        ("postgres://a,b,c/d?port=1,2", "`port`"),
+        ("postgres://u:1?secret=@h/d", "`***`"),
+        ("sqlite:/dev/null/shop.db?mode=ro", "parameters"),
+    ] {
+        let opened = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await;
+        let is_named = matches!(&opened, Err(StoreError::Config(text)) if text.contains(named));
+        assert!(is_named, "{url}: {opened:?}");
+    }
+    let url = "redis://h?ssl=true".to_owned();
+    let (connect, reply) = (Duration::ZERO, Duration::ZERO);
+    let timeouts = redis::Timeouts { connect, reply };
+    assert!(redis::Connector::new(&redis::Place::Single(url.clone()), timeouts).is_err());
+    assert!(redis::cluster_client(&[url], timeouts, 0).is_err());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
 use stanchion_store::{MIGRATIONS, Migrations, Store, StoreConfig};
-use stanchion_testkit::{Postgres, PostgresOptions, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, Proxy, eventually};
 
 use crate::databases::{Guard, open, postgres_alone};
 use crate::feed::{append, change, commit, delivered, expected, without_retention};
@@ -38,6 +38,14 @@ fn server(guard: &Guard) -> &Postgres {
         Guard::Server(server) => server,
         _ => panic!("a server"),
     }
+}
+
+/// Stops a server, so that it starts again as a standby.
+async fn demote(server: &Postgres) {
+    let signal = server.folder().join("data/standby.signal");
+    let signal = format!("COPY (SELECT) TO '{}'", signal.display());
+    server.psql(&signal).await;
+    server.stop().await;
 }
 
 async fn ready(url: &str) -> Store {
@@ -192,10 +200,7 @@ async fn the_feed_is_not_read_from_a_standby_and_a_promotion_is_detected() {
     let (store, guard) = postgres_alone().await;
     let server = server(&guard);
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    let signal = server.folder().join("data/standby.signal");
-    let signal = format!("COPY (SELECT) TO '{}'", signal.display());
-    server.psql(&signal).await;
-    server.stop().await;
+    demote(server).await;
     server.start_again().await;
     reconnected(&store).await;
     let rejected = tail.poll().await.unwrap_err();
@@ -220,4 +225,47 @@ async fn the_start_of_another_server_keeps_the_history_of_postgres() {
     assert_eq!(delivered(&mut tail).await, expected(&[("new", 1)]));
     assert_eq!(store.incarnation(), incarnation);
     assert_eq!(other.incarnation(), incarnation);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn writes_follow_a_switchover_with_one_address_and_with_several_hosts() {
+    let start = || Postgres::start(PostgresOptions::default());
+    let (old, new) = tokio::join!(start(), start());
+    let proxy = Proxy::start(("127.0.0.1", old.port()));
+    let url = |hosts| format!("postgres://postgres@{hosts}/postgres");
+    let both = url(format!("127.0.0.1:{},127.0.0.1:{}", old.port(), new.port()));
+    let stores = [
+        ready(&url(proxy.addr().to_string())).await,
+        ready(&both).await,
+        ready(&format!("{both}?target_session_attrs=read-write")).await,
+    ];
+    tokio::join!(demote(&old), new.stop());
+    // The second server becomes a standby with all data of the first one.
+    let copy = r#"mv data own && cp -a "$0/data" . && cp own/postgresql.conf data"#;
+    let mut shell = Command::new("sh");
+    shell.args(["-c", copy]).arg(old.folder());
+    assert!(shell.current_dir(new.folder()).status().unwrap().success());
+    tokio::join!(old.start_again(), new.start_again());
+    reconnected(&stores[0]).await;
+    reconnected(&stores[1]).await;
+    let limit = Duration::from_secs(20);
+    eventually("`read-write` rejects both standbys", limit, || async {
+        let error = stores[2].ping().await.unwrap_err().to_string();
+        error.matches("is read-only").count() == 2
+    })
+    .await;
+
+    new.psql("SELECT pg_promote()").await;
+    proxy.redirect(new.port());
+    for store in &stores {
+        eventually("all connections can write", limit, || async {
+            let writes = join_all((0..12).map(|_| store.check_writable())).await;
+            writes.iter().all(Result::is_ok)
+        })
+        .await;
+    }
+    let listeners = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'";
+    let listen = || async { new.psql(listeners).await == "3" };
+    eventually("all stores listen to the new primary", limit, listen).await;
 }

@@ -1,0 +1,100 @@
+//! The hosts of a URL, and the search for the primary among them.
+
+use std::time::Duration;
+
+use sqlx::Connection as _;
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
+
+use super::timeouts;
+use crate::StoreError;
+
+/// Timeout of the first connection and of each check. It is long, because a busy server is slow to accept connections and must not count as unreachable.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The hosts of a URL.
+#[derive(Clone, Debug)]
+pub(super) struct Hosts {
+    /// At least one host. New connections use the first one.
+    pub(super) all: Vec<PgConnectOptions>,
+    /// Whether a read-only host counts as unreachable.
+    pub(super) needs_writable: bool,
+}
+
+/// Result of [`Hosts::select`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Selected {
+    Unchanged,
+    /// No host is writable, and the current one can be read.
+    ReadOnly,
+    Moved,
+}
+
+impl Hosts {
+    pub(super) fn current(&self) -> PgConnectOptions {
+        self.all[0].clone()
+    }
+
+    /// Makes the first writable host the current one. It never moves to a standby, which may lack acknowledged writes.
+    ///
+    /// # Errors
+    /// [`StoreError::Unavailable`] with the state of each host, or another error if the current one rejects the connection.
+    pub(super) async fn select(&mut self) -> Result<Selected, StoreError> {
+        let (mut current, mut reasons) = (None, Vec::new());
+        for (index, options) in self.all.iter().enumerate() {
+            let (server, is_read_only) = (name(options), probe(options).await);
+            match &is_read_only {
+                Ok(Some(false)) if index == 0 => return Ok(Selected::Unchanged),
+                Ok(Some(false)) => {
+                    self.all.rotate_left(index);
+                    return Ok(Selected::Moved);
+                }
+                Ok(Some(true)) => reasons.push(format!("{server} is read-only")),
+                Ok(None) => reasons.push(format!("{server} does not respond")),
+                Err(StoreError::Unavailable(reason)) => {
+                    reasons.push(format!("cannot connect to {server}: {reason}"));
+                }
+                Err(error) => reasons.push(format!("{server}: {error}")),
+            }
+            current.get_or_insert(is_read_only);
+        }
+        match current {
+            Some(Ok(None)) => Ok(Selected::Unchanged),
+            Some(Ok(Some(true))) if !self.needs_writable => Ok(Selected::ReadOnly),
+            Some(Err(error)) if !matches!(error, StoreError::Unavailable(_)) => Err(error),
+            _ => Err(StoreError::Unavailable(reasons.join("; "))),
+        }
+    }
+}
+
+/// Describes the protection of a new connection. `pg_stat_ssl` cannot tell, because it shows the connection of a pooler.
+pub(super) async fn encryption(options: PgConnectOptions) -> String {
+    let (server, mode) = (name(&options), options.get_ssl_mode());
+    let state = match (probe(&options).await, mode) {
+        (Err(error), _) => &format!("fails: {error}"),
+        (_, PgSslMode::VerifyFull) => "is encrypted and verified",
+        (_, PgSslMode::Require) => "is encrypted, but NOT verified",
+        (_, PgSslMode::Prefer) if probe(&options.ssl_mode(PgSslMode::Require)).await.is_ok() => {
+            "is encrypted, but NOT verified, and can fall back to clear text"
+        }
+        _ => "is NOT encrypted and NOT verified",
+    };
+    format!("the connection to {server} {state}")
+}
+
+/// Makes a new connection and returns whether it is read-only; `None` if the statement gets no response in time.
+async fn probe(options: &PgConnectOptions) -> Result<Option<bool>, StoreError> {
+    let connect = tokio::time::timeout(TIMEOUT, PgConnection::connect_with(options));
+    let mut connection = connect.await.map_err(|_| timeouts::timed_out())??;
+    // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
+    let response = tokio::time::timeout(TIMEOUT, timeouts::is_read_only(&mut connection)).await;
+    let is_read_only = response.ok().transpose()?;
+    connection.close().await?;
+    Ok(is_read_only)
+}
+
+pub(super) fn name(options: &PgConnectOptions) -> String {
+    match options.get_socket() {
+        Some(socket) => socket.display().to_string(),
+        None => format!("{}:{}", options.get_host(), options.get_port()),
+    }
+}

@@ -1,0 +1,126 @@
+//! Database URLs with the meaning of libpq. `sqlx` alone accepts one host, and ignores unknown parameters.
+
+use std::collections::BTreeMap;
+
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
+
+use super::hosts::Hosts;
+use crate::StoreError;
+
+const SUPPORTED: &str = "application_name, dbname, host, hostaddr, options, password, port, \
+    sslcert, sslkey, sslmode, sslrootcert, target_session_attrs, user";
+
+/// Names with their values, which are still percent-encoded.
+type Parameters = BTreeMap<String, String>;
+
+/// Parses a URL. Errors contain no values, because those can be secrets.
+pub(super) fn parse(url: &str) -> Result<Hosts, StoreError> {
+    let mut parameters = parameters(url)?;
+    let mut take = |name| parameters.remove(name).unwrap_or_default();
+    let (hosts, ports) = (take("host"), take("port"));
+    let needs_writable = match &*take("target_session_attrs") {
+        "" => false,
+        "read-write" => true,
+        _ => return Err(invalid("`target_session_attrs` must be read-write")),
+    };
+    let count = hosts.split(',').count();
+    if ![1, count].contains(&ports.split(',').count()) {
+        return Err(invalid("`port` needs one value, or one for each host"));
+    }
+    if count > 1 && parameters.contains_key("hostaddr") {
+        return Err(invalid("`hostaddr` needs a single host"));
+    }
+    let addresses = hosts.split(',').zip(ports.split(',').cycle());
+    let all = addresses.map(|(host, port)| {
+        parameters.insert("host".to_owned(), host.to_owned());
+        parameters.insert("port".to_owned(), port.to_owned());
+        options(&parameters)
+    });
+    Ok(Hosts {
+        all: all.collect::<Result<_, _>>()?,
+        needs_writable,
+    })
+}
+
+/// Converts all parts of a URL to parameters. As in libpq, the last value of a name applies.
+fn parameters(url: &str) -> Result<Parameters, StoreError> {
+    let (_scheme, rest) = url
+        .split_once("://")
+        .ok_or_else(|| invalid("`://` is missing"))?;
+    let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+    let (authority, dbname) = rest.split_once('/').unwrap_or((rest, ""));
+    let (login, addresses) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (user, password) = login.split_once(':').unwrap_or((login, ""));
+    let addresses = addresses.split(',').map(|address| {
+        // An IPv6 address is in brackets.
+        let split = address.rsplit_once(':').filter(|_| !address.ends_with(']'));
+        let (host, port) = split.unwrap_or((address, ""));
+        (host.trim_matches(['[', ']']), port)
+    });
+    let (hosts, ports): (Vec<_>, Vec<_>) = addresses.unzip();
+    let (hosts, ports) = (hosts.join(","), ports.join(","));
+    let mut pairs = vec![("host", &*hosts), ("port", &ports), ("dbname", dbname)];
+    pairs.extend([("user", user), ("password", password)]);
+    // `sqlx` would ignore an invalid mode in the environment.
+    let mode = std::env::var("PGSSLMODE").ok();
+    pairs.extend(mode.as_deref().map(|mode| ("sslmode", mode)));
+    for pair in query.split_terminator('&') {
+        let (name, value) = pair
+            .split_once('=')
+            .ok_or_else(|| invalid("a parameter has no `=`"))?;
+        if !SUPPORTED.split(", ").any(|supported| supported == name) {
+            // The `?` may belong to a password.
+            let name = if query.contains('@') { "***" } else { name };
+            return Err(invalid(&format!(
+                "`{name}` is not one of the parameters {SUPPORTED}"
+            )));
+        }
+        pairs.push((name, value));
+    }
+    let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+    Ok(pairs.into_iter().map(owned).collect())
+}
+
+/// Returns the options for one host, unless `sqlx` would protect the connection less than libpq.
+fn options(parameters: &Parameters) -> Result<PgConnectOptions, StoreError> {
+    let mut url = "postgres:///?".to_owned();
+    for (name, value) in parameters {
+        // An empty value selects the default, but an empty mode is an error.
+        if !value.is_empty() || name == "sslmode" {
+            let value = value
+                .replace('+', "%2B")
+                .replace('#', "%23")
+                .replace('&', "%26");
+            url.extend([name, "=", &value, "&"]);
+        }
+    }
+    let options: PgConnectOptions = url.parse().map_err(|error| invalid(&format!("{error}")))?;
+    let has_root =
+        parameters.contains_key("sslrootcert") || std::env::var_os("PGSSLROOTCERT").is_some();
+    match options.get_ssl_mode() {
+        // `sqlx` never encrypts with `allow`. It always trusts the public authorities, so that `verify-ca` accepts any website.
+        PgSslMode::Allow | PgSslMode::VerifyCa => Err(invalid(
+            "`sslmode` must be disable, prefer, require or verify-full",
+        )),
+        PgSslMode::Prefer | PgSslMode::Require if has_root => Err(invalid(
+            "`sslrootcert` and PGSSLROOTCERT need `sslmode=verify-full`",
+        )),
+        _ => Ok(options),
+    }
+}
+
+fn invalid(reason: &str) -> StoreError {
+    StoreError::Config(format!("invalid URL: {reason}"))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn lists_and_special_characters_are_read_as_in_libpq() {
+        let hosts = super::parse("postgres://a+b&c%40@[::1],h:7,%2Frun/d#?port=1,2,3").unwrap();
+        let names: Vec<_> = hosts.all.iter().map(super::super::hosts::name).collect();
+        assert_eq!(names, ["::1:1", "h:2", "/run"]);
+        assert_eq!(hosts.current().get_username(), "a+b&c@");
+        assert_eq!(hosts.current().get_database(), Some("d#"));
+    }
+}
