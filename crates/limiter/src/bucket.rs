@@ -98,6 +98,13 @@ impl Shape {
         Some(Self { burst, ..self })
     }
 
+    /// One of `by` equal shares; `None` when it is out of bounds. The first shares have the remainder of the burst.
+    pub(crate) fn divided(self, by: u64, which: u64) -> Option<Self> {
+        let period = Duration::from_micros(self.units_per_token.checked_mul(by)?);
+        let burst = self.burst / by + u64::from(which < self.burst % by);
+        Self::new(Rate::new(self.units_per_micro, period), burst).ok()
+    }
+
     /// Units per token.
     #[must_use]
     pub fn units_per_token(self) -> u64 {
@@ -199,24 +206,23 @@ impl Bucket {
     }
 
     /// Content in units, and the moment to which it belongs.
-    #[cfg(feature = "store")]
     pub(crate) fn content(self) -> (u64, u64) {
         (self.units, self.at_us)
     }
 
-    /// The same bucket for a changed limit. It keeps the whole tokens that fit beside the lent ones, or its debt. Up to `now_us` it
-    /// fills at the old rate.
+    /// The same bucket for a changed limit. It keeps the tokens that fit beside the lent ones, or its debt, with their fractions. Up
+    /// to `now_us` it fills at the old rate.
     #[must_use]
     pub fn in_shape(mut self, from: Shape, to: Shape, now_us: u64) -> Self {
         if from == to {
             return self;
         }
         self.fill(from, now_us);
-        let tokens = self.units / from.units_per_token;
-        let owed = self.debt.div_ceil(from.units_per_token);
+        let (old, new) = (from.units_per_token.into(), u128::from(to.units_per_token));
+        let at_most = |units, most| u64::try_from(units).map_or(most, |units: u64| units.min(most));
         Self {
-            debt: owed.saturating_mul(to.units_per_token).min(to.deepest()),
-            units: tokens.min(to.burst.saturating_sub(self.lent)) * to.units_per_token,
+            debt: at_most((u128::from(self.debt) * new).div_ceil(old), to.deepest()),
+            units: at_most(u128::from(self.units) * new / old, self.ceiling(to)),
             ..self
         }
     }

@@ -12,6 +12,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use stanchion_kernel::Clock;
+
 use crate::port::{Backend, Lender};
 use crate::{Ask, Decision, Limit, Rate};
 
@@ -33,6 +35,8 @@ pub struct Subject {
     pub newborn: Arc<dyn Backend>,
     /// Lets time pass on the clock of the buckets.
     pub pass: Arc<dyn Fn(Duration) -> Boxed<()> + Send + Sync>,
+    /// Wall clock of the buckets.
+    pub clock: Clock,
     /// Consistency between servers.
     pub sharing: Sharing,
 }
@@ -136,6 +140,8 @@ pub const CASES: &[Case<Subject>] = cases![
     postpaid::a_debt_is_bounded,
     time::tokens_come_back_at_the_rate,
     time::a_call_after_retry_after_is_allowed,
+    time::retry_after_holds_for_a_changed_limit_a_debt_and_a_higher_cost,
+    time::a_change_applies_from_its_moment,
 ];
 
 /// All cases for lenders, which must also pass [`CASES`].

@@ -191,17 +191,26 @@ impl Account {
         self.shape
     }
 
-    /// The same account for a changed limit. It keeps the whole tokens, as far as they fit, or the debt.
+    /// Moment of the last use.
+    pub(crate) fn at_us(&self) -> u64 {
+        self.bucket.content().1
+    }
+
+    /// The same account for a limit that changed at `now_us`. It keeps the tokens, as far as they fit, or the debt.
     #[must_use]
-    pub fn in_shape(self, shape: Shape, owed: u64, now_us: u64) -> Option<Self> {
+    pub fn in_shape(mut self, shape: Shape, owed: u64, now_us: u64) -> Option<Self> {
         if self.shape == shape {
             return Some(self);
         }
-        let level = self.peek(now_us, 0);
-        let mut changed = Self::empty(shape, owed, now_us)?;
-        changed.refund(now_us, level.tokens.min(shape.burst()));
-        changed.charge(now_us, level.owed);
-        Some(changed)
+        let deep = shape.deeper(owed)?;
+        self.charge(now_us, self.owed().saturating_sub(owed));
+        let mut bucket = self.bucket.in_shape(self.deep, deep, now_us);
+        bucket.refund(deep, now_us, owed.saturating_sub(self.owed()));
+        Some(Self {
+            shape,
+            deep,
+            bucket,
+        })
     }
 }
 

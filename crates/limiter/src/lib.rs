@@ -28,6 +28,6 @@ pub use limiter::Limiter;
 pub use model::{
     Ask, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS, Rate,
 };
-pub use origin::{Initial, LimitHistory, Origin};
+pub use origin::{Initial, LimitHistory, Origin, Start};
 pub use question::{Question, Verdict, policy_field};
 pub use server_count::ServerCount;

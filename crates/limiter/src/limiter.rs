@@ -43,7 +43,8 @@ impl Limiter {
         }))
     }
 
-    /// Replaces all limits. A bucket whose limit has changed keeps the tokens that fit.
+    /// Replaces all limits. A bucket whose limit has changed keeps the tokens that fit. It gets the new rate from the moment in
+    /// the [history](Limit::with_history) of the limit, or else from its next call.
     pub fn replace(&self, limits: impl IntoIterator<Item = Limit>) {
         let limits = limits.into_iter();
         let limits = limits.map(|limit| (limit.name().clone(), Arc::new(limit)));

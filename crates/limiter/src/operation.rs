@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::bucket::{Level, Shape};
 use crate::lease::{LeaseRecord, LendingBucket, micros, store_end_us};
 use crate::port::{Epoch, LeaseId, LeaseRequest, LendResult, MAX_SETTLED, Settled};
-use crate::{Ask, Decision, Limit, LimiterError, Origin};
+use crate::{Ask, Decision, Limit, LimiterError, Origin, Start};
 
 /// A bucket of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -196,6 +196,11 @@ impl DurableBuckets {
 
     /// Performs an operation at a moment of the store's clock.
     pub fn perform(&mut self, now_us: u64, operation: &Operation) -> Answer {
+        if !matches!(operation, Operation::Settle(..)) {
+            operation
+                .buckets()
+                .for_each(|bucket| self.follow(now_us, bucket));
+        }
         let (granted, levels) = match operation {
             Operation::Check(asks) => self.check(now_us, asks),
             Operation::Charge(bucket, cost) => {
@@ -247,6 +252,15 @@ impl DurableBuckets {
         }
     }
 
+    /// Applies the changes of a limit. They are stored also for a denied call, because the row of a lowered limit must live longer.
+    fn follow(&mut self, now_us: u64, bucket: &BucketRef) {
+        if let Some(known) = self.loaded.get_mut(&bucket.key)
+            && known.follow(bucket.shape, &bucket.origin, Start::default(), now_us)
+        {
+            self.changed.insert(bucket.key.clone());
+        }
+    }
+
     fn check(&mut self, now_us: u64, asks: &[(BucketRef, u64)]) -> (bool, Vec<Level>) {
         let peek = |(bucket, cost): &(BucketRef, u64)| {
             let lending = self.load(now_us, bucket);
@@ -270,7 +284,7 @@ impl DurableBuckets {
     fn settle(&mut self, now_us: u64, bucket: &BucketRef, settled: &[Settled]) {
         for settled in settled.iter().filter(|settled| &*settled.epoch.0 == EPOCH) {
             if let Some(known) = self.known(bucket) {
-                known.settle(bucket.shape, now_us, settled.id, settled.unspent);
+                known.settle(now_us, settled.id, settled.unspent);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Content of the buckets that a backend does not know. Pure.
+//! History of a limit, which decides the content of unknown buckets and the moments at which known ones change. Pure.
 //!
 //! A backend knows all tokens that were spent since its start. If the limit is younger, an unknown bucket was never used and is full.
 //! Otherwise it may have been empty at that start, and has the tokens that the rates of the limit have given since.
@@ -112,7 +112,7 @@ impl fmt::Display for LimitHistory {
     }
 }
 
-/// Properties of a limit that decide the content of its unknown buckets.
+/// Properties of a limit that decide the content of its unknown buckets, and of those that were last used before a change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
     pub(crate) initial: Initial,
@@ -120,16 +120,54 @@ pub struct Origin {
     pub(crate) history: Option<Arc<LimitHistory>>,
 }
 
-/// Moment from which a backend knows all spent tokens.
+/// Moment from which a backend knows all spent tokens. The default fits a store whose clock counts from 1970.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Start {
+pub struct Start {
     /// On the clock of its buckets.
     pub(crate) own_us: u64,
     /// Since 1970.
     pub(crate) unix_us: u64,
 }
 
+impl Start {
+    /// Converts a moment since 1970 to the clock of the buckets.
+    pub(crate) fn own(self, unix_us: u64) -> u64 {
+        unix_us
+            .saturating_add(self.own_us)
+            .saturating_sub(self.unix_us)
+    }
+}
+
 impl Origin {
+    fn versions(&self) -> &[(u64, Shape)] {
+        self.history
+            .as_ref()
+            .map_or(&[], |history| &history.versions)
+    }
+
+    /// Start of the latest version, since 1970; 0 without a history.
+    pub(crate) fn since_us(&self) -> u64 {
+        self.versions().last().map_or(0, |version| version.0)
+    }
+
+    /// Returns the moments and shapes of the versions that a bucket has missed since its last use at `at_us`.
+    ///
+    /// The version of that use is included if the bucket `is_outdated`, because a server may have used it before it learned of
+    /// the change. A change that is not in the history, or in the future of this clock, must be applied at `now_us` afterwards.
+    pub(crate) fn missed(
+        &self,
+        is_outdated: bool,
+        start: Start,
+        at_us: u64,
+        now_us: u64,
+    ) -> impl Iterator<Item = (u64, Shape)> {
+        let versions = self.versions();
+        let begun = versions.partition_point(|version| start.own(version.0) <= at_us);
+        let missed = versions[begun.saturating_sub(is_outdated.into())..].iter();
+        let missed = missed.map(move |&(since_us, shape)| (start.own(since_us).max(at_us), shape));
+        missed.take_while(move |version| version.0 <= now_us)
+    }
+
     /// Returns an unknown bucket of a backend that can lose its buckets.
     pub(crate) fn bucket(&self, shape: Shape, start: Start) -> Bucket {
         let full = Bucket::full(shape, start.own_us);
@@ -144,11 +182,7 @@ impl Origin {
             return full;
         }
         let (tokens, at_us) = history.refill(empty_us);
-        holding(
-            shape,
-            tokens,
-            start.own_us.saturating_add(at_us - start.unix_us),
-        )
+        holding(shape, tokens, start.own(at_us))
     }
 
     /// Returns an unknown bucket of a store that remembers every spent token.
@@ -159,11 +193,12 @@ impl Origin {
         }
     }
 
-    /// Returns the origin of a part of the limit, to which the earlier shapes do not apply.
-    pub(crate) fn divided(&self) -> Self {
+    /// Returns the origin of one of `by` shares of the limit.
+    pub(crate) fn divided(&self, by: u64, which: u64) -> Self {
+        let share = |&(since_us, shape): &(u64, Shape)| Some((since_us, shape.divided(by, which)?));
         let divided = |history: &LimitHistory| {
             Arc::new(LimitHistory {
-                versions: Vec::new(),
+                versions: history.versions.iter().filter_map(share).collect(),
                 ..*history
             })
         };

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::{Subject, ask};
-use crate::{Limit, Rate};
+use crate::{Ask, Limit, LimitHistory, Rate};
 
 pub(super) async fn tokens_come_back_at_the_rate(subject: Subject) {
     let limit = Limit::new("rate", Rate::new(5, Duration::from_secs(1)), 10).expect("a limit");
@@ -25,5 +25,59 @@ pub(super) async fn a_call_after_retry_after_is_allowed(subject: Subject) {
         (subject.pass)(refused.retry_after).await;
         let asked = ask(&*subject.backend, &limit, "a", cost).await;
         assert!(asked.allowed, "{cost} after {:?}", refused.retry_after);
+    }
+}
+
+fn hourly(name: &str, tokens: u64, burst: u64) -> Limit {
+    Limit::new(name, Rate::new(tokens, Duration::from_hours(1)), burst).expect("a limit")
+}
+
+pub(super) async fn retry_after_holds_for_a_changed_limit_a_debt_and_a_higher_cost(
+    subject: Subject,
+) {
+    let backend = &*subject.backend;
+    assert!(ask(backend, &hourly("live", 1, 5), "a", 5).await.allowed);
+    assert!(!ask(backend, &hourly("live", 1, 5), "a", 1).await.allowed);
+    for (rate, debt) in [(60, 0), (6, 0), (6, 2)] {
+        let limit = hourly("live", rate, 5);
+        if debt > 0 {
+            let postpaid = Ask::postpaid(&limit, "a", debt).expect("a question");
+            backend.charge(postpaid).await.expect("an answer");
+        }
+        // A backend may cache this denial.
+        assert!(!ask(backend, &limit, "a", 1).await.allowed);
+        let wait = ask(backend, &limit, "a", 3).await.retry_after;
+        assert!(wait <= limit.shape().time_for(3 + debt, 0), "{wait:?}");
+        (subject.pass)(wait).await;
+        let asked = ask(backend, &limit, "a", 3).await;
+        assert!(asked.allowed, "{rate} an hour, after {wait:?}: {asked:?}");
+    }
+}
+
+pub(super) async fn a_change_applies_from_its_moment(subject: Subject) {
+    let (before, after) = (Duration::from_mins(25), Duration::from_secs(25 * 60 + 45));
+    // The raised limit gives 2.5 + 25.75 tokens, and the lowered one 25 + 2.575.
+    for (name, from, to, tokens) in [("raised", 6, 60, 28), ("lowered", 60, 6, 27)] {
+        let (old, new) = (hourly(name, from, 1000), hourly(name, to, 1000));
+        let history = LimitHistory::new(subject.clock.now(), old.shape());
+        let old = old.with_history(Some(history));
+        assert!(ask(&*subject.backend, &old, "a", 1000).await.allowed);
+        subject.synchronize().await;
+        for server in [&subject.backend, &subject.other] {
+            assert!(!ask(&**server, &old, "a", 1000).await.allowed);
+        }
+        (subject.pass)(before + after).await;
+        // Moments are relative to the present, because `pass` may move the buckets into the past instead of advancing the clock.
+        let now = subject.clock.now();
+        let history = LimitHistory::new(now.saturating_sub(before + after), old.shape());
+        let history = history.changed(now.saturating_sub(after), new.shape());
+        let new = new.with_history(history);
+        assert!(
+            ask(&*subject.backend, &new, "a", 20).await.allowed,
+            "{name}"
+        );
+        subject.synchronize().await;
+        let left = ask(&*subject.other, &new, "a", 0).await.remaining;
+        assert_eq!(20 + left, tokens, "{name}");
     }
 }

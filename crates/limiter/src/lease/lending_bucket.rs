@@ -5,6 +5,7 @@ use stanchion_kernel::Uuid;
 
 use crate::bucket::{Bucket, Level, Shape};
 use crate::port::{LeaseId, MAX_LEASES};
+use crate::{Origin, Start};
 
 /// A bucket and its active leases.
 #[derive(Clone, Debug)]
@@ -49,6 +50,17 @@ impl LendingBucket {
         }
         self.bucket = self.bucket.in_shape(self.shape, shape, now_us);
         self.shape = shape;
+    }
+
+    /// Applies each change of the limit at the moment at which it was made. Returns whether the bucket has changed.
+    pub fn follow(&mut self, shape: Shape, origin: &Origin, start: Start, now_us: u64) -> bool {
+        let missed = origin.missed(self.shape != shape, start, self.bucket.content().1, now_us);
+        let mut has_changed = false;
+        for (at_us, shape) in missed.chain([(now_us, shape)]) {
+            has_changed |= self.shape != shape;
+            self.advance(shape, at_us);
+        }
+        has_changed
     }
 
     /// Level for a cost, which is not taken.
@@ -107,11 +119,13 @@ impl LendingBucket {
     }
 
     /// Settles a lease: its unspent tokens return to the bucket. Unknown and expired leases return nothing.
-    pub fn settle(&mut self, shape: Shape, now_us: u64, id: LeaseId, unspent: u64) {
-        self.advance(shape, now_us);
+    ///
+    /// The bucket keeps its shape, because the lease may be older than a change of the limit.
+    pub fn settle(&mut self, now_us: u64, id: LeaseId, unspent: u64) {
+        self.advance(self.shape, now_us);
         if let Some(place) = self.leases.iter().position(|lease| lease.id == id) {
             let lease = self.leases.remove(place);
-            self.bucket.end(shape, now_us, lease.tokens, unspent);
+            self.bucket.end(self.shape, now_us, lease.tokens, unspent);
         }
     }
 

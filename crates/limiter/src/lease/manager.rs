@@ -46,8 +46,10 @@ struct Unanswered {
 /// Tokens of the bucket when the store refused a lease.
 #[derive(Clone, Copy, Debug)]
 struct Refusal {
-    at_us: u64,
     tokens: u64,
+    /// Number of tokens that the bucket will hold at `held_us`. Only the store knows debts and the leases of other servers.
+    asked: u64,
+    held_us: u64,
     /// The store is not asked again before this moment.
     until_us: u64,
 }
@@ -118,8 +120,10 @@ impl LeaseManager {
             return denied;
         }
         // After a refusal, a smaller lease for the remaining tokens is requested once.
-        let known = self.refusal.as_mut();
-        let known = known.map_or(u64::MAX, |refusal| std::mem::take(&mut refusal.tokens));
+        let known = self.refusal.as_mut().map_or(u64::MAX, |refusal| {
+            refusal.asked = refusal.asked.saturating_sub(refusal.tokens);
+            std::mem::take(&mut refusal.tokens)
+        });
         let size = match self.repeatable(terms, limit, now_us) {
             Some(asked) => Some(asked.tokens),
             None => terms.lease_size(limit, &self.demand, now_us),
@@ -225,12 +229,13 @@ impl LeaseManager {
         }
     }
 
-    /// Handles a refused lease or a denied check.
+    /// Handles a refused lease or a denied check of `asked` tokens, for a call with a `cost`.
     pub fn refused(
         &mut self,
         terms: &Terms,
         limit: &Limit,
         cost: u64,
+        asked: u64,
         decision: &Decision,
         now_us: u64,
     ) {
@@ -238,8 +243,9 @@ impl LeaseManager {
         let wait = limit.shape().time_for(cost, decision.remaining);
         let pause = decision.retry_after.min(terms.pause.max(wait));
         self.refusal = Some(Refusal {
-            at_us: now_us,
             tokens: decision.remaining,
+            asked,
+            held_us: now_us.saturating_add(super::micros(decision.retry_after)),
             until_us: now_us.saturating_add(super::micros(pause)),
         });
     }
@@ -342,11 +348,15 @@ impl LeaseManager {
             return None;
         }
         let has = refusal.tokens;
-        if cost <= has.saturating_add(leased.left()) {
+        if cost <= has.saturating_add(leased.left()) || cost > refusal.asked {
             return None;
         }
-        let wait_us = super::micros(shape.time_for(cost, has));
-        let until_us = refusal.until_us.max(refusal.at_us.saturating_add(wait_us));
+        // The bucket fills no faster than at the rate, so it holds a lower cost at least this much earlier.
+        let earlier_us = (refusal.asked - cost).saturating_mul(shape.units_per_token())
+            / shape.units_per_micro();
+        let until_us = refusal
+            .until_us
+            .max(refusal.held_us.saturating_sub(earlier_us));
         Some(Step::Denied {
             remaining: has,
             retry_after: Duration::from_micros(until_us - now_us),

@@ -152,15 +152,12 @@ impl Limit {
     #[must_use]
     pub fn divided(&self, by: NonZeroU16, which: u16) -> Option<Self> {
         let (by, which) = (u64::from(by.get()), u64::from(which));
-        let burst = self.burst() / by + u64::from(which < self.burst() % by);
         let period = self.rate.period().checked_mul(u32::try_from(by).ok()?)?;
-        let rate = Rate::new(self.rate.tokens(), period);
-        let shape = Shape::new(rate, burst).ok()?;
         Some(Self {
-            rate,
-            shape,
+            rate: Rate::new(self.rate.tokens(), period),
+            shape: self.shape.divided(by, which)?,
             parts: NonZeroU16::MIN,
-            origin: self.origin.divided(),
+            origin: self.origin.divided(by, which),
             ..self.clone()
         })
     }

@@ -6,7 +6,7 @@ use stanchion_kernel::Clock;
 
 use super::{Backend, Memory, MemoryConfig};
 use crate::model::Fallback;
-use crate::{Ask, Decision, Limit, LimiterError, ServerCount};
+use crate::{Ask, Decision, Initial, Limit, LimiterError, ServerCount};
 
 /// Applies the [`Fallback`] of each limit while the backend is unavailable.
 ///
@@ -100,7 +100,13 @@ impl WithFallback {
                 let servers = servers.unwrap_or_else(|| self.servers.get());
                 let share = limit.divided(servers, servers.get() - 1);
                 // Other servers may still reach the backend, so a new limit can have spent tokens too.
-                Ok(Some(share.ok_or_else(|| error.clone())?.with_history(None)))
+                let initial = match limit.initial() {
+                    Initial::Auto => Initial::Empty,
+                    initial => initial,
+                };
+                Ok(Some(
+                    share.ok_or_else(|| error.clone())?.with_initial(initial),
+                ))
             }
             Fallback::Deny | Fallback::Share { .. } => Err(error.clone()),
         }

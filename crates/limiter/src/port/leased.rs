@@ -193,10 +193,10 @@ impl Leased {
         let inner = Arc::clone(&self.0);
         runtime.spawn(async move {
             let _held = (permit, turn);
-            let (limit, now_us) = (key.limit(), inner.now_us());
+            let now_us = inner.now_us();
             let id = LeaseId(inner.ids.next());
             let order = key.manage(|manager, leased| {
-                manager.order_ahead(leased, &inner.terms, &limit, now_us, id)
+                manager.order_ahead(leased, &inner.terms, &key.limit, now_us, id)
             });
             if let Some(order) = order {
                 // A call that needs the lease repeats the request and gets the error.

@@ -52,7 +52,8 @@ struct Denials {
 /// A denied cost. Higher costs are denied as well.
 #[derive(Clone, Copy, Debug)]
 struct Denial {
-    shape: Shape,
+    /// Shape of the limit, and the moment of its last change.
+    version: (Shape, u64),
     cost: u64,
     at: Duration,
     until: Duration,
@@ -84,14 +85,18 @@ impl NearCache {
     fn known(&self, ask: &Ask<'_>) -> Option<Decision> {
         let denial = self.shard(ask).get(ask)?;
         let now = self.clock.monotonic();
-        let holds = denial.shape == ask.limit().shape() && ask.cost() >= denial.cost;
+        let holds = denial.version == version(ask) && ask.cost() >= denial.cost;
         if !holds || now >= denial.until {
             return None;
         }
         let since = now.saturating_sub(denial.at);
         let decision = denial.decision;
+        let more = ask.limit().shape().time_for(ask.cost(), denial.cost);
         Some(Decision {
-            retry_after: decision.retry_after.saturating_sub(since),
+            retry_after: decision
+                .retry_after
+                .saturating_sub(since)
+                .saturating_add(more),
             reset_after: decision.reset_after.saturating_sub(since),
             ..decision
         })
@@ -103,7 +108,7 @@ impl NearCache {
         }
         let at = self.clock.monotonic();
         let denial = Denial {
-            shape: ask.limit().shape(),
+            version: version(ask),
             cost: ask.cost(),
             at,
             until: at.saturating_add(decision.retry_after.min(self.config.longest)),
@@ -112,6 +117,10 @@ impl NearCache {
         let room = self.config.denials.div_ceil(SHARDS).max(1);
         self.shard(ask).put(ask, denial, room, at);
     }
+}
+
+fn version(ask: &Ask<'_>) -> (Shape, u64) {
+    (ask.limit().shape(), ask.limit().origin().since_us())
 }
 
 impl Denials {

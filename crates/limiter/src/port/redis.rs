@@ -194,7 +194,13 @@ impl Redis {
     ) -> Result<Vec<Decision>, LimiterError> {
         let costs = asks.iter();
         let costs = costs.map(|(ask, bucket)| (bucket.clone(), ask.cost()));
-        let answer = self.call(tag, Operation::Check(costs.collect())).await?;
+        let mut answer = self.call(tag, Operation::Check(costs.collect())).await?;
+        for ((ask, bucket), level) in asks.iter().zip(&mut answer.levels) {
+            if !level.holds && self.parts(ask.limit()) > 1 {
+                // The next attempt goes to another part, which may be empty.
+                level.until_held = level.until_held.max(bucket.shape.time_for(ask.cost(), 0));
+            }
+        }
         let limits: Vec<_> = asks.iter().map(|(ask, _)| ask.limit()).collect();
         fall_back_in_quarantine(&answer, &limits)?;
         answer.decisions(&limits, |limit| self.bound(limit))

@@ -90,6 +90,7 @@ async fn the_database_conforms(url: &str) {
             other: Arc::new(Database::new(&there, ROOM)),
             newborn: Arc::new(Database::new(&there, ROOM)),
             pass: Arc::new(move |time| Box::pin(age(aged.clone(), time))),
+            clock: Clock::system(),
             sharing: Sharing::Exact,
         }
     };

@@ -47,6 +47,7 @@ fn subject(wrap: Wrap) -> Subject {
             hand.advance(time);
             Box::pin(std::future::ready(()))
         }),
+        clock,
         sharing: Sharing::Exact,
     }
 }
@@ -125,7 +126,7 @@ async fn a_denial_is_cached_until_the_bucket_has_tokens() {
     let denied = take(&near, &limit, 2).await.unwrap();
     assert_eq!(
         (denied.allowed, denied.retry_after),
-        (false, Duration::from_millis(600))
+        (false, Duration::from_millis(1600))
     );
     assert_eq!(remote.calls.load(Ordering::SeqCst), calls);
     hand.advance(Duration::from_millis(600));

@@ -85,6 +85,7 @@ async fn subject() -> Subject {
             hand.advance(time);
             Box::pin(std::future::ready(()))
         }),
+        clock,
         sharing: Sharing::Late {
             servers: 2,
             synchronize: Arc::new(move || Box::pin(synchronize(nodes.clone()))),

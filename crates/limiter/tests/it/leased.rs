@@ -60,6 +60,7 @@ impl World {
                 hand.advance(time);
                 Box::pin(std::future::ready(()))
             }),
+            clock: self.clock.clone(),
             sharing: Sharing::Exact,
         }
     }
@@ -83,8 +84,14 @@ async fn a_server_conforms_with_limits_that_are_large_enough_for_leases() {
     for case in CASES {
         eprintln!("{}", case.name);
         let world = World::new();
+        // This case has large limits already, and their histories cannot be scaled.
+        let by = if case.name.ends_with("its_moment") {
+            1
+        } else {
+            1000
+        };
         // The cases count exactly, so no other server may have leases.
-        let server: Arc<dyn Backend> = Arc::new(Scaled::new(world.server(1), 1000));
+        let server: Arc<dyn Backend> = Arc::new(Scaled::new(world.server(1), by));
         (case.examine)(world.subject(Arc::clone(&server), server)).await;
         granted += world.store.granted();
     }

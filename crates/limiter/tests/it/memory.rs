@@ -16,7 +16,8 @@ pub(crate) fn subject() -> Subject {
     Subject {
         other: Arc::clone(&backend),
         backend,
-        newborn: Arc::new(Memory::new(MemoryConfig::default(), clock)),
+        newborn: Arc::new(Memory::new(MemoryConfig::default(), clock.clone())),
+        clock,
         pass: Arc::new(move |time| {
             hand.advance(time);
             Box::pin(std::future::ready(()))

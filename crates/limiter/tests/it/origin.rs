@@ -79,6 +79,10 @@ async fn unused_buckets_in_memory_follow_the_history() {
     let memory = Memory::new(MemoryConfig::default(), clock.clone());
     hand.advance(AGE);
     assert_unused_buckets(&memory, clock.now()).await;
+    let whole = limit(clock.now(), &[(99, 24), (4, 48), (1, 1)]);
+    let half = whole.in_parts(2).unwrap().part(0).unwrap();
+    let peeked = memory.check(&[Ask::new(&half, "half", 0).unwrap()]).await;
+    assert_eq!(peeked.unwrap()[0].remaining, 6);
 }
 
 #[tokio::test]

@@ -67,6 +67,7 @@ async fn subject(server: &Arc<Server>) -> Subject {
             let (server, prefix) = (Arc::clone(&aged), old.clone());
             Box::pin(async move { age(&server, &prefix, time).await })
         }),
+        clock: Clock::system(),
         sharing: Sharing::Exact,
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use stanchion_limiter::bucket::{Bucket, Level, Shape};
+use stanchion_limiter::Start;
+use stanchion_limiter::bucket::{Bucket, Level};
 use stanchion_limiter::lease::{LeaseRecord, LendingBucket};
 use stanchion_limiter::operation::{Answer, BucketRef, DurableBuckets, Operation};
 use stanchion_limiter::port::{Epoch, Settled};
@@ -77,7 +78,16 @@ impl Node {
     /// Performs an operation, and returns the keys of the changed buckets.
     pub(super) fn answer(&mut self, now_us: u64, operation: &Operation) -> (Answer, Vec<String>) {
         match self.store {
-            Store::Redis => self.answer_like_redis(now_us, operation),
+            Store::Redis => {
+                if !matches!(operation, Operation::Settle(..)) {
+                    let moment = self.moment(now_us);
+                    for of in operation.buckets() {
+                        let ledger = &mut self.bucket(moment, of).ledger;
+                        ledger.follow(of.shape, &of.origin, Start::default(), moment.at_us());
+                    }
+                }
+                self.answer_like_redis(now_us, operation)
+            }
             Store::Database => (self.answer_like_a_database(now_us, operation), Vec::new()),
         }
     }
@@ -204,7 +214,7 @@ impl Node {
             *kept = fresh();
         }
         if credits {
-            kept.credit_ended(of.shape, at_us);
+            kept.credit_ended(at_us);
         }
         kept
     }
@@ -262,7 +272,7 @@ impl Node {
         for one in settled.iter().filter(|one| one.epoch == epoch) {
             changed.push(of.key.clone());
             let is_known = kept.loans.iter().any(|loan| loan.id == one.id);
-            kept.ledger.settle(of.shape, at_us, one.id, one.unspent);
+            kept.ledger.settle(at_us, one.id, one.unspent);
             kept.loans.retain(|loan| loan.id != one.id);
             if believes && !is_known {
                 kept.ledger.refund(of.shape, at_us, one.unspent);
@@ -279,11 +289,11 @@ impl NodeEpoch {
 
 impl Kept {
     /// The defect `CreditsEndedLeases`: returns tokens that the holder may have spent.
-    fn credit_ended(&mut self, shape: Shape, at_us: u64) {
+    fn credit_ended(&mut self, at_us: u64) {
         for loan in &self.loans {
             if loan.ends_us <= at_us {
                 let last_us = loan.ends_us.saturating_sub(1);
-                self.ledger.settle(shape, last_us, loan.id, loan.tokens);
+                self.ledger.settle(last_us, loan.id, loan.tokens);
             }
         }
         self.loans.retain(|loan| loan.ends_us > at_us);

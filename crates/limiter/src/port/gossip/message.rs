@@ -15,7 +15,7 @@ pub(super) const COUNTERS: &str = "c/";
 /// Name of the heartbeat.
 pub(super) const HEARTBEAT: &str = "beat";
 /// Largest length of a counter's text.
-const MAX_TEXT: usize = 128;
+const MAX_TEXT: usize = 7 * 21;
 /// Longest name of a node, in bytes.
 pub(super) const MAX_NAME: usize = 64;
 
@@ -49,6 +49,8 @@ pub(super) struct CounterUpdate {
     pub(super) spent: Spent,
     pub(super) rate: Rate,
     pub(super) burst: u64,
+    /// Start of this version of the limit, since 1970; 0 if it is unknown.
+    pub(super) since_us: u64,
 }
 
 impl CounterUpdate {
@@ -57,6 +59,7 @@ impl CounterUpdate {
             spent,
             rate: limit.rate(),
             burst: limit.burst(),
+            since_us: limit.origin().since_us(),
         }
     }
 
@@ -68,7 +71,7 @@ impl CounterUpdate {
         if text.len() > MAX_TEXT {
             return None;
         }
-        let [era, taken, returned, tokens, period_us, burst] = numbers(text, ' ')?;
+        let [era, taken, returned, tokens, period_us, burst, since_us] = numbers(text, ' ')?;
         Some(Self {
             spent: Spent {
                 era,
@@ -77,6 +80,7 @@ impl CounterUpdate {
             },
             rate: Rate::new(tokens, Duration::from_micros(period_us)),
             burst,
+            since_us,
         })
     }
 }
@@ -89,8 +93,11 @@ impl fmt::Display for CounterUpdate {
             returned,
         } = self.spent;
         let (tokens, period_us) = (self.rate.tokens(), self.rate.period().as_micros());
-        let burst = self.burst;
-        write!(f, "{era} {taken} {returned} {tokens} {period_us} {burst}")
+        let (burst, since) = (self.burst, self.since_us);
+        write!(
+            f,
+            "{era} {taken} {returned} {tokens} {period_us} {burst} {since}"
+        )
     }
 }
 
@@ -186,9 +193,9 @@ mod tests {
         for text in [
             "",
             "1 2 3",
-            "1 2 3 4 5 6 7",
-            "1 2 3 4 5 -6",
-            "1 2 3 4 5 x",
+            "1 2 3 4 5 6 7 8",
+            "1 2 3 4 5 6 -7",
+            "1 2 3 4 5 6 x",
             &long,
         ] {
             assert_eq!(CounterUpdate::parse(text), None, "{text}");

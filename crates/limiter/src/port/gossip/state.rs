@@ -60,6 +60,17 @@ struct Entry {
     quiet: u32,
     /// The limit, if this node has checked it.
     limit: Option<Limit>,
+    /// Start of the version of the limit that the account follows, since 1970.
+    since_us: u64,
+}
+
+impl Entry {
+    fn set_limit(&mut self, limit: &Limit) {
+        self.since_us = limit.origin().since_us();
+        if self.limit.as_ref() != Some(limit) {
+            self.limit = Some(limit.clone());
+        }
+    }
 }
 
 impl State {
@@ -87,50 +98,49 @@ impl State {
         each.saturating_mul(u64::from(self.config.nodes.saturating_sub(1)))
     }
 
-    /// The bucket with the current shape of its limit.
-    fn account(&self, id: &BucketId, shape: Shape, now_us: u64) -> Result<Account, LimiterError> {
-        let owed = self.owed(shape);
-        let account = match self.entries.get(id) {
-            Some(entry) => entry.account.in_shape(shape, owed, now_us),
-            None => Account::empty(shape, owed, self.unknown_us),
-        };
-        account.ok_or_else(|| {
-            let wrong = "burst and rate are too large for the debt within `horizon`";
-            LimiterError::Config(wrong.to_owned())
-        })
+    fn start(&self) -> Start {
+        Start {
+            own_us: self.unknown_us,
+            unix_us: self.generation + self.unknown_us.saturating_sub(self.born_us),
+        }
     }
 
-    /// The bucket of a limit. It gets its initial tokens at the first use on this node, because counters do not contain them.
+    /// The bucket of a limit, after its changes. It gets its initial tokens at the first use on this node, because counters do not
+    /// contain them. A known bucket is stored even if the call is denied, so that neither happens twice.
     fn account_of(
-        &self,
+        &mut self,
         id: &BucketId,
         limit: &Limit,
         now_us: u64,
     ) -> Result<Account, LimiterError> {
-        let shape = limit.shape();
-        let mut account = self.account(id, shape, now_us)?;
-        let entry = self.entries.get(id);
-        if entry.is_some_and(|entry| entry.limit.is_some()) {
-            return Ok(account);
-        }
-        let start = Start {
-            own_us: self.unknown_us,
-            unix_us: self.generation + self.unknown_us.saturating_sub(self.born_us),
+        let too_large = || {
+            let wrong = "burst and rate are too large for the debt within `horizon`";
+            LimiterError::Config(wrong.to_owned())
         };
-        let initial = limit
-            .origin()
-            .bucket(shape, start)
-            .peek(shape, now_us, 0)
-            .tokens;
-        let level = account.peek(now_us, 0);
-        match entry {
-            None if initial < level.tokens => account.charge(now_us, level.tokens - initial),
-            _ => {
-                let received = entry.map_or(0, |entry| entry.received);
-                let counted = level.tokens.saturating_add(received);
-                account.refund(now_us, (initial + level.owed).saturating_sub(counted));
-            }
+        let (shape, origin, start) = (limit.shape(), limit.origin(), self.start());
+        let (owed, initial) = (self.owed(shape), origin.bucket(shape, start));
+        let Some(entry) = self.entries.get(id) else {
+            let (_, at_us) = initial.content();
+            let mut account = Account::empty(shape, owed, at_us).ok_or_else(too_large)?;
+            account.refund(at_us, initial.peek(shape, at_us, 0).tokens);
+            return Ok(account);
+        };
+        let mut account = entry.account;
+        for (at_us, to) in origin.missed(account.shape() != shape, start, account.at_us(), now_us) {
+            account = account
+                .in_shape(to, self.owed(to), at_us)
+                .unwrap_or(account);
         }
+        account = account
+            .in_shape(shape, owed, now_us)
+            .ok_or_else(too_large)?;
+        if entry.limit.is_none() {
+            let initial = initial.peek(shape, now_us, 0).tokens;
+            let level = account.peek(now_us, 0);
+            let counted = level.tokens.saturating_add(entry.received);
+            account.refund(now_us, (initial + level.owed).saturating_sub(counted));
+        }
+        self.keep(*id, account).set_limit(limit);
         Ok(account)
     }
 
@@ -170,6 +180,7 @@ impl State {
             recent: [0; 2],
             quiet: 0,
             limit: None,
+            since_us: 0,
         });
         entry.account = account;
         entry
@@ -245,9 +256,7 @@ impl State {
         let entry = self.keep(id, account);
         entry.recent[1] = entry.recent[1].saturating_add(ask.cost());
         entry.own.taken = entry.own.taken.saturating_add(ask.cost());
-        if entry.limit.as_ref() != Some(ask.limit()) {
-            entry.limit = Some(ask.limit().clone());
-        }
+        entry.set_limit(ask.limit());
         if entry.own.era == 0 {
             entry.own.era = era;
             self.eras = era;
@@ -332,10 +341,19 @@ impl State {
             self.unknown_us = now_us;
             return Err("crowded");
         }
-        let known = self.entries.get(&id);
-        let shape = known.map_or(shape, |entry| entry.account.shape());
-        let mut account = self.account(&id, shape, now_us).map_err(|_| "garbage")?;
+        let account = match self.entries.get(&id) {
+            // This node may get no calls for the key, so it also learns of a change from the counters.
+            Some(entry) if update.since_us > entry.since_us => {
+                let since_us = self.start().own(update.since_us).min(now_us);
+                let at_us = since_us.max(entry.account.at_us());
+                entry.account.in_shape(shape, self.owed(shape), at_us)
+            }
+            Some(entry) => Some(entry.account),
+            None => Account::empty(shape, self.owed(shape), self.unknown_us),
+        };
+        let mut account = account.ok_or("garbage")?;
         let entry = self.keep(id, account);
+        entry.since_us = entry.since_us.max(update.since_us);
         let (taken, returned) = entry.others.update(member.clone(), update.spent);
         entry.received = entry.received.saturating_add(taken);
         account.debit(now_us, taken, is_news);

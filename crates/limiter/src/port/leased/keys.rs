@@ -1,15 +1,15 @@
 use std::hash::BuildHasher as _;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
 use crate::lease::{LeaseManager, LeasedTokens, Terms};
-use crate::{Ask, Decision, Limit, LimitName, observe};
+use crate::{Ask, Decision, Limit, observe};
 
-/// Leases of one key of a limit.
+/// Leases of one key under one version of a limit. A changed limit starts without leases and without a cached denial.
 #[derive(Debug)]
 pub(super) struct LeasedKey {
     pub(super) leased: LeasedTokens,
@@ -17,25 +17,24 @@ pub(super) struct LeasedKey {
     remaining: AtomicU64,
     /// Bound in the last answer of the store.
     bound: AtomicU64,
-    name: LimitName,
+    pub(super) limit: Limit,
     pub(super) key: Box<str>,
     hash: u64,
     /// Order in which a call locks the `turn` of several keys.
     pub(super) number: u64,
     manager: Mutex<LeaseManager>,
-    limit: Mutex<Arc<Limit>>,
     /// Held by the call that talks to the store about this key.
     pub(super) turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl LeasedKey {
     fn is_of(&self, ask: &Ask<'_>) -> bool {
-        *self.key == *ask.key() && self.name == *ask.limit().name()
+        *self.key == *ask.key() && self.limit == *ask.limit()
     }
 
     /// Locks the lease manager and updates the metrics.
     pub(super) fn manage<T>(&self, act: impl FnOnce(&mut LeaseManager, &LeasedTokens) -> T) -> T {
-        let mut manager = lock(&self.manager);
+        let mut manager = self.manager.lock().unwrap_or_else(PoisonError::into_inner);
         let before = manager.held();
         let done = act(&mut manager, &self.leased);
         let after = manager.held();
@@ -45,18 +44,6 @@ impl LeasedKey {
             observe::checks("lease", self.leased.take_check_count());
         }
         done
-    }
-
-    /// The limit of the last call.
-    pub(super) fn limit(&self) -> Arc<Limit> {
-        Arc::clone(&lock(&self.limit))
-    }
-
-    fn update_limit(&self, limit: &Limit) {
-        let mut held = lock(&self.limit);
-        if **held != *limit {
-            *held = Arc::new(limit.clone());
-        }
     }
 
     /// Remembers the last answer of the store, for estimates.
@@ -93,10 +80,6 @@ impl LeasedKey {
             bound: self.bound.load(Ordering::Relaxed),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// All keys with leases.
@@ -136,7 +119,8 @@ impl LeasedKeys {
     }
 
     pub(super) fn hash(&self, ask: &Ask<'_>) -> u64 {
-        self.hasher.hash_one((ask.limit().name(), ask.key()))
+        let (name, since_us) = (ask.limit().name(), ask.limit().origin().since_us());
+        self.hasher.hash_one((name, since_us, ask.key()))
     }
 
     fn shard(&self, hash: u64) -> &RwLock<Shard> {
@@ -160,7 +144,6 @@ impl LeasedKeys {
     /// Finds or adds a key; `None` when there is no room.
     pub(super) fn get(&self, ask: &Ask<'_>, terms: &Terms, now_us: u64) -> Option<Arc<LeasedKey>> {
         if let Some(key) = self.find(ask, Arc::clone) {
-            key.update_limit(ask.limit());
             return Some(key);
         }
         let hash = self.hash(ask);
@@ -176,12 +159,11 @@ impl LeasedKeys {
             leased: LeasedTokens::default(),
             remaining: AtomicU64::new(0),
             bound: AtomicU64::new(0),
-            name: ask.limit().name().clone(),
+            limit: ask.limit().clone(),
             key: ask.key().into(),
             hash,
             number: self.created.fetch_add(1, Ordering::Relaxed),
             manager: Mutex::new(LeaseManager::new(now_us)),
-            limit: Mutex::new(Arc::new(ask.limit().clone())),
             turn: Arc::default(),
         });
         let kept = Arc::clone(&leased_key);

@@ -78,11 +78,10 @@ impl Inner {
         order: Order,
         cost: u64,
     ) -> Result<(), LimiterError> {
-        let limit = key.limit();
         let asked = self
             .lender
             .lend(&LeaseRequest {
-                limit: &limit,
+                limit: &key.limit,
                 key: &key.key,
                 id: order.id,
                 tokens: order.tokens,
@@ -107,7 +106,14 @@ impl Inner {
                 observe::lend("refused");
                 key.answered(&decision);
                 key.manage(|manager, _| {
-                    manager.refused(&self.terms, &limit, cost, &decision, now_us);
+                    manager.refused(
+                        &self.terms,
+                        &key.limit,
+                        cost,
+                        order.tokens,
+                        &decision,
+                        now_us,
+                    );
                 });
             }
             Err(error) => {
@@ -126,7 +132,7 @@ impl Inner {
         if settled.is_empty() {
             return Ok(());
         }
-        let asked = self.lender.settle(&key.limit(), &key.key, &settled).await;
+        let asked = self.lender.settle(&key.limit, &key.key, &settled).await;
         match &asked {
             Ok(()) => count_settled(&settled),
             Err(_) => {
@@ -161,7 +167,14 @@ impl Inner {
             if said.allowed {
                 manager.admitted(&self.terms, ask.cost(), now_us);
             } else if said.is_violated() {
-                manager.refused(&self.terms, ask.limit(), ask.cost(), said, now_us);
+                manager.refused(
+                    &self.terms,
+                    ask.limit(),
+                    ask.cost(),
+                    ask.cost(),
+                    said,
+                    now_us,
+                );
             }
         });
     }

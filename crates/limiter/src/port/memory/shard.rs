@@ -37,9 +37,12 @@ impl Shard {
         }
     }
 
-    /// The stored bucket of a question.
-    fn known(&mut self, ask: &Ask<'_>) -> Option<&mut LendingBucket> {
-        self.limits.get_mut(ask.limit().name())?.get_mut(ask.key())
+    /// The stored bucket of a question, after the changes of its limit.
+    fn known(&mut self, ask: &Ask<'_>, now_us: u64) -> Option<&mut LendingBucket> {
+        let limit = ask.limit();
+        let bucket = self.limits.get_mut(limit.name())?.get_mut(ask.key())?;
+        bucket.follow(limit.shape(), limit.origin(), self.start, now_us);
+        Some(bucket)
     }
 
     /// A bucket that this process has not used.
@@ -50,7 +53,7 @@ impl Shard {
 
     pub(super) fn peek(&mut self, ask: &Ask<'_>, now_us: u64) -> Level {
         let shape = ask.limit().shape();
-        match self.known(ask) {
+        match self.known(ask, now_us) {
             Some(bucket) => bucket.peek(shape, now_us, ask.cost()),
             None => self.unknown(ask).peek(shape, now_us, ask.cost()),
         }
@@ -73,7 +76,7 @@ impl Shard {
         take: impl FnOnce(&mut LendingBucket, Shape, u64, u64) -> Level,
     ) -> Level {
         let shape = ask.limit().shape();
-        if let Some(bucket) = self.known(ask) {
+        if let Some(bucket) = self.known(ask, now_us) {
             return take(bucket, shape, now_us, ask.cost());
         }
         let mut bucket = self.unknown(ask);
@@ -87,7 +90,7 @@ impl Shard {
     /// Lends the cost. Requires [`make_room`](Shard::make_room) under the same lock.
     pub(super) fn lend(&mut self, ask: &Ask<'_>, now_us: u64, lease: LeaseRecord) -> Level {
         let shape = ask.limit().shape();
-        if let Some(bucket) = self.known(ask) {
+        if let Some(bucket) = self.known(ask, now_us) {
             return bucket.lend(shape, now_us, lease);
         }
         let mut bucket = self.unknown(ask);
@@ -99,15 +102,15 @@ impl Shard {
     }
 
     pub(super) fn settle(&mut self, ask: &Ask<'_>, now_us: u64, settled: &Settled) {
-        let shape = ask.limit().shape();
-        if let Some(bucket) = self.known(ask) {
-            bucket.settle(shape, now_us, settled.id, settled.unspent);
+        let keys = self.limits.get_mut(ask.limit().name());
+        if let Some(bucket) = keys.and_then(|keys| keys.get_mut(ask.key())) {
+            bucket.settle(now_us, settled.id, settled.unspent);
         }
     }
 
     pub(super) fn refund(&mut self, ask: &Ask<'_>, now_us: u64) {
         // An unknown bucket has no missing tokens.
-        if let Some(bucket) = self.known(ask) {
+        if let Some(bucket) = self.known(ask, now_us) {
             bucket.refund(ask.limit().shape(), now_us, ask.cost());
         }
     }

@@ -91,11 +91,11 @@ local function remove_lease(bucket, at)
 end
 
 -- Removes expired leases without a credit, each at its own end. From then on the bucket can fill further.
-local function expire(bucket)
+local function expire(bucket, moment)
     while true do
         local first
         for place, lease in ipairs(bucket.leases) do
-            if lease.ends <= now and (not first or lease.ends < bucket.leases[first].ends) then
+            if lease.ends <= moment and (not first or lease.ends < bucket.leases[first].ends) then
                 first = place
             end
         end
@@ -132,22 +132,33 @@ local function stored(key, initial)
     return bucket
 end
 
+-- Returns the versions in the history of a limit, the oldest first.
+local function versions_of(history)
+    local versions = {}
+    for since, per_token, per_micro, burst in string.gmatch(string.match(history, '^%d+ %d+(.*)$') or '', '(%d+) (%d+) (%d+) (%d+)') do
+        table.insert(versions, {
+            since = tonumber(since), per_token = tonumber(per_token), per_micro = tonumber(per_micro), burst = tonumber(burst),
+        })
+    end
+    return versions
+end
+
 -- Returns the whole tokens of an unknown bucket, and the moment from which it fills.
 local function unknown(initial, history, burst)
-    local created, refilled, versions = string.match(history, '^(%d+) (%d+)(.*)$')
+    local created, refilled = string.match(history, '^(%d+) (%d+)')
     created = tonumber(created) or 0
     local tokens, at = 0, math.max(open, math.min(created, now))
     if initial == 'full' or (initial == 'auto' and alone <= created) or at < (tonumber(refilled) or 0) then
         return burst, now
     end
     local old
-    for since, per_token, per_micro, most in string.gmatch(versions or '', '(%d+) (%d+) (%d+) (%d+)') do
-        local change = math.min(tonumber(since), now)
+    for _, version in ipairs(versions_of(history)) do
+        local change = math.min(version.since, now)
         if old and change > at then
             tokens = math.min(old.burst, tokens + math.floor((change - at) * old.per_micro / old.per_token))
             at = change
         end
-        old = { per_token = tonumber(per_token), per_micro = tonumber(per_micro), burst = tonumber(most) }
+        old = version
     end
     return math.min(tokens, burst), at
 end
@@ -170,34 +181,90 @@ local function step_back(bucket, place)
     end
 end
 
--- Changes the shape. The whole tokens that fit remain.
-local function reshape(bucket, per_token, per_micro, burst)
+-- Returns floor(a * b / c) for a < c by long multiplication, because the product can exceed 2^53.
+local function scaled(a, b, c)
+    local quotient, rest = 0, 0
+    local function add(n)
+        if rest >= c - n then
+            quotient, rest = quotient + 1, rest - (c - n)
+        else
+            rest = rest + n
+        end
+    end
+    for bit = 52, 0, -1 do
+        quotient = 2 * quotient
+        add(rest)
+        if b >= 2 ^ bit then
+            b = b - 2 ^ bit
+            add(a)
+        end
+    end
+    return quotient
+end
+
+local function has_shape(bucket, shape)
+    return bucket.per_token == shape.per_token and bucket.per_micro == shape.per_micro and bucket.burst == shape.burst
+end
+
+-- Changes the shape at a moment, and returns whether it was another one. The tokens that fit remain, with their fraction.
+local function reshape(bucket, shape, moment)
+    if has_shape(bucket, shape) then
+        return false
+    end
+    expire(bucket, moment)
+    fill(bucket, moment)
     local tokens = math.floor(bucket.units / bucket.per_token)
-    bucket.per_token, bucket.per_micro, bucket.burst = per_token, per_micro, burst
-    set_units(bucket, math.min(tokens, math.max(0, burst - bucket.lent)) * per_token)
+    local fraction = scaled(bucket.units - tokens * bucket.per_token, shape.per_token, bucket.per_token)
+    bucket.per_token, bucket.per_micro, bucket.burst = shape.per_token, shape.per_micro, shape.burst
+    set_units(bucket, math.min(tokens * shape.per_token + fraction, math.max(0, shape.burst - bucket.lent) * shape.per_token))
+    return true
+end
+
+-- Applies each change of the limit at the moment at which it was made, like `LendingBucket::follow`.
+--
+-- The result is stored also for a denied call, because the key of a lowered limit must live longer. The exception is a shape that
+-- the caller's history lacks: it may be newer, and the denials of a lagging server must not keep the bucket at the former rate.
+local function follow(bucket, place, shape, history)
+    local versions, at = versions_of(history), bucket.at
+    local is_outdated, may_store, has_changed = not has_shape(bucket, shape), #versions == 0, false
+    for _, version in ipairs(versions) do
+        may_store = may_store or version.since > at or has_shape(bucket, version)
+    end
+    for n, version in ipairs(versions) do
+        local was_current = not versions[n + 1] or versions[n + 1].since > at
+        if version.since <= now and (version.since > at or (is_outdated and was_current)) then
+            has_changed = reshape(bucket, version, math.max(version.since, at)) or has_changed
+        end
+    end
+    if (reshape(bucket, shape, now) or has_changed) and may_store then
+        changed[place] = true
+    end
 end
 
 -- Reads a bucket from the arguments. Returns its present state and its index in KEYS.
-local function take_bucket()
-    local place, per_token, per_micro, burst = number() + 2, number(), number(), number()
+local function take_bucket(keeps_shape)
+    local place = number() + 2
+    local shape = { per_token = number(), per_micro = number(), burst = number() }
     local bucket = loaded[place]
     if not bucket then
         local initial, history = word(), word()
         bucket = stored(KEYS[place], initial)
         if not bucket then
-            local tokens, at = unknown(initial, history, burst)
+            local tokens, at = unknown(initial, history, shape.burst)
             bucket = {
-                per_token = per_token, per_micro = per_micro, burst = burst,
-                units = tokens * per_token, at = at, leases = {}, lent = 0,
+                per_token = shape.per_token, per_micro = shape.per_micro, burst = shape.burst,
+                units = tokens * shape.per_token, at = at, leases = {}, lent = 0,
             }
         end
         loaded[place] = bucket
         step_back(bucket, place)
-        expire(bucket)
+        if bucket.known and not keeps_shape then
+            follow(bucket, place, shape, history)
+        end
+        expire(bucket, now)
         fill(bucket, now)
-    end
-    if bucket.per_token ~= per_token or bucket.per_micro ~= per_micro or bucket.burst ~= burst then
-        reshape(bucket, per_token, per_micro, burst)
+    elseif not keeps_shape and reshape(bucket, shape, now) and bucket.known then
+        changed[place] = true
     end
     return bucket, place
 end
@@ -302,7 +369,8 @@ function calls.refund()
 end
 
 function calls.settle()
-    settle(take_bucket())
+    -- A lease may be older than a change of the limit.
+    settle(take_bucket(true))
     return {}
 end
 

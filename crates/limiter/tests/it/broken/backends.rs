@@ -138,6 +138,7 @@ fn subject(wrong: Wrong) -> Subject {
         other: broken(&sound.other),
         newborn: broken(newborn),
         pass: Arc::clone(&sound.pass),
+        clock: sound.clock.clone(),
         sharing: sound.sharing.clone(),
     }
 }

@@ -295,3 +295,16 @@ async fn invalid_terms_are_rejected() {
         );
     }
 }
+
+#[tokio::test]
+async fn leases_of_the_former_limit_are_not_spent_and_their_return_adds_nothing() {
+    let world = World::new();
+    let server = world.server(1);
+    let fast = Limit::new("slow", Rate::per_second(10_000), 1000).unwrap();
+    spend(&server, &fast).await;
+    // The lease of 250 tokens leaves room for 50, and 150 of them are unspent.
+    assert_eq!(drain(&server, &slow(300)).await, 50);
+    world.hand.advance(Duration::from_secs(1));
+    server.give_back_all().await.unwrap();
+    assert_eq!(world.store.left(&slow(300), "k").await, 150);
+}

@@ -148,9 +148,7 @@ impl World {
     fn settle(&mut self, settled: &[Settled]) {
         let store_us = self.store_us();
         for settled in settled {
-            let shape = self.limit.shape();
-            self.bucket
-                .settle(shape, store_us, settled.id, settled.unspent);
+            self.bucket.settle(store_us, settled.id, settled.unspent);
         }
     }
 
@@ -189,7 +187,7 @@ impl World {
             let decision = Decision::new(limit, level, false, 0);
             server
                 .manager
-                .refused(terms, limit, 1, &decision, server_us);
+                .refused(terms, limit, 1, order.tokens, &decision, server_us);
         }
     }
 
@@ -233,7 +231,7 @@ impl World {
             let decision = Decision::new(&self.limit, level, false, 0);
             server
                 .manager
-                .refused(&self.terms, &self.limit, cost, &decision, server_us);
+                .refused(&self.terms, &self.limit, cost, cost, &decision, server_us);
         }
     }
 

@@ -15,6 +15,9 @@ impl Scaled {
     }
 
     fn limit(&self, limit: &Limit) -> Limit {
+        if self.by == 1 {
+            return limit.clone();
+        }
         let rate = Rate::new(limit.rate().tokens() * self.by, limit.rate().period());
         Limit::new(limit.name().as_str(), rate, limit.burst() * self.by)
             .expect("a limit")

@@ -59,6 +59,7 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
             let (cluster, prefix) = (Arc::clone(&aged), old.clone());
             Box::pin(async move { age(&cluster, &prefix, time).await })
         }),
+        clock: stanchion_kernel::Clock::system(),
         sharing: Sharing::Exact,
     }
 }
@@ -89,6 +90,10 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
         admitted += u64::from(decisions[0].allowed);
     }
     assert_eq!(admitted, 50);
+    // The next part may have been used last, so the caller must wait for a whole token of a part.
+    (subject.pass)(Duration::from_mins(70)).await;
+    let denied = subject.backend.check(&[ask]).await.expect("an answer")[0];
+    assert_eq!(denied.retry_after, Duration::from_mins(80));
     let large = Ask::new(&limit, "hot", 20).expect("a question");
     let refused = subject.backend.check(&[large]).await;
     // Parts have six tokens or seven.

@@ -133,8 +133,8 @@ impl Model {
             Bucket::take
         };
         let level = debit(&mut bucket, shape, now_us, cost);
-        let stepped_back = self.0.is_some_and(|(_, _, at_us)| now_us < at_us);
-        if ((level.holds || is_postpaid) && cost > 0) || stepped_back {
+        let is_outdated = |(_, held, at_us)| now_us < at_us || held != shape;
+        if ((level.holds || is_postpaid) && cost > 0) || self.0.is_some_and(is_outdated) {
             self.0 = Some((bucket, shape, now_us));
         }
         level
