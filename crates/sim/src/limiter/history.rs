@@ -101,6 +101,8 @@ pub enum Purpose {
     Whole,
     /// Checks that the available tokens are used.
     Demand,
+    /// Checks that the only caller of a bucket is admitted after it has waited for `retry_after`.
+    Retry,
 }
 
 /// Result of a call.

@@ -136,6 +136,7 @@ fn answers_when_nothing_is_wrong(call: &Call) -> Result<(), String> {
     match call.purpose {
         Purpose::Life if is_wrong => Err(format!("a server does not admit again: {call:?}")),
         Purpose::Whole if is_wrong => Err(format!("a bucket is not full again: {call:?}")),
+        Purpose::Retry if is_wrong => Err(format!("`retry_after` was too short: {call:?}")),
         _ => Ok(()),
     }
 }

@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
-use stanchion_limiter::LimiterError;
 use stanchion_limiter::port::{Backend as _, Leased, LeasedConfig};
+use stanchion_limiter::{Decision, Limit, LimiterError};
 use tokio_util::sync::CancellationToken;
 
 use super::history::{Call, Event, Outcome, Part, Purpose};
@@ -104,14 +104,28 @@ impl Servers {
 
     /// Calls a server and records its answer.
     pub(super) async fn call(&self, number: usize, purpose: Purpose, parts: Vec<Part>) -> Outcome {
+        self.call_with(None, number, purpose, parts).await.0
+    }
+
+    /// Calls a server, optionally with a changed limit. Returns the outcome and the longest `retry_after`.
+    pub(super) async fn call_with(
+        &self,
+        changed: Option<&Limit>,
+        number: usize,
+        purpose: Purpose,
+        parts: Vec<Part>,
+    ) -> (Outcome, Duration) {
         let time = &self.world.time;
         let sent = time.elapsed();
-        let outcome = match self.server(number) {
-            Some(server) => {
-                let answer = self.serve(&server, &parts);
-                let answer = server.lender.life.run_until_cancelled(answer).await;
-                answer.map_or(Outcome::Failed, |answer| answer.unwrap_or(Outcome::Failed))
-            }
+        let mut decisions = None;
+        if let Some(server) = self.server(number) {
+            let answer = self.serve(&server, &parts, changed);
+            let answer = server.lender.life.run_until_cancelled(answer).await;
+            decisions = answer.and_then(Result::ok);
+        }
+        let outcome = match &decisions {
+            Some(all) if all.iter().all(|decision| decision.allowed) => Outcome::Admitted,
+            Some(_) => Outcome::Denied,
             None => Outcome::Failed,
         };
         time.catch_up();
@@ -123,7 +137,8 @@ impl Servers {
             decided: time.elapsed(),
             outcome,
         }));
-        outcome
+        let waits = decisions.iter().flatten().map(|one| one.retry_after);
+        (outcome, waits.max().unwrap_or_default())
     }
 
     /// Lets a server look up the primary.
@@ -133,23 +148,22 @@ impl Servers {
         }
     }
 
-    async fn serve(&self, server: &Server, parts: &[Part]) -> Result<Outcome, LimiterError> {
+    async fn serve(
+        &self,
+        server: &Server,
+        parts: &[Part],
+        changed: Option<&Limit>,
+    ) -> Result<Vec<Decision>, LimiterError> {
         server.lender.awake().await;
         let asks: Result<Vec<_>, _> = parts
             .iter()
-            .map(|part| self.world.setup.ask(part))
+            .map(|part| self.world.setup.ask(part, changed))
             .collect();
         let asks = asks?;
-        let decisions = match &server.leased {
-            Some(leased) => leased.check(&asks).await?,
-            None => server.lender.check(&asks).await?,
-        };
-        let is_admitted = decisions.iter().all(|decision| decision.allowed);
-        Ok(if is_admitted {
-            Outcome::Admitted
-        } else {
-            Outcome::Denied
-        })
+        match &server.leased {
+            Some(leased) => leased.check(&asks).await,
+            None => server.lender.check(&asks).await,
+        }
     }
 
     fn server(&self, number: usize) -> Option<Server> {

@@ -109,7 +109,12 @@ impl Setup {
         (0..BUCKETS.len()).map(rule).collect()
     }
 
-    pub(super) fn ask(&self, part: &Part) -> Result<Ask<'_>, LimiterError> {
-        Ask::new(self.limit(part.bucket), BUCKETS[part.bucket].1, part.cost)
+    pub(super) fn ask<'a>(
+        &'a self,
+        part: &Part,
+        changed: Option<&'a Limit>,
+    ) -> Result<Ask<'a>, LimiterError> {
+        let limit = changed.unwrap_or(self.limit(part.bucket));
+        Ask::new(limit, BUCKETS[part.bucket].1, part.cost)
     }
 }

@@ -2,11 +2,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use stanchion_limiter::{Limit, LimitHistory, Rate};
 use tokio::task::JoinSet;
 
 use super::client::{Demand, crashing, pausing, tending, working};
 use super::failover::{failing_over, stepping};
-use super::history::{Event, History, Part, Purpose};
+use super::history::{Event, History, Outcome, Part, Purpose};
 use super::server::Servers;
 use super::setup::Setup;
 use super::world::World;
@@ -72,6 +73,7 @@ impl Simulation {
         if is_calm {
             demand(&servers).await;
         }
+        changes(&servers).await;
         History {
             seed: self.seed,
             rules: world.setup.rules(),
@@ -180,4 +182,36 @@ async fn demand(servers: &Arc<Servers>) {
         since,
         until,
     });
+}
+
+/// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the rule that the oracle checks.
+async fn changes(servers: &Servers) {
+    let (world, dice) = (&servers.world, &servers.world.dice);
+    let bucket = dice.index(Setup::buckets());
+    let (first, server) = (world.setup.limit(bucket), dice.index(world.setup.servers));
+    let elected = world.pair().elected();
+    let clock = world.pair().clock(elected).0.clone();
+    let ahead = world.setup.clock_error;
+    let mut history = LimitHistory::new(clock.now(), first.shape());
+    for seconds in [1000, 1, 30, 2] {
+        // The clock that dates a change is ahead of the store, but by less than the time between two changes.
+        world.time.pass(2 * ahead).await;
+        let at = clock.now().saturating_add(ahead);
+        let rate = Rate::new(first.rate().tokens(), Duration::from_secs(seconds));
+        let burst = first.burst() / dice.between(1, 2);
+        let limit = Limit::new(first.name().as_str(), rate, burst).expect("a lower limit");
+        history = history.changed(at, limit.shape()).unwrap_or(history);
+        let limit = limit.with_history(dice.permille(800).then(|| history.clone()));
+        for _ in 0..12 {
+            let cost = dice.between(1, burst / *dice.pick(&[1, 5, 5]));
+            let call = |purpose| {
+                servers.call_with(Some(&limit), server, purpose, vec![Part { bucket, cost }])
+            };
+            if let (Outcome::Denied, wait) = call(Purpose::Work).await {
+                // Each of two clocks can be wrong by 1 %.
+                world.time.pass(wait.mul_f64(1.03)).await;
+                call(Purpose::Retry).await;
+            }
+        }
+    }
 }
