@@ -118,7 +118,7 @@ async fn work(
     }
     let name = match &arguments.worker_name {
         Some(name) => name.clone(),
-        None => format!("work-{}", std::process::id()),
+        None => jobs::worker_name(session, "work"),
     };
     let worker = queues.start(session, telemetry, (&name, Duty::Work), stop)?;
     if worker.await.is_err() {

@@ -110,7 +110,7 @@ impl Queues {
         } else {
             Duty::Maintenance
         };
-        let name = format!("serve-{}", std::process::id());
+        let name = worker_name(session, "serve");
         self.start(session, telemetry, (&name, duty), stop)
     }
 
@@ -161,6 +161,12 @@ async fn work<E>(first: Runner, next: impl Fn() -> Result<Runner, E>, stop: Canc
         }
         runner = next();
     }
+}
+
+/// Returns a unique name for the worker of this process. The process id is not enough, because it is 1 in every container.
+pub(crate) fn worker_name(session: &Session, role: &str) -> String {
+    let unique = u32::from_le_bytes(session.entropy.bytes());
+    format!("{role}-{}-{unique:08x}", std::process::id())
 }
 
 pub(super) fn worker_config(
