@@ -1,17 +1,21 @@
 //! Claims jobs by the shares of their priorities.
 
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 
-use crate::model::{Claimed, QueueName};
+use crate::ending::poisoned;
+use crate::model::{Claimed, QueueName, Settlement};
 use crate::observe;
-use crate::port::{Claim, Holder, Ledger};
+use crate::port::{Claim, Holder, Ledger, RescueRules, Verdict};
 use crate::share::Shares;
 
 /// Maximum number of calls for one claim. A further call is made if priorities that were expected to have jobs were empty.
 const MAX_CALLS: usize = 10;
+/// Maximum number of suspects that one claim examines.
+const MAX_SUSPECTS: usize = 100;
 
 /// Source of jobs for a worker.
 pub(crate) struct Claims<'a> {
@@ -20,9 +24,56 @@ pub(crate) struct Claims<'a> {
     pub(crate) shares: &'a Mutex<Shares>,
     /// Queues of `shares` that are not paused.
     pub(crate) queues: &'a [QueueName],
+    pub(crate) ageing: Duration,
+    pub(crate) rules: RescueRules,
 }
 
 impl Claims<'_> {
+    /// Claims up to `most` suspects while it is their turn, and passes them to `take`. They have not started. Those with a
+    /// quarantined input become dead letters.
+    ///
+    /// Returns whether it was the turn of a suspect. The worker must then get no other jobs, or it would never have room for one.
+    pub(crate) async fn claim_suspects(
+        &self,
+        mut most: u32,
+        holder: impl Fn() -> Holder,
+        mut take: impl FnMut(Claimed),
+    ) -> Result<bool, StoreError> {
+        let (ledger, queues) = (self.ledger, || self.queues.to_vec());
+        let mut has_taken = false;
+        for _ in 0..MAX_SUSPECTS {
+            if most == 0 || !ledger.has_suspected(queues(), self.ageing).await? {
+                return Ok(has_taken);
+            }
+            match ledger.claim_suspected(queues(), holder()).await? {
+                Some(job) if job.crashes >= self.rules.crashes_to_quarantine => {
+                    self.bury(&job).await?;
+                }
+                Some(job) => {
+                    take(job);
+                    (most, has_taken) = (most - 1, true);
+                }
+                None => break,
+            }
+        }
+        Ok(true)
+    }
+
+    /// Makes a job whose input is quarantined a dead letter.
+    async fn bury(&self, claimed: &Claimed) -> Result<(), StoreError> {
+        let outcome = poisoned(claimed.crashes);
+        let settlement = Settlement {
+            fence: claimed.fence,
+            outcome: outcome.clone(),
+        };
+        if self.ledger.settle(vec![settlement]).await? == [Verdict::Held] {
+            let queue = (&claimed.queue, claimed.priority);
+            let waited = claimed.claimed_at.since(claimed.created_at);
+            observe::settled(queue, &outcome, None, waited);
+        }
+        Ok(())
+    }
+
     /// Claims up to `most` jobs and passes them to `take` after each call. With `starts` they count as started. Returns whether
     /// there were as many as requested.
     pub(crate) async fn claim(

@@ -84,7 +84,7 @@ macro_rules! conformance_cases {
             poison::only_inputs_of_started_jobs_are_suspected,
             poison::a_suspected_input_runs_alone_and_is_cleared,
             poison::a_suspected_input_is_cleared_by_any_end_without_a_crash,
-            poison::two_crashes_quarantine_an_input_and_no_other,
+            poison::lone_crashes_quarantine_an_input_and_no_other,
             poison::a_suspected_job_that_never_started_is_not_quarantined,
             poison::one_crash_of_two_jobs_with_the_same_input_counts_once,
             poison::a_reported_crash_makes_the_input_suspected,
@@ -180,6 +180,14 @@ impl Subject {
         id
     }
 
+    /// Enqueues a job that tolerates only one expired lease.
+    async fn enqueue_fragile(&self, mut job: NewJob) -> JobId {
+        let id = job.id;
+        job.policy.max_lost_leases = 1;
+        self.enqueue(vec![job]).await;
+        id
+    }
+
     fn holder(&self, lease_for: Duration) -> Holder {
         Holder {
             worker: Worker::new("tester").expect("a name"),
@@ -224,7 +232,9 @@ impl Subject {
     }
 
     async fn claim_suspected(&self, lease_for: Duration) -> Option<Claimed> {
-        let holder = self.holder(lease_for);
+        let mut holder = self.holder(lease_for);
+        // A new worker has room for every suspect.
+        holder.worker = Worker::new(&holder.lease.0.to_string()).expect("a name");
         let claimed = self.port.claim_suspected(vec![queue("main")], holder).await;
         claimed.expect("an answer")
     }

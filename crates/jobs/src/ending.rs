@@ -21,8 +21,6 @@ pub enum AttemptEnd {
     Arguments(String),
     /// The worker has no handler for this kind.
     UnknownKind,
-    /// Too many processes died on the input, so the job was not started.
-    Poison,
     /// The worker returns the job to the queue. Not a failure.
     GivenBack,
 }
@@ -64,7 +62,6 @@ impl Decision<'_> {
             (AttemptEnd::Returned(Ok(())), _) => Outcome::Completed,
             (AttemptEnd::GivenBack, _) => Outcome::GiveBack,
             (AttemptEnd::UnknownKind, _) => Outcome::Park,
-            (AttemptEnd::Poison, _) => poisoned(self.crashes),
             (AttemptEnd::Arguments(message), _) => dead(Reason::Arguments, message),
             // The process may have died because it was stopped, which says nothing about its input. The database cancels the job.
             (
@@ -137,7 +134,7 @@ impl Decision<'_> {
     }
 }
 
-fn poisoned(crashes: u32) -> Outcome {
+pub(crate) fn poisoned(crashes: u32) -> Outcome {
     let message = format!("{crashes} processes died on this input; {QUARANTINE_ADVICE}");
     dead(Reason::Poison, message)
 }

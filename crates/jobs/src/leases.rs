@@ -92,10 +92,6 @@ impl HeldLeases {
         lock(&self.0).remove(fence);
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        lock(&self.0).is_empty()
-    }
-
     pub(crate) fn get(&self, fence: &Fence) -> Option<Arc<HeldLease>> {
         lock(&self.0).get(fence).cloned()
     }

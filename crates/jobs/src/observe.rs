@@ -17,13 +17,12 @@ const MAX_LABELS: usize = 100;
 const OTHERS: &str = "(other)";
 
 /// Values of the label `call`.
-const CALLS: [&str; 14] = [
+const CALLS: [&str; 13] = [
     "claim",
     "claim_suspected",
     "depth",
     "fire",
     "grace",
-    "has_suspected",
     "prune",
     "renew",
     "requeue_skipped",

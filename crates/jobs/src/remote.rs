@@ -16,7 +16,6 @@ use tracing::Instrument as _;
 use crate::PausedQueues;
 use crate::claims::Claims;
 pub use crate::ending::AttemptEnd;
-use crate::ending::Decision;
 use crate::error::JobsError;
 use crate::model::{
     Claimed, Fence, JobRow, Kind, LeaseId, Outcome, Progress, QueueName, Settlement, Worker,
@@ -33,8 +32,8 @@ pub const MAX_CLAIM: u32 = 100;
 pub const MAX_COMPLETE: usize = MAX_CLAIM as usize;
 /// Maximum number of kinds in one request.
 pub const MAX_KINDS: usize = 100;
-/// Maximum number of suspected jobs that one request examines.
-const MAX_SUSPECTED: usize = 10;
+/// Interval at which a waiting request checks whether its worker has room for a suspect. The end of a lease sends no notification.
+const SUSPECT_POLL: Duration = Duration::from_millis(200);
 /// Maximum number of queues whose shares are kept. If there are more, the shares of another queue start again.
 const MAX_QUEUES: usize = 1000;
 /// Maximum number of parked jobs that one request returns to the queue.
@@ -53,7 +52,7 @@ pub struct RemoteConfig {
     pub max_waiting: usize,
     /// Time after which a waiting job counts as one priority more urgent.
     pub ageing: Duration,
-    /// Time for which suspected and parked jobs wait for a suitable worker. Afterwards other workers get them.
+    /// Time for which parked jobs wait for a suitable worker. Afterwards other workers get them.
     pub patience: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
@@ -81,7 +80,7 @@ impl Default for RemoteConfig {
 pub struct ClaimRequest {
     /// Queue to claim from.
     pub queue: QueueName,
-    /// Name of the worker.
+    /// Name of the worker, the same for all requests of a process and unique among processes. The database counts leases by it.
     pub worker: Worker,
     /// Maximum number of jobs; the limit is [`MAX_CLAIM`].
     pub most: u32,
@@ -89,9 +88,6 @@ pub struct ClaimRequest {
     pub lease: Option<Duration>,
     /// Time to wait for the first job; the limit is [`RemoteConfig::longest_wait`].
     pub wait: Duration,
-    /// Whether the worker's process runs no other job. Otherwise it gets a suspected job only after
-    /// [`RemoteConfig::patience`]. No other job comes with a suspected one.
-    pub alone: bool,
     /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is empty, parked jobs of all
     /// kinds return once in each [`RemoteConfig::patience`].
     pub kinds: Vec<Kind>,
@@ -235,7 +231,7 @@ impl RemoteWorkers {
         self.unpark(request).await?;
         let mut permit = None;
         loop {
-            let claimed = self.claim_now(request).await?;
+            let (claimed, poll) = self.claim_now(request).await?;
             let left = until.saturating_sub(inner.clock.monotonic());
             if !claimed.is_empty() || left.is_zero() || inner.stop.is_cancelled() {
                 return Ok(claimed);
@@ -245,7 +241,7 @@ impl RemoteWorkers {
                 permit = Some(free.map_err(|_| JobsError::Crowded)?);
             }
             tokio::select! {
-                _ = listener.wait(left.min(inner.config.poll)) => {}
+                _ = listener.wait(left.min(poll)) => {}
                 () = inner.stop.cancelled() => {}
                 () = answer.closed() => return Ok(Vec::new()),
             }
@@ -270,67 +266,52 @@ impl RemoteWorkers {
         Ok(())
     }
 
-    /// Claims a suspected job, or otherwise jobs by their shares.
-    async fn claim_now(&self, request: &ClaimRequest) -> Result<Vec<Claimed>, JobsError> {
-        let queues = self
-            .0
-            .config
-            .paused
-            .others(std::slice::from_ref(&request.queue));
-        if !queues.is_empty()
-            && let Some(suspected) = self.claim_suspected(request).await?
-        {
-            return Ok(vec![suspected]);
-        }
-        let state = self.state(&request.queue);
+    /// Claims suspects if it is their turn, or otherwise jobs by their shares. Also returns the time until the next try.
+    async fn claim_now(
+        &self,
+        request: &ClaimRequest,
+    ) -> Result<(Vec<Claimed>, Duration), JobsError> {
+        let (config, state) = (&self.0.config, self.state(&request.queue));
         let claims = Claims {
             ledger: &*self.0.ledger,
             clock: &self.0.clock,
             shares: &state.shares,
-            queues: &queues,
+            queues: &config.paused.others(std::slice::from_ref(&request.queue)),
+            ageing: config.ageing,
+            rules: config.rules,
         };
         let (most, mut claimed) = (request.most.min(MAX_CLAIM), Vec::new());
+        let holder = || self.holder(request);
+        let has_suspects = claims
+            .claim_suspects(most, holder, |job| claimed.push(job))
+            .await;
+        if !claimed.is_empty() || has_suspects? {
+            return Ok((self.start(claimed).await?, config.poll.min(SUSPECT_POLL)));
+        }
         let take = |jobs| claimed.extend(jobs);
-        let result = claims.claim((most, true), || self.holder(request), take);
-        match result.await {
+        match claims.claim((most, true), holder, take).await {
             // Jobs of the calls before the error are held already.
             Err(error) if claimed.is_empty() => Err(error.into()),
-            _ => Ok(claimed),
+            _ => Ok((claimed, config.poll)),
         }
     }
 
-    /// Claims a job whose input is suspected. Jobs whose input is quarantined become dead letters.
-    async fn claim_suspected(&self, request: &ClaimRequest) -> Result<Option<Claimed>, JobsError> {
-        let ledger = &self.0.ledger;
-        let queues = vec![request.queue.clone()];
-        let is_waiting = ledger.has_suspected(queues.clone()).await?;
-        let state = self.state(&request.queue);
-        let is_overdue = state.is_suspected_overdue(is_waiting, self.0.clock.monotonic());
-        if !(is_overdue || is_waiting && request.alone) {
-            return Ok(None);
+    /// Marks suspects as started, because the worker sends no message when it starts them. Returns those that are still held.
+    async fn start(&self, claimed: Vec<Claimed>) -> Result<Vec<Claimed>, JobsError> {
+        if claimed.is_empty() {
+            return Ok(claimed);
         }
-        for _ in 0..MAX_SUSPECTED {
-            let holder = self.holder(request);
-            let Some(claimed) = ledger.claim_suspected(queues.clone(), holder).await? else {
-                return Ok(None);
-            };
-            if claimed.crashes >= self.0.config.rules.crashes_to_quarantine {
-                self.bury(&claimed).await?;
-                continue;
+        let fences = claimed.iter().map(|job| job.fence).collect();
+        match self.0.ledger.start(fences).await {
+            Ok(verdicts) => {
+                let held = |(job, verdict)| (verdict == Verdict::Held).then_some(job);
+                Ok(claimed.into_iter().zip(verdicts).filter_map(held).collect())
             }
-            // The worker sends no message when it starts, so the job counts as started now.
-            match ledger.start(vec![claimed.fence]).await {
-                Ok(verdicts) if verdicts.first() == Some(&Verdict::Held) => {
-                    return Ok(Some(claimed));
-                }
-                Ok(_) => {}
-                Err(error) => {
-                    self.give_back(vec![claimed]).await;
-                    return Err(error.into());
-                }
+            Err(error) => {
+                self.give_back(claimed).await;
+                Err(error.into())
             }
         }
-        Ok(None)
     }
 
     fn holder(&self, request: &ClaimRequest) -> Holder {
@@ -394,27 +375,5 @@ impl RemoteWorkers {
     async fn end(&self, fence: Fence, end: AttemptEnd) -> Result<Verdict, JobsError> {
         let mut results = self.0.reports.end(vec![(fence, end)]).await;
         Ok(results.pop().unwrap_or(Ok(Verdict::Lost))?)
-    }
-
-    /// Makes a job whose input is quarantined a dead letter. It has not started.
-    async fn bury(&self, claimed: &Claimed) -> Result<(), JobsError> {
-        let decision = Decision {
-            policy: &claimed.policy,
-            failures: claimed.failures,
-            crashes: claimed.crashes,
-            rules: self.0.config.rules,
-            random: 0,
-        };
-        let outcome = decision.outcome(AttemptEnd::Poison, None);
-        let settlement = Settlement {
-            fence: claimed.fence,
-            outcome: outcome.clone(),
-        };
-        let verdicts = self.0.ledger.settle(vec![settlement]).await?;
-        if verdicts.first() == Some(&Verdict::Held) {
-            let queue = (&claimed.queue, claimed.priority);
-            observe::settled(queue, &outcome, None, Duration::ZERO);
-        }
-        Ok(())
     }
 }

@@ -9,14 +9,12 @@ use crate::states::Event;
 pub struct LostLease<'a> {
     /// Policy of the job.
     pub policy: &'a Policy,
-    /// Number of earlier leases that expired.
-    pub lost_leases: u32,
+    /// Number of earlier leases that expired while their worker held no other, since the job last ran to an end.
+    pub lone_losses: u32,
     /// Whether the attempt had started.
     pub had_started: bool,
-    /// Whether the job ran alone in its process.
-    pub alone: bool,
-    /// Number of processes that had died on its input before.
-    pub crashes: u32,
+    /// Number of leases that the worker holds, including this one.
+    pub leases: u32,
     /// Whether a cancellation was requested.
     pub cancel_requested: bool,
 }
@@ -30,23 +28,28 @@ pub struct Rescue {
     pub reason: Option<Reason>,
     /// Whether the input is suspected from now on.
     pub suspected: bool,
-    /// Whether this counts as another crash on the input. It does only if the job ran alone, because otherwise another job may
-    /// have caused the crash.
-    pub is_crash: bool,
+    /// Maximum number of leases of the next worker that runs the suspect.
+    pub group_limit: u32,
+    /// Whether the loss counts against [`Policy::max_lost_leases`].
+    pub is_lone_loss: bool,
+    /// Number of crashes to add to the input: none, or enough for its quarantine.
+    pub crashes: u32,
 }
 
 /// Decides the next step. A lost lease is not a failure, but has its own limit.
 ///
-/// The worker may have died because of the input. The input is quarantined only after crashes that no other job can have caused.
+/// Any job of the worker may have killed it, so each runs next in a group of half the size, until the cause is alone. Only losses of
+/// a job that is alone count, and it takes several in a row, because workers are also killed for other reasons.
 #[must_use]
 pub fn after_lost_lease(lost: &LostLease<'_>, rules: RescueRules) -> Rescue {
-    let is_crash = lost.had_started && lost.alone;
-    let crashes = lost.crashes.saturating_add(1);
-    let (event, reason) = if is_crash && crashes >= rules.crashes_to_quarantine {
+    let is_lone_loss = lost.leases <= 1;
+    let is_last = is_lone_loss && lost.lone_losses >= u32::from(lost.policy.max_lost_leases);
+    let is_poison = is_last && lost.had_started;
+    let (event, reason) = if is_poison {
         (Event::GiveUp, Some(Reason::Poison))
     } else if lost.cancel_requested {
         (Event::Stop, Some(Reason::Cancelled))
-    } else if lost.lost_leases >= u32::from(lost.policy.max_lost_leases) {
+    } else if is_last {
         (Event::GiveUp, Some(Reason::LostLease))
     } else {
         (Event::LoseLease, None)
@@ -55,6 +58,8 @@ pub fn after_lost_lease(lost: &LostLease<'_>, rules: RescueRules) -> Rescue {
         event,
         reason,
         suspected: lost.had_started,
-        is_crash,
+        group_limit: lost.leases.div_ceil(2).max(1),
+        is_lone_loss,
+        crashes: u32::from(is_poison) * lost.lone_losses.max(rules.crashes_to_quarantine),
     }
 }

@@ -38,8 +38,12 @@ CREATE TABLE stanchion_jobs.jobs (
     attempt stanchion_jobs.count NOT NULL DEFAULT 0,
     failures stanchion_jobs.count NOT NULL DEFAULT 0,
     lost_leases stanchion_jobs.count NOT NULL DEFAULT 0,
-    -- A process died on its input: it runs with nothing beside it.
+    -- A process died on its input: it is a suspect.
     alone boolean NOT NULL DEFAULT false,
+    -- Maximum number of leases of a worker that holds this suspect.
+    group_limit stanchion_jobs.count NOT NULL DEFAULT 1,
+    -- Number of leases that expired while their worker held no other, since the job last ran to an end.
+    lone_losses stanchion_jobs.count NOT NULL DEFAULT 0,
     cancel_requested boolean NOT NULL DEFAULT false,
     percent stanchion_jobs.percent,
     progress stanchion_jobs.message,
@@ -70,7 +74,9 @@ FROM generate_series(1, 1000);
 DELETE FROM stanchion_jobs.jobs;
 
 CREATE INDEX jobs_ready ON stanchion_jobs.jobs (queue, priority, run_at, id) WHERE state = 'waiting' AND NOT alone;
-CREATE INDEX jobs_alone ON stanchion_jobs.jobs (queue, run_at, id) WHERE state = 'waiting' AND alone;
+CREATE INDEX jobs_alone ON stanchion_jobs.jobs (queue, priority, run_at, id) WHERE state = 'waiting' AND alone;
+-- With `state = 'running'` the planner may prefer the index of all leases.
+CREATE INDEX jobs_held_suspects ON stanchion_jobs.jobs (worker) WHERE alone AND lease IS NOT NULL;
 CREATE INDEX jobs_leased ON stanchion_jobs.jobs (leased_until) WHERE state = 'running';
 CREATE INDEX jobs_parked ON stanchion_jobs.jobs (kind, id) WHERE state = 'parked';
 

@@ -17,8 +17,12 @@ CREATE TABLE stanchion_jobs_jobs (
     attempt INTEGER NOT NULL DEFAULT 0,
     failures INTEGER NOT NULL DEFAULT 0,
     lost_leases INTEGER NOT NULL DEFAULT 0,
-    -- A process died on its input: it runs with nothing beside it.
+    -- A process died on its input: it is a suspect.
     alone INTEGER NOT NULL DEFAULT 0 CHECK (alone IN (0, 1)),
+    -- Maximum number of leases of a worker that holds this suspect.
+    group_limit INTEGER NOT NULL DEFAULT 1,
+    -- Number of leases that expired while their worker held no other, since the job last ran to an end.
+    lone_losses INTEGER NOT NULL DEFAULT 0,
     cancel_requested INTEGER NOT NULL DEFAULT 0 CHECK (cancel_requested IN (0, 1)),
     percent INTEGER CHECK (percent BETWEEN 0 AND 100),
     progress TEXT CHECK (length(progress) <= 2000),
@@ -38,7 +42,9 @@ CREATE TABLE stanchion_jobs_jobs (
 
 CREATE INDEX stanchion_jobs_jobs_ready ON stanchion_jobs_jobs (queue, priority, run_at_us, id)
     WHERE state = 'waiting' AND alone = 0;
-CREATE INDEX stanchion_jobs_jobs_alone ON stanchion_jobs_jobs (queue, run_at_us, id) WHERE state = 'waiting' AND alone = 1;
+CREATE INDEX stanchion_jobs_jobs_alone ON stanchion_jobs_jobs (queue, priority, run_at_us, id)
+    WHERE state = 'waiting' AND alone = 1;
+CREATE INDEX stanchion_jobs_jobs_by_worker ON stanchion_jobs_jobs (worker, alone) WHERE state = 'running';
 CREATE INDEX stanchion_jobs_jobs_leased ON stanchion_jobs_jobs (leased_until_us) WHERE state = 'running';
 CREATE INDEX stanchion_jobs_jobs_parked ON stanchion_jobs_jobs (kind, id) WHERE state = 'parked';
 

@@ -134,7 +134,7 @@ pub(super) async fn a_dead_letter_with_a_taken_unique_key_is_skipped(subject: Su
 }
 
 pub(super) async fn requeued_poison_runs_alone(subject: Subject) {
-    let id = subject.enqueue_one("poison").await;
+    let id = subject.enqueue_fragile(subject.work("poison")).await;
     for _ in 0..2 {
         let claimed = match subject.claim(1, SHORT).await.pop() {
             Some(claimed) => claimed,

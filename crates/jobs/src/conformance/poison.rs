@@ -8,8 +8,7 @@ use crate::states::State;
 impl Subject {
     /// Enqueues a job and lets two processes die on it.
     async fn quarantine(&self, job: NewJob) {
-        let id = job.id;
-        self.enqueue(vec![job]).await;
+        let id = self.enqueue_fragile(job).await;
         self.crash(&[self.claim_for(SHORT).await]).await;
         let alone = self
             .claim_suspected(SHORT)
@@ -98,7 +97,7 @@ pub(super) async fn a_suspected_input_is_cleared_by_any_end_without_a_crash(subj
     }
 }
 
-pub(super) async fn two_crashes_quarantine_an_input_and_no_other(subject: Subject) {
+pub(super) async fn lone_crashes_quarantine_an_input_and_no_other(subject: Subject) {
     let poison = subject.enqueue_one("poison").await;
     let mut others = Vec::new();
     for n in 0..3 {
@@ -108,7 +107,7 @@ pub(super) async fn two_crashes_quarantine_an_input_and_no_other(subject: Subjec
     let claimed = subject.claim(4, SHORT).await;
     assert_eq!(claimed.len(), 4);
     subject.crash(&claimed).await;
-    // Each job runs alone now. Only the poison crashes its process again.
+    // Each job runs alone now. Only the poison crashes its process again, six times.
     let mut done = Vec::new();
     while let Some(alone) = subject.claim_suspected(SHORT).await {
         subject.start(&alone).await;
@@ -133,7 +132,7 @@ pub(super) async fn two_crashes_quarantine_an_input_and_no_other(subject: Subjec
         .claim_suspected(LONG)
         .await
         .expect("a job that was set aside");
-    assert_eq!((known.fence.job, known.crashes), (again, 2));
+    assert_eq!((known.fence.job, known.crashes), (again, 6));
     subject.end(known.fence, dead(Reason::Poison)).await;
     let still = subject.enqueue_one("poison").await;
     assert!(subject.claim(9, LONG).await.is_empty());
@@ -141,7 +140,7 @@ pub(super) async fn two_crashes_quarantine_an_input_and_no_other(subject: Subjec
         .claim_suspected(LONG)
         .await
         .expect("a job that was set aside");
-    assert_eq!((known.fence.job, known.crashes), (still, 2));
+    assert_eq!((known.fence.job, known.crashes), (still, 6));
 }
 
 pub(super) async fn a_suspected_job_that_never_started_is_not_quarantined(subject: Subject) {
@@ -149,7 +148,7 @@ pub(super) async fn a_suspected_job_that_never_started_is_not_quarantined(subjec
     let claimed = subject.claim_for(SHORT).await;
     subject.crash(&[claimed]).await;
     // The worker dies before it starts the job.
-    for _ in 0..3 {
+    for _ in 0..4 {
         let alone = subject
             .claim_suspected(SHORT)
             .await
@@ -263,7 +262,7 @@ pub(super) async fn new_jobs_with_a_suspected_input_are_set_aside(subject: Subje
 
 pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject) {
     let has_suspected = async || {
-        let found = subject.port.has_suspected(vec![queue("main")]).await;
+        let found = subject.port.has_suspected(vec![queue("main")], LONG).await;
         found.expect("an answer")
     };
     subject.enqueue_one("a").await;
@@ -271,7 +270,7 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
     let claimed = subject.claim_for(SHORT).await;
     subject.crash(&[claimed]).await;
     assert!(has_suspected().await);
-    let elsewhere = subject.port.has_suspected(vec![queue("other")]).await;
+    let elsewhere = subject.port.has_suspected(vec![queue("other")], LONG).await;
     assert!(!elsewhere.expect("an answer"));
     subject
         .claim_suspected(LONG)

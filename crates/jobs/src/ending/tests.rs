@@ -133,7 +133,6 @@ fn the_second_crash_on_an_input_is_poison() {
     for (crashes, end, is_retried, reason) in [
         (0, crash(), true, Reason::Crash),
         (1, crash(), false, Reason::Poison),
-        (2, AttemptEnd::Poison, false, Reason::Poison),
     ] {
         let outcome = outcome(&claimed(0, crashes), end, None, 0);
         assert_eq!(outcome.reason(), Some(reason));

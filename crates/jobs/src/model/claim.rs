@@ -34,7 +34,7 @@ pub struct Claimed {
     pub failures: u32,
     /// Number of expired leases.
     pub lost_leases: u32,
-    /// Number of processes that died on this input; 0 unless the job was claimed to run alone.
+    /// Number of processes that died on this input; 0 unless the job was claimed as a suspect.
     pub crashes: u32,
     /// Trace context of the producer.
     pub traceparent: Option<Traceparent>,

@@ -220,7 +220,7 @@ pub struct JobRow {
     pub failures: u32,
     /// Number of expired leases since the job was enqueued or requeued.
     pub lost_leases: u32,
-    /// Whether the job must run alone in its process, because a process died on its input.
+    /// Whether the job runs alone or in a smaller group, because a process died on its input.
     pub alone: bool,
     /// Whether the job is to be cancelled.
     pub cancel_requested: bool,

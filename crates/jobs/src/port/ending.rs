@@ -41,8 +41,12 @@ pub(crate) struct Ending {
     pub(crate) message: Option<String>,
     /// Whether a process died, or may have died, on the input. For poison this requires that the attempt had started.
     pub(crate) is_crash: bool,
-    /// Whether the crash counts. Otherwise it only makes the input suspected.
-    pub(crate) crash_counts: bool,
+    /// Number of crashes to add to the input. With 0 it only becomes suspected.
+    pub(crate) crashes: u32,
+    /// Maximum number of leases of the next worker that runs the job after a crash.
+    pub(crate) group_limit: u32,
+    /// Whether the lease expired while the worker held no other.
+    pub(crate) is_lone_loss: bool,
     /// Whether the attempt shows that the input is harmless.
     pub(crate) clears_input: bool,
 }
@@ -78,7 +82,9 @@ impl Ending {
             reason,
             message: text.map(|text| message(&text)),
             is_crash,
-            crash_counts: is_crash,
+            crashes: is_crash.into(),
+            group_limit: 1,
+            is_lone_loss: false,
             clears_input: !is_crash && has_run,
         })
     }
@@ -97,7 +103,9 @@ impl Ending {
                 _ => "the lease ran out".to_owned(),
             }),
             is_crash: rescue.suspected,
-            crash_counts: rescue.is_crash,
+            crashes: rescue.crashes,
+            group_limit: rescue.group_limit,
+            is_lone_loss: rescue.is_lone_loss,
             clears_input: false,
         })
     }

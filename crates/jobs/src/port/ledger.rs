@@ -48,11 +48,16 @@ pub trait Ledger: Queue {
     /// Returns the running attempts with these fences, in any order. Expired fences are omitted.
     async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError>;
 
-    /// Whether a job with a suspected input is due in these queues.
-    async fn has_suspected(&self, queues: Vec<QueueName>) -> Result<bool, StoreError>;
+    /// Whether it is the turn of a suspect: one is due, and no more urgent job of its queue is. Each `ageing` that the suspect has
+    /// waited counts as one priority.
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError>;
 
-    /// Claims the oldest due job with a suspected input. It must run alone in its process. Call [`Ledger::start`] when it
-    /// starts.
+    /// Claims the most urgent due job with a suspected input, unless the leases of the worker would then exceed the group limit of
+    /// one of its suspects. Call [`Ledger::start`] when it starts.
     ///
     /// [`Claimed::crashes`] is the number of processes that died on the input. If it reaches the limit, the caller settles
     /// the job with [`Reason::Poison`].
@@ -193,7 +198,7 @@ pub struct RunningAttempt {
 /// Limits for the rescue of jobs, in addition to the policy of each job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RescueRules {
-    /// Number of worker processes that may die on an input before it is quarantined, 2 or more. A suspected input has one
+    /// Number of crashes that handlers may report for an input before it is quarantined, 2 or more. A suspected input has one
     /// crash, also after a requeue.
     pub crashes_to_quarantine: u32,
     /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,

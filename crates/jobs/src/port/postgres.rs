@@ -222,9 +222,13 @@ impl Ledger for PostgresJobs {
         .await
     }
 
-    async fn has_suspected(&self, queues: Vec<QueueName>) -> Result<bool, StoreError> {
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError> {
         self.read("jobs_has_suspected", async |mut connection| {
-            claim::has_suspected(&mut connection, &queues).await
+            claim::has_suspected(&mut connection, &queues, ageing).await
         })
         .await
     }

@@ -36,6 +36,7 @@ pub trait Queue: Send + Sync + fmt::Debug {
     /// Claims due jobs, at most [`Quota::jobs`] of each quota and [`Claim::most`] in all.
     ///
     /// Jobs with a suspected input are set aside for [`Ledger::claim_suspected`](super::Ledger::claim_suspected).
+    /// A worker that holds suspects gets no more jobs than their group limits allow.
     /// The result can therefore be shorter than the quota although more jobs are due.
     async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError>;
 
@@ -53,7 +54,7 @@ pub trait Queue: Send + Sync + fmt::Debug {
     /// settlement, in the same order.
     ///
     /// * A job with a requested cancellation is cancelled instead of retried.
-    /// * A crash makes the input suspected. If a suspected job runs alone and ends without a crash, its input is cleared,
+    /// * A crash makes the input suspected. If a suspected job ends without a crash, its input is cleared,
     ///   unless the job was only given back.
     /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had started.
     async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError>;
@@ -66,7 +67,7 @@ pub trait Queue: Send + Sync + fmt::Debug {
 /// Owner and duration of a new lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
-    /// Name of the worker.
+    /// Name of the worker. Leases with the same name count as those of one process.
     pub worker: Worker,
     /// Id of the lease, new for each call.
     pub lease: LeaseId,

@@ -164,9 +164,14 @@ impl Ledger for SqliteJobs {
         self.sqlite.read("jobs_running", read).await
     }
 
-    async fn has_suspected(&self, queues: Vec<QueueName>) -> Result<bool, StoreError> {
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError> {
         let now = self.clock.now();
-        let read = move |connection: &Connection| claim::has_suspected(connection, now, &queues);
+        let read =
+            move |connection: &Connection| claim::has_suspected(connection, now, &queues, ageing);
         self.sqlite.look_up("jobs_has_suspected", read).await
     }
 

@@ -10,8 +10,6 @@ use crate::share::Shares;
 pub(super) struct QueueState {
     pub(super) shares: Mutex<Shares>,
     patience: Duration,
-    /// Time since which every claim has found a suspected job.
-    suspected_since: Mutex<Option<Duration>>,
     /// Time at which parked jobs of all kinds last returned to the queue.
     unparked_at: Mutex<Duration>,
 }
@@ -21,19 +19,8 @@ impl QueueState {
         Self {
             shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.ageing)),
             patience: config.patience,
-            suspected_since: Mutex::default(),
             unparked_at: Mutex::new(now),
         }
-    }
-
-    /// Records whether a suspected job waits. Returns whether such jobs have waited too long for an idle worker.
-    pub(super) fn is_suspected_overdue(&self, is_waiting: bool, now: Duration) -> bool {
-        let mut since = self
-            .suspected_since
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        *since = is_waiting.then_some(since.unwrap_or(now));
-        since.is_some_and(|since| now.saturating_sub(since) >= self.patience)
     }
 
     /// Returns `true` once in each period of patience.

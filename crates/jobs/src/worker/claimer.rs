@@ -41,6 +41,8 @@ pub(super) struct Claimer {
     failures: u32,
     /// Time of the next search for suspected jobs.
     next_search_at: Duration,
+    /// Whether the last search found that it was the turn of a suspect.
+    has_suspects: bool,
 }
 
 impl Claimer {
@@ -53,6 +55,7 @@ impl Claimer {
             running: JoinSet::new(),
             failures: 0,
             next_search_at: Duration::ZERO,
+            has_suspects: false,
             stop,
             shared,
         }
@@ -65,7 +68,6 @@ impl Claimer {
         }
         while !self.stop.is_cancelled() {
             self.start_waiting().await;
-            self.run_suspected().await;
             let Some(free) = self.free_slots().await else {
                 continue;
             };
@@ -74,8 +76,12 @@ impl Claimer {
                     self.failures = 0;
                     if !is_filled {
                         self.start_waiting().await;
-                        let news = self.listener.wait(self.shared.config().poll);
-                        self.stop.run_until_cancelled(news).await;
+                        tokio::select! {
+                            _ = self.listener.wait(self.shared.config().poll) => {}
+                            // A suspect may fit when a lease has ended.
+                            () = self.shared.settled.notified(), if self.has_suspects => {}
+                            () = self.stop.cancelled() => {}
+                        }
                     }
                 }
                 Err(error) => {
@@ -123,7 +129,7 @@ impl Claimer {
         (!self.stop.is_cancelled()).then_some(free)
     }
 
-    /// Claims jobs for the free slots. Returns whether there were as many as requested.
+    /// Claims jobs for the free slots. Returns whether the next claim should follow at once.
     async fn claim(&mut self, free: FreeSlots) -> Result<bool, StoreError> {
         let (shared, waiting) = (&self.shared, &mut self.waiting);
         let claims = Claims {
@@ -131,7 +137,22 @@ impl Claimer {
             clock: &shared.runner.clock,
             shares: &self.shares,
             queues: &shared.config().open_queues(),
+            ageing: shared.config().ageing,
+            rules: shared.config().rules,
         };
+        if shared.now() >= self.next_search_at {
+            let hold = |job| waiting.push_back(held(&shared.leases, job, shared.now(), false));
+            let found = claims.claim_suspects(free.jobs, || holder(shared), hold);
+            self.has_suspects = found.await.unwrap_or_else(|error| {
+                observe::failed("claim_suspected");
+                tracing::warn!(%error, "cannot claim suspected jobs");
+                false
+            });
+            if self.has_suspects || !waiting.is_empty() {
+                return Ok(!waiting.is_empty());
+            }
+            self.next_search_at = shared.now() + shared.config().maintenance.suspected;
+        }
         // If all of them fit, they start at once, and the database stores that with the claim.
         let starts = free.fits_all;
         let hold = |jobs: Vec<Claimed>| {
@@ -208,88 +229,6 @@ impl Claimer {
             None => None,
         };
         starting.iter().map(verdict).collect()
-    }
-
-    /// If a suspected job waits, lets all running jobs end and then runs suspected jobs alone, one after the other. After `every`
-    /// the other jobs get a turn of the same length.
-    async fn run_suspected(&mut self) {
-        let every = self.shared.config().maintenance.suspected;
-        if self.shared.now() < self.next_search_at || !self.waiting.is_empty() {
-            return;
-        }
-        self.next_search_at = self.shared.now() + every;
-        if self.has_suspected().await && self.becomes_idle(every).await {
-            let until = self.shared.now() + every;
-            while !self.stop.is_cancelled()
-                && self.shared.now() < until
-                && self.run_one_suspected().await
-            {}
-            self.next_search_at = self.shared.now() + every;
-        }
-    }
-
-    /// Whether a suspected job waits; `false` if the database fails.
-    async fn has_suspected(&self) -> bool {
-        let queues = self.shared.config().open_queues();
-        let found = self.shared.ledger().has_suspected(queues).await;
-        found.unwrap_or_else(|error| {
-            observe::failed("has_suspected");
-            tracing::warn!(%error, "cannot look for suspected jobs");
-            false
-        })
-    }
-
-    /// Waits until no job is running. Gives up if no suspected job waits any more, because another worker may have taken it while
-    /// the jobs here run for hours.
-    async fn becomes_idle(&mut self, every: Duration) -> bool {
-        while tokio::time::timeout(every, self.idle()).await.is_err() {
-            if !self.has_suspected().await {
-                self.next_search_at = self.shared.now() + every;
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Claims a suspected job and runs it alone. Returns whether there was one.
-    async fn run_one_suspected(&mut self) -> bool {
-        let (shared, queues) = (&self.shared, self.shared.config().open_queues());
-        let claimed = match shared
-            .ledger()
-            .claim_suspected(queues, holder(shared))
-            .await
-        {
-            Ok(Some(claimed)) => claimed,
-            Ok(None) => return false,
-            Err(error) => {
-                observe::failed("claim_suspected");
-                tracing::warn!(%error, "cannot claim a suspected job");
-                return false;
-            }
-        };
-        let is_poison = claimed.crashes >= shared.config().rules.crashes_to_quarantine;
-        let held = held(&shared.leases, claimed, shared.now(), false);
-        if is_poison {
-            held.end(shared, AttemptEnd::Poison).await;
-        } else {
-            self.waiting.push_back(held);
-            self.start_waiting().await;
-            self.idle().await;
-        }
-        true
-    }
-
-    /// Waits until no job is running and all results are stored. If the process died before that, its jobs would look as if they
-    /// had killed it.
-    async fn idle(&mut self) {
-        let stop = self.stop.clone();
-        let ended = async {
-            while self.running.join_next().await.is_some() {}
-            while !self.shared.leases.is_empty() {
-                self.shared.settled.notified().await;
-            }
-        };
-        stop.run_until_cancelled(ended).await;
     }
 }
 

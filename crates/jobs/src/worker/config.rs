@@ -11,7 +11,7 @@ pub type LinkTrace = fn(&tracing::Span, &Traceparent);
 /// Settings of a worker.
 #[derive(Clone, Debug)]
 pub struct WorkerConfig {
-    /// Name for display.
+    /// Name of the worker, unique among all processes. The database counts leases by it.
     pub name: Name,
     /// Queues to claim from, in even turns.
     pub queues: Vec<QueueName>,
@@ -60,7 +60,7 @@ pub struct Maintenance {
     pub schedules: Duration,
     /// Measurement of the queues.
     pub metrics: Duration,
-    /// Search for suspected jobs, and the time for which they run before other jobs get a turn.
+    /// Search for suspected jobs.
     pub suspected: Duration,
 }
 

@@ -48,7 +48,7 @@ rejected! {
     a_shutdown_that_counts_as_a_failure: sqlite ChargesShutdowns by a_snooze_and_a_shutdown_are_no_failures,
     unlimited_lost_leases: sqlite NeverGivesUp by a_job_that_loses_too_many_leases_is_dead,
     a_quarantine_of_other_jobs:
-        sqlite QuarantinesOthers by two_crashes_quarantine_an_input_and_no_other,
+        sqlite QuarantinesOthers by lone_crashes_quarantine_an_input_and_no_other,
     a_suspected_input_beside_other_jobs: sqlite ClaimsSuspected by a_suspected_input_runs_alone_and_is_cleared,
     a_tick_on_each_server: sqlite FiresTwice by a_tick_is_fired_once_by_two_servers,
     an_own_transaction_instead_of_the_callers_on_postgres:

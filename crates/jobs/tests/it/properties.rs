@@ -257,8 +257,8 @@ impl Queue {
             if before.state.is_final() && after.state.is_final() {
                 assert_eq!(before, after, "{step:?} changed a job that had ended");
             }
-            let policy = &after.policy;
-            assert!(after.lost_leases <= u32::from(policy.max_lost_leases) + 1);
+            let is_tolerated = after.lost_leases <= u32::from(after.policy.max_lost_leases);
+            assert!(!is_tolerated || after.reason != Some(Reason::LostLease));
         }
         self.jobs = now;
     }

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use stanchion_jobs::port::RescueRules;
 use stanchion_jobs::rescue::{LostLease, after_lost_lease};
-use stanchion_jobs::{Event, Policy, Reason, State};
+use stanchion_jobs::{Policy, Reason, State};
 
 fn policy(max_lost_leases: u16) -> Policy {
     Policy {
@@ -10,70 +10,23 @@ fn policy(max_lost_leases: u16) -> Policy {
     }
 }
 
-fn lost(policy: &Policy) -> LostLease<'_> {
-    LostLease {
-        policy,
-        lost_leases: 0,
-        had_started: true,
-        alone: false,
-        crashes: 0,
-        cancel_requested: false,
-    }
-}
-
 proptest! {
     #[test]
     fn the_next_step_is_a_transition_and_limits_are_respected(
-        most in 1_u16..1000, lost_leases in 0_u32..2000, had_started: bool, alone: bool, crashes in 0_u32..5,
+        most in 1_u16..1000, lone_losses in 0_u32..2000, had_started: bool, leases in 1_u32..5,
         cancel_requested: bool, crashes_to_quarantine in 1_u32..5,
     ) {
         let policy = policy(most);
-        let lost = LostLease { policy: &policy, lost_leases, had_started, alone, crashes, cancel_requested };
+        let lost = LostLease { policy: &policy, lone_losses, had_started, leases, cancel_requested };
         let rescue = after_lost_lease(&lost, RescueRules { crashes_to_quarantine, ..RescueRules::default() });
         let to = State::Running.after(rescue.event).unwrap();
         prop_assert_eq!(to.is_final(), rescue.reason.is_some());
-        prop_assert!(lost_leases < u32::from(most) || to.is_final());
-        // A job that did not run alone, or never started, is never poison.
-        prop_assert!(rescue.reason != Some(Reason::Poison) || (alone && had_started));
+        // A job is given up exactly if it was alone too often, and is poison only if it had started.
+        let is_last = leases == 1 && lone_losses >= u32::from(most);
+        prop_assert_eq!(to.is_final(), is_last || cancel_requested);
+        prop_assert_eq!(rescue.reason == Some(Reason::Poison), is_last && had_started);
+        prop_assert_eq!(rescue.crashes >= crashes_to_quarantine, is_last && had_started);
         prop_assert_eq!(rescue.suspected, had_started);
-        prop_assert_eq!(rescue.is_crash, alone && had_started);
+        prop_assert!((1..leases.max(2)).contains(&rescue.group_limit));
     }
-}
-
-#[test]
-fn the_second_crash_quarantines_a_job_that_ran_alone() {
-    let policy = policy(5);
-    let rules = RescueRules::default();
-    let first = after_lost_lease(&lost(&policy), rules);
-    assert_eq!((first.event, first.suspected), (Event::LoseLease, true));
-    let alone = LostLease {
-        alone: true,
-        crashes: 1,
-        ..lost(&policy)
-    };
-    let second = after_lost_lease(&alone, rules);
-    assert_eq!(
-        (second.event, second.reason),
-        (Event::GiveUp, Some(Reason::Poison))
-    );
-    let shared = LostLease {
-        crashes: 1,
-        ..lost(&policy)
-    };
-    assert_eq!(after_lost_lease(&shared, rules).event, Event::LoseLease);
-}
-
-#[test]
-fn a_job_with_too_many_lost_leases_is_dead() {
-    let policy = policy(2);
-    let rules = RescueRules::default();
-    let events = [0, 1, 2].map(|lost_leases| {
-        let lost = LostLease {
-            lost_leases,
-            had_started: false,
-            ..lost(&policy)
-        };
-        after_lost_lease(&lost, rules).event
-    });
-    assert_eq!(events, [Event::LoseLease, Event::LoseLease, Event::GiveUp]);
 }

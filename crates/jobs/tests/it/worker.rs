@@ -3,6 +3,7 @@
 mod alone;
 mod attempts;
 pub(crate) mod bench;
+mod bisection;
 mod cancels;
 mod clocks;
 mod effects;
@@ -72,9 +73,12 @@ on_both! {
     remote::a_new_server_waits_a_whole_lease_for_heartbeats,
     remote::a_stopping_server_ends_no_leases,
     remote::a_heartbeat_keeps_the_duration_of_its_lease,
-    remote::a_busy_worker_without_kinds_gets_suspected_and_parked_jobs,
-    alone::a_suspected_job_runs_alone,
-    alone::the_second_crash_quarantines_an_input_and_no_other,
+    remote::a_worker_without_kinds_gets_suspected_and_parked_jobs,
+    bisection::a_crashing_job_is_the_only_dead_letter_of_ten_slots,
+    bisection::a_healthy_job_survives_workers_that_are_killed,
+    bisection::suspects_run_in_halves_and_keep_their_priority,
+    alone::a_worker_runs_half_as_many_jobs_beside_suspects,
+    alone::repeated_crashes_quarantine_an_input_and_no_other,
     alone::a_suspected_job_that_another_worker_takes_blocks_no_claims,
     schedules::two_workers_run_a_schedule_once,
     shares::every_priority_gets_its_share_of_the_completions,

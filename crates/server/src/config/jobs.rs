@@ -18,7 +18,7 @@ stanchion_kernel::section! {
         grace_ms: u64 = 20_000, Integer(0..=600_000);
         /// Waiting time after which a job is treated as one priority higher.
         ageing_seconds: u64 = 60, Integer(1..=86_400);
-        /// Number of worker crashes after which an input is quarantined. The first crash only makes it suspected.
+        /// Number of reported crashes of child processes after which an input is quarantined. The first crash only makes it suspected.
         crashes_to_condemn: u32 = 2, Integer(2..=100);
         /// Time after its last crash for which an input stays suspected or quarantined.
         quarantine_seconds: u64 = 86_400, Integer(60..=31_536_000);

@@ -304,8 +304,6 @@ async function work(server, options, stopping) {
       // While jobs are running, the wait is short, so that the next claim uses the slots that have become free.
       wait_seconds: running.size > 0 ? 1 : WAIT_SECONDS,
       lease_seconds: options.leaseSeconds,
-      // A worker without running jobs can run a suspected job alone.
-      alone: running.size === 0,
       kinds: Object.keys(HANDLERS),
     };
     let jobs = [];
@@ -328,9 +326,7 @@ async function work(server, options, stopping) {
       const attempt = new Attempt(server, job, stopping);
       running.set(attempt, perform(attempt).finally(() => running.delete(attempt)));
     }
-    if (jobs.some((job) => job.alone)) {
-      await Promise.all(running.values());
-    } else if (running.size >= options.atOnce) {
+    if (running.size >= options.atOnce) {
       await Promise.race(running.values());
     }
   }

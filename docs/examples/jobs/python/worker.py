@@ -284,8 +284,6 @@ def work(server, options, stop):
         "worker": options.name,
         "wait_seconds": WAIT_SECONDS,
         "lease_seconds": options.lease_seconds,
-        # This worker runs one job at a time, so it can also run suspected jobs.
-        "alone": True,
         "kinds": sorted(HANDLERS),
     }
     failures = 0

@@ -13,7 +13,7 @@ pub(crate) struct PolicyInput {
     /// Maximum number of failed attempts. The last one makes the job a dead letter.
     #[schema(minimum = 1, maximum = 1000)]
     max_attempts: Option<u16>,
-    /// Maximum number of expired leases. One more makes the job a dead letter.
+    /// Maximum number of leases in a row that expire while the worker holds no other. One more makes the job a dead letter.
     #[schema(minimum = 1, maximum = 1000)]
     max_lost_leases: Option<u16>,
     /// Timeout of an attempt.

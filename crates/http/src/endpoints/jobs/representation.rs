@@ -68,7 +68,7 @@ pub(crate) struct JobView {
     failures: u32,
     /// Number of expired leases.
     lost_leases: u32,
-    /// Whether the job runs without other jobs beside it, because a process died on its input.
+    /// Whether the job runs alone or in a smaller group, because a process died on its input.
     alone: bool,
     /// Whether the job is to be cancelled.
     cancel_requested: bool,

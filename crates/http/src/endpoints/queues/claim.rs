@@ -24,7 +24,8 @@ const LONGEST_LEASE_SECONDS: u64 = 3600;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClaimInput {
-    /// Name of the worker, shown in the job.
+    /// Name of the worker process, shown in the job. Use one name for all claims of a process, and another for each process: the
+    /// server counts leases by name to find jobs that crash workers.
     #[schema(
         min_length = 1,
         max_length = 128,
@@ -44,10 +45,6 @@ pub(crate) struct ClaimInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 3600)]
     lease_seconds: Option<u64>,
-    /// Whether the process of the worker runs no other jobs; default `true`. With `false`, a job that a worker process has died
-    /// of is left to idle workers for a minute.
-    #[serde(default)]
-    alone: Option<bool>,
     /// Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
     /// jobs of all kinds are offered again once a minute.
     #[serde(default)]
@@ -82,8 +79,6 @@ pub(crate) struct ClaimedView {
     /// Arguments of the job.
     #[schema(value_type = serde_json::Value)]
     args: Box<RawValue>,
-    /// Whether the process must not run other jobs at the same time.
-    alone: bool,
     /// Number of failed attempts.
     failures: u32,
     /// Maximum number of failed attempts.
@@ -123,7 +118,6 @@ pub(crate) async fn claim_jobs(
         most: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
         lease,
         wait: wait_for(input.wait_seconds)?.min(app.surface.max_wait),
-        alone: input.alone.unwrap_or(true),
         kinds: kinds(&input.kinds)?,
     };
     let claimed = app.remote_workers.claim(order).await?;
@@ -185,7 +179,6 @@ fn view(job: &Claimed, lease_seconds: f64) -> ClaimedView {
         queue: job.queue.to_string(),
         priority: job.priority,
         args: raw(&job.args),
-        alone: job.crashes > 0,
         failures: job.failures,
         max_attempts: job.policy.max_attempts,
         timeout_seconds: job.policy.timeout.as_secs_f64(),

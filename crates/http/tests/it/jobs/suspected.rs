@@ -4,33 +4,28 @@ use serde_json::json;
 use super::client::{Client, fence};
 
 on_both_databases! {
-    a_suspected_job_is_left_to_idle_workers
+    a_suspected_job_runs_alone_without_help_from_its_worker
     a_job_is_quarantined_after_two_dead_workers
 }
 
-async fn a_suspected_job_is_left_to_idle_workers(client: Client) {
+async fn a_suspected_job_runs_alone_without_help_from_its_worker(client: Client) {
     let id = client.enqueue(json!({})).await;
     client.take(json!({"lease_seconds": 1})).await;
     client.rescued(&id, "waiting").await;
+    let suspect = client.take(json!({"max": 10})).await;
+    assert_eq!(suspect["id"], json!(id));
+    // The worker gets no other job while it holds the suspect.
     let healthy = client.enqueue(json!({"args": "healthy"})).await;
-    let claimed = client.claim(json!({"max": 10, "alone": false})).await;
-    assert_eq!(claimed.len(), 1);
-    assert_eq!(claimed[0]["id"], json!(healthy));
-    // A worker that runs no other job gets it, and no other job with it.
-    client.enqueue(json!({"args": "another"})).await;
-    let alone = client.claim(json!({"max": 10, "alone": true})).await;
-    assert_eq!(alone.len(), 1);
-    assert_eq!(
-        (&alone[0]["id"], &alone[0]["alone"]),
-        (&json!(id), &json!(true))
-    );
-    // Its completion clears the input.
-    let done = client.report(&alone[0], "complete", fence(&alone[0])).await;
+    assert!(client.claim(json!({"max": 10})).await.is_empty());
+    let done = client.report(&suspect, "complete", fence(&suspect)).await;
     assert_eq!(done.status(), StatusCode::OK);
+    assert_eq!(client.take(json!({})).await["id"], json!(healthy));
 }
 
 async fn a_job_is_quarantined_after_two_dead_workers(client: Client) {
-    let id = client.enqueue(json!({})).await;
+    let id = client
+        .enqueue(json!({"policy": {"max_lost_leases": 1}}))
+        .await;
     let neighbour = client.enqueue(json!({"args": "healthy"})).await;
     let both = client.claim(json!({"max": 2, "lease_seconds": 1})).await;
     assert_eq!(both.len(), 2);

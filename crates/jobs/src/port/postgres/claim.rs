@@ -61,7 +61,7 @@ struct Found {
     jobs: Vec<Claimed>,
     /// Jobs from the index of returned jobs. They say nothing about the end of the scan.
     returned: HashSet<JobId>,
-    /// Whether quotas may have been cut: by the limit of the claim, or by jobs with a suspected input.
+    /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or at the worker.
     is_cut: bool,
     claimed_at: Timestamp,
 }
@@ -156,10 +156,11 @@ fn position_columns<'a>(
 pub(super) async fn has_suspected(
     connection: &mut PgConnection,
     queues: &[QueueName],
+    ageing: Duration,
 ) -> Result<bool, StoreError> {
     let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
     let query = sqlx::query_scalar(HAS_SUSPECTED).bind(queues);
-    Ok(query.fetch_one(connection).await?)
+    Ok(query.bind(micros(ageing)).fetch_one(connection).await?)
 }
 
 pub(super) async fn claim_suspected(

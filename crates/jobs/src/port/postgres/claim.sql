@@ -2,7 +2,9 @@
 -- cursor. The entries before the cursor are dead, and PostgreSQL cannot remove them while an old snapshot is open.
 -- Jobs with a suspected input are set aside and not claimed. The lease starts when it is granted, because the claim may have waited.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
-WITH picked AS MATERIALIZED (
+WITH allowed AS MATERIALIZED (
+    SELECT stanchion_jobs.room($6, NULL) AS room
+), picked AS MATERIALIZED (
     SELECT p.id, p.returned, EXISTS (SELECT FROM stanchion_jobs.suspects AS s WHERE s.input = p.input) AS suspected
     FROM unnest($1::text[], $2::smallint[], $3::bigint[], $4::timestamptz[], $5::uuid[])
         AS q (queue, priority, jobs, start_at, start_id)
@@ -32,9 +34,9 @@ WITH picked AS MATERIALIZED (
         LIMIT q.jobs
     ) AS p
     -- Quotas are filled in their order, and the scan stops at the limit.
-    LIMIT $10
+    LIMIT least($10::bigint, (SELECT room FROM allowed))
 ), set_aside AS (
-    UPDATE stanchion_jobs.jobs AS j SET alone = true, returned = false
+    UPDATE stanchion_jobs.jobs AS j SET alone = true, group_limit = 1, returned = false
     FROM picked AS p
     WHERE p.suspected AND j.id = ANY (ARRAY[p.id])
 ), claimed AS (
@@ -55,6 +57,6 @@ WITH picked AS MATERIALIZED (
 SELECT id, attempt, queue, kind, priority, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, failures, lost_leases, 0 AS crashes, traceparent, created_at, run_at, waiting_since,
     statement_timestamp() AS claimed_at, returned, has_suspected
-FROM (SELECT coalesce(bool_or(suspected), false) AS has_suspected FROM picked) AS found
+FROM (SELECT coalesce(bool_or(suspected), false) OR (SELECT room IS NOT NULL FROM allowed) AS has_suspected FROM picked) AS found
 LEFT JOIN claimed ON true
 ORDER BY priority, run_at, id

@@ -1,25 +1,26 @@
--- Locks one job of each queue and claims the oldest.
+-- Locks one suspect of each queue and claims the most urgent, if the worker has room for it.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 WITH picked AS MATERIALIZED (
-    SELECT p.id, p.run_at, p.input
+    SELECT p.id, p.priority, p.run_at, p.group_limit
     FROM unnest($1::text[]) AS q (queue)
     CROSS JOIN LATERAL (
-        SELECT j.id, j.run_at, j.input
+        SELECT j.id, j.priority, j.run_at, j.group_limit
         FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'waiting' AND j.alone AND j.queue = q.queue AND j.run_at <= statement_timestamp()
-        ORDER BY j.run_at, j.id
+        ORDER BY j.priority, j.run_at, j.id
         LIMIT 1
         FOR UPDATE SKIP LOCKED
     ) AS p
-), oldest AS (
-    SELECT id, input FROM picked ORDER BY run_at, id LIMIT 1
+), fitting AS MATERIALIZED (
+    SELECT id FROM (SELECT id, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
+    WHERE stanchion_jobs.room($2, group_limit) > 0
 ), claimed AS (
     UPDATE stanchion_jobs.jobs AS j
     SET state = 'running', attempt = j.attempt + 1, worker = $2, lease = $3,
         leased_until = clock_timestamp() + $4::bigint * interval '1 microsecond', lease_us = $4, renewed_at = clock_timestamp(),
         started_at = NULL, percent = NULL, progress = NULL
-    FROM oldest AS o
-    WHERE j.id = ANY (ARRAY[o.id])
+    FROM fitting AS f
+    WHERE j.id = ANY (ARRAY[f.id])
     RETURNING j.id, j.attempt, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases,
         j.timeout_us, j.backoff_base_us, j.backoff_cap_us, j.jitter, j.failures, j.lost_leases, j.traceparent,
         j.created_at, j.run_at, j.unique_key, j.unique_scope,

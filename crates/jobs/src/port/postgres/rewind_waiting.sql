@@ -9,5 +9,10 @@ WHERE id = ANY (ARRAY(
         LIMIT $2
     )
     UNION ALL
-    (SELECT id FROM stanchion_jobs.jobs WHERE state = 'waiting' AND alone AND queue = $3 AND run_at > $1 ORDER BY run_at LIMIT $2)
+    (
+        SELECT id FROM stanchion_jobs.jobs
+        WHERE state = 'waiting' AND alone AND queue = $3 AND priority = $4 AND run_at > $1
+        ORDER BY run_at
+        LIMIT $2
+    )
 )) AND run_at > $1 AND (run_at = created_at OR (attempts -> -1 ->> 'ended_at')::timestamptz > $1)

@@ -118,9 +118,11 @@ async fn apply(
         .bind(all(endings, |ending| ending.reason.map(Reason::as_str)))
         .bind(all(endings, |ending| ending.message.clone()))
         .bind(all(endings, |ending| ending.is_crash))
-        .bind(all(endings, |ending| ending.crash_counts))
+        .bind(all(endings, |ending| i64::from(ending.crashes)))
         .bind(all(endings, |ending| ending.clears_input))
         .bind(all(endings, Ending::kept_scope))
+        .bind(all(endings, |ending| i64::from(ending.group_limit)))
+        .bind(all(endings, |ending| ending.is_lone_loss))
         .bind(kept_scope(State::Cancelled));
     let rows = committed(query.fetch_all(connection).await)?;
     rows.iter().map(row::fence).collect()
@@ -171,11 +173,10 @@ fn lost_lease(row: &PgRow, rules: RescueRules) -> Result<(Ending, Rescued), Stor
     let policy = columns.policy()?;
     let lost = LostLease {
         policy: &policy,
-        lost_leases: columns.count()?,
+        lone_losses: columns.count()?,
         had_started: columns.next()?,
-        alone: columns.next()?,
         cancel_requested: columns.next()?,
-        crashes: columns.count()?,
+        leases: columns.count()?,
     };
     let ending = Ending::of_lost_lease(fence, after_lost_lease(&lost, rules))?;
     let rescued = Rescued {

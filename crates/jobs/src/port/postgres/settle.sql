@@ -8,11 +8,12 @@ WITH given AS (
     FROM unnest(
         (SELECT :id::uuid[]), (SELECT :attempt::integer[]), (SELECT :lease::uuid[]), (SELECT :state::text[]),
         (SELECT :delay_us::bigint[]), (SELECT :is_failure::boolean[]), (SELECT :is_lost::boolean[]), (SELECT :reason::text[]),
-        (SELECT :message::text[]), (SELECT :is_crash::boolean[]), (SELECT :crash_counts::boolean[]),
-        (SELECT :clears_input::boolean[]), (SELECT :kept_scope::smallint[])
+        (SELECT :message::text[]), (SELECT :is_crash::boolean[]), (SELECT :crashes::bigint[]),
+        (SELECT :clears_input::boolean[]), (SELECT :kept_scope::smallint[]), (SELECT :group_limit::bigint[]),
+        (SELECT :is_lone_loss::boolean[])
     ) AS g (
-        id, attempt, lease, state, delay_us, is_failure, is_lost, reason, message, is_crash, crash_counts, clears_input,
-        kept_scope
+        id, attempt, lease, state, delay_us, is_failure, is_lost, reason, message, is_crash, crashes, clears_input,
+        kept_scope, group_limit, is_lone_loss
     )
 ), ended AS (
     DELETE FROM stanchion_jobs.jobs AS j USING given AS g
@@ -22,7 +23,7 @@ WITH given AS (
         j.backoff_base_us, j.backoff_cap_us, j.jitter, j.attempt, j.failures, j.lost_leases, j.alone, j.percent,
         j.progress, j.traceparent, j.unique_key, j.unique_scope, j.worker, j.lease, j.created_at, j.run_at,
         j.started_at, j.attempts, g.state IN ('waiting', 'parked') AS is_cancelled, g.state, g.is_failure, g.is_lost,
-        g.reason, g.message, g.is_crash AND (g.reason <> 'poison' OR j.started_at IS NOT NULL) AS is_crash, g.crash_counts,
+        g.reason, g.message, g.is_crash AND (g.reason <> 'poison' OR j.started_at IS NOT NULL) AS is_crash, g.crashes,
         g.clears_input, g.kept_scope
 ), kept AS (
     INSERT INTO stanchion_jobs.history (
@@ -55,6 +56,8 @@ WITH given AS (
         END, --? requeues
         failures = j.failures + g.is_failure::integer, lost_leases = j.lost_leases + g.is_lost::integer, --? requeues
         alone = g.is_crash OR (j.alone AND NOT g.clears_input), --? requeues
+        group_limit = CASE WHEN g.is_crash THEN g.group_limit ELSE j.group_limit END, --? requeues
+        lone_losses = CASE WHEN g.clears_input THEN 0 ELSE j.lone_losses + g.is_lone_loss::integer END, --? requeues
         returned = g.delay_us IS NULL AND g.state = 'waiting' AND NOT (g.is_crash OR (j.alone AND NOT g.clears_input)), --? requeues
         lease = NULL, leased_until = NULL, started_at = NULL, --? requeues
         attempts = stanchion_jobs.with_attempt( --? requeues
@@ -63,17 +66,17 @@ WITH given AS (
     FROM given AS g JOIN stanchion_jobs.jobs AS old ON old.id = ANY (ARRAY[g.id]) --? requeues
     WHERE j.id = ANY (ARRAY[g.id]) AND j.attempt IS NOT DISTINCT FROM g.attempt AND j.lease IS NOT DISTINCT FROM g.lease --? requeues
         AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested --? requeues
-    RETURNING j.id, j.attempt, g.lease, j.input, old.alone, g.is_crash, g.crash_counts, g.clears_input --? requeues
+    RETURNING j.id, j.attempt, g.lease, j.input, old.alone, g.is_crash, g.crashes, g.clears_input --? requeues
 ), settled AS (
-    SELECT id, attempt, lease, input, alone, is_crash, crash_counts, clears_input FROM ended
+    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input FROM ended
     UNION ALL --? requeues
-    SELECT id, attempt, lease, input, alone, is_crash, crash_counts, clears_input FROM requeued --? requeues
+    SELECT id, attempt, lease, input, alone, is_crash, crashes, clears_input FROM requeued --? requeues
 ), suspected AS (
     INSERT INTO stanchion_jobs.suspects AS s (input, crashes, last_at)
-    SELECT input, greatest(count(*) FILTER (WHERE crash_counts), 1), clock_timestamp()
+    SELECT input, greatest(sum(crashes), 1), clock_timestamp()
     FROM settled WHERE is_crash GROUP BY input ORDER BY input
     ON CONFLICT (input) DO UPDATE SET last_at = excluded.last_at,
-        crashes = s.crashes + (SELECT count(*) FROM settled AS t WHERE t.is_crash AND t.crash_counts AND t.input = s.input)
+        crashes = s.crashes + (SELECT sum(t.crashes) FROM settled AS t WHERE t.is_crash AND t.input = s.input)
 ), cleared AS (
     DELETE FROM stanchion_jobs.suspects AS s USING settled AS t
     WHERE t.alone AND t.clears_input AND s.input = t.input

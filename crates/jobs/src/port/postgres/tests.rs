@@ -67,6 +67,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (CLAIM, "jobs_returned"),
         (CLAIM, "jobs_pkey"),
         (HAS_SUSPECTED, "jobs_alone"),
+        (HAS_SUSPECTED, "jobs_ready"),
         (CLAIM_SUSPECTED, "jobs_alone"),
         (REQUEUE_SKIPPED, "jobs_ready"),
         (REQUEUE_SKIPPED, "jobs_leased"),

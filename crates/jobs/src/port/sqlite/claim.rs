@@ -4,12 +4,14 @@ use rusqlite::{Connection, OptionalExtension as _, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
-use super::row::Columns;
+use super::row::{Columns, micros};
 use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
 use crate::port::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, corrupt};
 
 pub(super) const READY: &str = include_str!("ready.sql");
 pub(super) const SUSPECTED: &str = include_str!("suspected.sql");
+pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
+pub(super) const ROOM: &str = include_str!("room.sql");
 pub(super) const CRASHES: &str = include_str!("crashes.sql");
 const HAS_SUSPECTED_INPUTS: &str = include_str!("has_suspected_inputs.sql");
 pub(super) const SET_ASIDE: &str = include_str!("set_aside.sql");
@@ -18,6 +20,9 @@ pub(super) const START: &str = include_str!("start.sql");
 pub(super) const RENEW: &str = include_str!("renew.sql");
 pub(super) const HOLD: &str = include_str!("hold.sql");
 pub(super) const FREE_KEY: &str = include_str!("free_key.sql");
+
+/// Priority, `run_at`, id, input and group limit of a suspect.
+type Suspect = (u8, i64, [u8; 16], [u8; 32], u32);
 
 /// Claims due jobs. Jobs with a suspected input are set aside.
 pub(super) fn claim(
@@ -30,10 +35,9 @@ pub(super) fn claim(
     let has_suspected = connection
         .prepare_cached(HAS_SUSPECTED_INPUTS)?
         .exists([])?;
+    let most = claim.most.min(room(connection, &claim.holder, None)?);
     for quota in &claim.quotas {
-        let room = claim
-            .most
-            .saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
+        let room = most.saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
         for (id, input) in ready(connection, now, quota, room)? {
             if has_suspected && crashes(connection, input)?.is_some() {
                 connection
@@ -46,6 +50,13 @@ pub(super) fn claim(
         }
     }
     Ok(claimed)
+}
+
+/// Returns the number of further leases that a worker may get: suspects with this group limit, or other jobs.
+fn room(connection: &Connection, holder: &Holder, limit: Option<u32>) -> Result<u32, StoreError> {
+    let mut room = connection.prepare_cached(ROOM)?;
+    let found = room.query_row((holder.worker.as_str(), limit), |row| row.get(0));
+    Ok(found.optional()?.unwrap_or(u32::MAX))
 }
 
 fn ready(
@@ -73,39 +84,39 @@ pub(super) fn has_suspected(
     connection: &Connection,
     now: Timestamp,
     queues: &[QueueName],
+    ageing: Duration,
 ) -> Result<bool, StoreError> {
-    let mut suspected = connection.prepare_cached(SUSPECTED)?;
+    let mut suspected = connection.prepare_cached(HAS_SUSPECTED)?;
     for queue in queues {
-        if suspected.exists((queue.as_str(), now.as_micros()))? {
+        if suspected.exists((queue.as_str(), now.as_micros(), micros(ageing)))? {
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-/// Claims the oldest due job with a suspected input.
+/// Claims the most urgent suspect, if the worker has room for it.
 pub(super) fn claim_suspected(
     connection: &Connection,
     now: Timestamp,
     queues: &[QueueName],
     holder: &Holder,
 ) -> Result<Option<Claimed>, StoreError> {
-    let mut oldest: Option<(i64, Uuid, InputHash)> = None;
+    let mut firsts: Vec<Suspect> = Vec::new();
     for queue in queues {
         let mut suspected = connection.prepare_cached(SUSPECTED)?;
         let found = suspected.query_row((queue.as_str(), now.as_micros()), |row| {
-            let (id, input) = (row.get(0)?, row.get(1)?);
-            Ok((row.get(2)?, Uuid::from_bytes(id), InputHash(input)))
+            Suspect::try_from(row)
         });
-        if let Some(found) = found.optional()?
-            && oldest.is_none_or(|oldest| found < oldest)
-        {
-            oldest = Some(found);
-        }
+        firsts.extend(found.optional()?);
     }
-    let Some((_, id, input)) = oldest else {
+    let Some((_, _, id, input, group_limit)) = firsts.into_iter().min() else {
         return Ok(None);
     };
+    if room(connection, holder, Some(group_limit))? == 0 {
+        return Ok(None);
+    }
+    let (id, input) = (Uuid::from_bytes(id), InputHash(input));
     let crashes = crashes(connection, input)?.unwrap_or_default();
     let claimed = take(connection, now, holder, None, (id, crashes))?;
     Ok(Some(claimed))

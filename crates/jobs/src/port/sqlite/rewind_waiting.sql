@@ -11,7 +11,7 @@ WHERE id IN (
     UNION ALL
     SELECT id FROM (
         SELECT id FROM stanchion_jobs_jobs
-        WHERE state = 'waiting' AND alone = 1 AND queue = ?4 AND run_at_us > ?1
+        WHERE state = 'waiting' AND alone = 1 AND queue = ?4 AND priority = ?5 AND run_at_us > ?1
         ORDER BY run_at_us
         LIMIT ?2
     )

@@ -75,7 +75,7 @@ fn apply(
         // Poison counts as a crash only if the attempt had started.
         if ending.is_crash && (job.has_started || ending.reason != Some(Reason::Poison)) {
             let mut add_crash = connection.prepare_cached(ADD_CRASH)?;
-            add_crash.execute((job.input, now.as_micros(), ending.crash_counts))?;
+            add_crash.execute((job.input, now.as_micros(), ending.crashes))?;
         } else if job.alone && ending.clears_input {
             let mut clear_input = connection.prepare_cached(CLEAR_INPUT)?;
             clear_input.execute([job.input])?;
@@ -166,6 +166,8 @@ fn requeue(connection: &Connection, now: Timestamp, ending: &Ending) -> Result<(
         ":is_failure": ending.is_failure,
         ":is_lost": ending.is_lost,
         ":is_crash": ending.is_crash,
+        ":group_limit": ending.group_limit,
+        ":is_lone_loss": ending.is_lone_loss,
         ":clears_input": ending.clears_input,
         ":attempt": attempt(connection, now, ending, reason)?,
     })?;
@@ -250,11 +252,10 @@ fn lost_lease(row: &Row<'_>, rules: RescueRules) -> Result<(Ending, Rescued), St
     let policy = columns.policy()?;
     let lost = LostLease {
         policy: &policy,
-        lost_leases: columns.count()?,
+        lone_losses: columns.count()?,
         had_started: columns.next()?,
-        alone: columns.next()?,
         cancel_requested: columns.next()?,
-        crashes: columns.count()?,
+        leases: columns.count()?,
     };
     let ending = Ending::of_lost_lease(fence, after_lost_lease(&lost, rules))?;
     let rescued = Rescued {

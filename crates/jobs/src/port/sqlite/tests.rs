@@ -39,6 +39,8 @@ fn statements() -> Vec<&'static str> {
         enqueue::KEY_OWNER,
         claim::READY,
         claim::SUSPECTED,
+        claim::HAS_SUSPECTED,
+        claim::ROOM,
         claim::CRASHES,
         claim::SET_ASIDE,
         claim::CLAIM,
@@ -122,10 +124,7 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
             claim::READY,
             "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us<?)",
         ),
-        (
-            claim::SUSPECTED,
-            "stanchion_jobs_jobs_alone (queue=? AND run_at_us<?)",
-        ),
+        (claim::SUSPECTED, "stanchion_jobs_jobs_alone (queue=?)"),
         (
             settle::EXPIRED,
             "stanchion_jobs_jobs_leased (leased_until_us<?)",

@@ -277,8 +277,12 @@ impl Ledger for Broken {
         self.inner.running(fences).await
     }
 
-    async fn has_suspected(&self, queues: Vec<QueueName>) -> Result<bool, StoreError> {
-        self.inner.has_suspected(queues).await
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError> {
+        self.inner.has_suspected(queues, ageing).await
     }
 
     async fn claim_suspected(

@@ -14,6 +14,9 @@ pub(super) struct Expected {
     pub(super) acknowledged: bool,
 }
 
+/// Maximum number of leases that a job loses together with others: three halvings of eight jobs, and nine faults.
+const SHARED_LOSSES: u32 = 12;
+
 /// Fields of a stored job that are checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Summary {
@@ -109,7 +112,7 @@ impl History {
             let is_duplicate = !seen.insert(job.id);
             let too_many = job.failures > job.max_attempts
                 // One more than the maximum ends the job.
-                || job.lost_leases > job.max_lost_leases + 1;
+                || job.lost_leases > job.max_lost_leases + 1 + SHARED_LOSSES;
             let attempts = effects.remove(&job.id).unwrap_or_default();
             let found = [
                 is_duplicate.then_some(Breach::Duplicated),

@@ -59,7 +59,7 @@ impl Observer {
     }
 
     /// Whether jobs are running, no input is suspected and no lease is about to expire. If a worker is killed now, none of its jobs
-    /// runs alone, so that its death is not mistaken for the second crash on an input.
+    /// runs alone, so that its death is not mistaken for a crash on an input.
     pub(super) async fn is_stable(&self) -> bool {
         let is_stable = async || -> Result<bool, JobsError> {
             let ledger = self.jobs.ledger();
@@ -67,7 +67,7 @@ impl Observer {
             let soon = ledger.now().await?.saturating_add(LEASE / 4);
             let is_safe = |job: &JobRow| !job.alone && job.leased_until > Some(soon);
             let all_safe = !running.is_empty() && running.iter().all(is_safe);
-            Ok(all_safe && !ledger.has_suspected(vec![main()]).await?)
+            Ok(all_safe && !ledger.has_suspected(vec![main()], Duration::ZERO).await?)
         };
         is_stable().await.unwrap_or(false)
     }

@@ -60,7 +60,7 @@ impl Job for Task {
         Policy {
             max_attempts: 4,
             // More than the number of faults.
-            max_lost_leases: 50,
+            max_lost_leases: 2,
             backoff: Backoff {
                 base: Duration::from_millis(10),
                 cap: Duration::from_millis(100),

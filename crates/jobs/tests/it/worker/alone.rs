@@ -34,7 +34,7 @@ pub(super) fn claim(holder: Holder, jobs: u32) -> Claim {
     }
 }
 
-const AT_ONCE: Duration = Duration::from_micros(1);
+pub(super) const AT_ONCE: Duration = Duration::from_micros(1);
 
 /// Claims and starts all waiting jobs, as a worker that then dies.
 pub(super) async fn crash(subject: &Subject, jobs: u32) {
@@ -44,7 +44,7 @@ pub(super) async fn crash(subject: &Subject, jobs: u32) {
     rescued(subject, jobs).await;
 }
 
-async fn rescued(subject: &Subject, jobs: u32) {
+pub(super) async fn rescued(subject: &Subject, jobs: u32) {
     let found = AtomicU32::new(0);
     let all = || async {
         let rescued = subject.port.rescue(RescueRules::default(), 100).await;
@@ -62,12 +62,12 @@ struct Concurrency {
     highest_with_suspected: AtomicU32,
 }
 
-pub(super) async fn a_suspected_job_runs_alone(subject: Subject) {
+pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Subject) {
     let mut ids = Vec::new();
-    for n in 0..3 {
+    for n in 0..4 {
         ids.push(enqueue(&subject, &format!("suspected {n}")).await);
     }
-    crash(&subject, 3).await;
+    crash(&subject, 4).await;
     for n in 0..40 {
         ids.push(enqueue(&subject, &format!("other {n}")).await);
     }
@@ -95,30 +95,32 @@ pub(super) async fn a_suspected_job_runs_alone(subject: Subject) {
         becomes(&subject, id, State::Completed).await;
     }
     worker.stop().await;
-    assert_eq!(seen.highest_with_suspected.load(Ordering::SeqCst), 1);
+    assert_eq!(seen.highest_with_suspected.load(Ordering::SeqCst), 2);
     let highest = seen.highest.load(Ordering::SeqCst);
-    assert!(highest > 1, "no jobs ran at the same time");
+    assert!(highest > 2, "the limit outlasts the suspects");
 }
 
-pub(super) async fn the_second_crash_quarantines_an_input_and_no_other(subject: Subject) {
-    // A worker dies while it runs two jobs, and then again while it runs one of them alone.
+pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: Subject) {
+    // A worker dies while it runs two jobs, and then six times while it runs one of them alone.
     let poison = enqueue(&subject, "poison").await;
     let neighbour = enqueue(&subject, "neighbour").await;
     crash(&subject, 2).await;
-    let alone = holder(&subject, AT_ONCE);
-    let alone = subject
-        .port
-        .claim_suspected(vec![queue("main")], alone)
-        .await;
-    let alone = alone.unwrap().unwrap();
-    assert_eq!(alone.fence.job, poison);
-    let started = subject.port.start(vec![alone.fence]).await;
-    assert_eq!(started.unwrap(), [Verdict::Held]);
-    rescued(&subject, 1).await;
+    for _ in 0..6 {
+        let alone = holder(&subject, AT_ONCE);
+        let alone = subject
+            .port
+            .claim_suspected(vec![queue("main")], alone)
+            .await;
+        let alone = alone.unwrap().unwrap();
+        assert_eq!(alone.fence.job, poison);
+        let started = subject.port.start(vec![alone.fence]).await;
+        assert_eq!(started.unwrap(), [Verdict::Held]);
+        rescued(&subject, 1).await;
+    }
     // The handler of another job reports the death of its child process.
     let reported = enqueue(&subject, "reported").await;
     let worker = works(&subject, |what: String, _context: Context| async move {
-        assert!(what != "poison", "it runs a third time");
+        assert!(what != "poison", "it runs again");
         match &*what {
             "reported" => Err(Failure::Crash("signal 11".to_owned())),
             _ => Ok(()),

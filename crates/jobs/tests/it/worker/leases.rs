@@ -164,7 +164,8 @@ async fn a_slow_claim_gives_a_full_lease_on_postgres() {
     database.psql(SLOW).await;
     let plain = claim(holder(&subject, LEASE), 1);
     let mut claimed = subject.port.claim(plain).await.unwrap();
-    let suspected = holder(&subject, LEASE);
+    let mut suspected = holder(&subject, LEASE);
+    suspected.worker = stanchion_jobs::Worker::new("idle").unwrap();
     let suspected = subject.port.claim_suspected(vec![queue("main")], suspected);
     claimed.extend(suspected.await.unwrap());
     assert_eq!(claimed.len(), 2);

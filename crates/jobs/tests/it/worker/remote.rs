@@ -38,7 +38,6 @@ async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) 
             most: 100,
             lease: Some(LONG),
             wait: Duration::from_secs(10),
-            alone: false,
             kinds: Vec::new(),
         };
         let claimed = remote.claim(request).await.unwrap();
@@ -130,8 +129,8 @@ pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject
     assert!(until.since(before) >= LONG);
 }
 
-pub(super) async fn a_busy_worker_without_kinds_gets_suspected_and_parked_jobs(subject: Subject) {
-    let id = enqueue(&subject, "suspected").await;
+pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subject: Subject) {
+    enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
     let (clock, hand) = Clock::manual(subject.port.now().await.unwrap());
     let (ledger, stop) = (Arc::clone(&subject.port), CancellationToken::new());
@@ -144,26 +143,17 @@ pub(super) async fn a_busy_worker_without_kinds_gets_suspected_and_parked_jobs(s
     );
     let request = ClaimRequest {
         queue: QueueName::new("main").unwrap(),
-        worker: Worker::new("busy").unwrap(),
+        worker: Worker::new("remote").unwrap(),
         most: 1,
         lease: Some(LONG),
         wait: Duration::ZERO,
-        alone: false,
         kinds: Vec::new(),
     };
-    for state in [State::Waiting, State::Parked] {
+    for _ in 0..2 {
+        let claimed = remote.claim(request.clone()).await.unwrap();
+        let parked = remote.fail(claimed[0].fence, AttemptEnd::UnknownKind).await;
+        assert_eq!(parked.unwrap().state, State::Parked);
         assert_eq!(remote.claim(request.clone()).await.unwrap(), []);
-        assert_eq!(row(&subject, id).await.state, state);
-        let mut claimed = Vec::new();
-        // A parked job first returns to the queue, and then waits for an idle worker.
-        for _ in 0..2 {
-            hand.advance(RemoteConfig::default().patience);
-            claimed.extend(remote.claim(request.clone()).await.unwrap());
-        }
-        assert_eq!(claimed.len(), 1, "{state:?}");
-        remote
-            .fail(claimed[0].fence, AttemptEnd::UnknownKind)
-            .await
-            .unwrap();
+        hand.advance(RemoteConfig::default().patience);
     }
 }

@@ -126,7 +126,7 @@ fn report(
     bench.report.row(
         &format!("{what}: until all of them have ended"),
         format!("{ended:.1} s"),
-        "each ran alone".to_owned(),
+        "they ran as suspects".to_owned(),
         "",
         None,
     );

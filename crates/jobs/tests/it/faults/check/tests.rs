@@ -109,7 +109,7 @@ fn a_wrong_end_is_found() {
 fn missing_and_additional_attempts_are_found() {
     let failures = after(dead(), |history| history.jobs[0].max_attempts = 1);
     assert_eq!(failures, [Breach::TooManyAttempts]);
-    let leases = after(dead(), |history| history.jobs[0].lost_leases = 7);
+    let leases = after(dead(), |history| history.jobs[0].lost_leases = 19);
     assert_eq!(leases, [Breach::TooManyAttempts]);
     let gap = after(dead(), |history| {
         history.jobs[0].ended[0] = (2, Reason::Panic);

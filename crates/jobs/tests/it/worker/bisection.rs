@@ -1,0 +1,99 @@
+//! Jobs of remote workers that die. A worker dies by claiming with a lease that expires at once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use stanchion_jobs::conformance::Subject;
+use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
+use stanchion_jobs::{Claimed, Failure, Policy, Priority, Reason, State, Worker};
+use stanchion_kernel::{Clock, Entropy};
+use tokio_util::sync::CancellationToken;
+
+use super::alone::{AT_ONCE, crash, rescued};
+use super::bench::{Work, enqueue, enqueue_several, jobs, queue, row};
+
+fn server(subject: &Subject, ageing: Duration) -> RemoteWorkers {
+    let config = RemoteConfig {
+        ageing,
+        ..RemoteConfig::default()
+    };
+    let (ledger, stop) = (Arc::clone(&subject.port), CancellationToken::new());
+    RemoteWorkers::new(ledger, config, Clock::system(), Entropy::system(), stop)
+}
+
+async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
+    let request = ClaimRequest {
+        queue: queue("main"),
+        worker: Worker::new(worker).unwrap(),
+        most,
+        lease: Some(AT_ONCE),
+        wait: Duration::ZERO,
+        kinds: Vec::new(),
+    };
+    server.claim(request).await.unwrap()
+}
+
+pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject: Subject) {
+    let ids = enqueue_several(&subject, 30).await;
+    let (poison, mut groups) = (ids[0], Vec::new());
+    let server = server(&subject, Duration::MAX);
+    for _ in 0..100 {
+        let slots = join_all((0..10).map(|_| claim(&server, "ten slots", 1))).await;
+        let fences: Vec<_> = slots.concat().iter().map(|job| job.fence).collect();
+        if fences.iter().any(|fence| fence.job == poison) {
+            groups.push(fences.len());
+            rescued(&subject, u32::try_from(fences.len()).unwrap()).await;
+        } else if fences.is_empty() {
+            break;
+        } else {
+            server.complete(fences).await;
+        }
+    }
+    for id in &ids[1..] {
+        assert_eq!(row(&subject, *id).await.state, State::Completed);
+    }
+    assert_eq!(row(&subject, poison).await.reason, Some(Reason::Poison));
+    let is_halved = |pair: &[usize]| pair[1] <= pair[0].div_ceil(2);
+    assert!(groups.windows(2).all(is_halved), "{groups:?}");
+}
+
+pub(super) async fn a_healthy_job_survives_workers_that_are_killed(subject: Subject) {
+    let id = enqueue(&subject, "healthy").await;
+    let server = server(&subject, Duration::MAX);
+    for _ in 0..2 {
+        for _ in 0..Policy::default().max_lost_leases {
+            claim(&server, "one slot", 1).await;
+            rescued(&subject, 1).await;
+            assert_eq!(row(&subject, id).await.state, State::Waiting);
+        }
+        let fence = claim(&server, "one slot", 1).await[0].fence;
+        let snooze = AttemptEnd::Returned(Err(Failure::Snooze(Duration::ZERO)));
+        server.fail(fence, snooze).await.unwrap();
+    }
+}
+
+pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subject) {
+    enqueue_several(&subject, 20).await;
+    crash(&subject, 20).await;
+    for level in [0, 0, 9] {
+        let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
+        job.priority = Priority::new(level).unwrap();
+        subject.port.enqueue(vec![job]).await.unwrap();
+    }
+    let levels = async |ageing, worker, most| -> Vec<u8> {
+        let claimed = claim(&server(&subject, ageing), worker, most).await;
+        claimed.iter().map(|job| job.priority.level()).collect()
+    };
+    let (never, normal) = (Duration::MAX, Priority::NORMAL.level());
+    assert_eq!(levels(never, "a", 1).await, [0]);
+    // Urgent jobs do not starve suspects.
+    assert_eq!(levels(AT_ONCE, "b", 1).await, [normal]);
+    assert_eq!(levels(never, "a", 1).await, [0]);
+    assert_eq!(levels(never, "a", 100).await, [normal; 8]);
+    assert_eq!(levels(never, "b", 100).await, [normal; 9]);
+    assert_eq!(levels(never, "c", 100).await, [normal; 2]);
+    // Other jobs fill a group, but do not exceed it.
+    assert_eq!(levels(never, "b", 100).await, [0; 0]);
+    assert_eq!(levels(never, "c", 100).await, [9]);
+}
