@@ -59,7 +59,6 @@ impl Job for Task {
     fn policy() -> Policy {
         Policy {
             max_attempts: 4,
-            // More than the number of faults.
             max_lost_leases: 2,
             backoff: Backoff {
                 base: Duration::from_millis(10),

@@ -63,7 +63,8 @@ async fn generate(server: &Server, folder: &Path, paths: [&str; 2]) {
     let run = tokio::task::spawn_blocking(move || command.output())
         .await
         .expect("no panic");
-    let run = run.expect("schemathesis is missing; `cargo xtask test --all -p stanchion` installs it");
+    let run =
+        run.expect("schemathesis is missing; `cargo xtask test --all -p stanchion` installs it");
     let said = String::from_utf8_lossy(&run.stdout);
     assert!(
         run.status.success(),
