@@ -23,7 +23,7 @@ pub use session::SqliteTx;
 use crate::calls::{self, CallKind};
 use crate::feed::Hint;
 use crate::{StoreConfig, StoreError, observe};
-use connection::{Deadline, Role, bound_time, open};
+use connection::{Deadline, LOCK_POLL, Role, bound_time, open};
 use content::Source;
 use lookup::Lookups;
 use reader::Readers;
@@ -216,8 +216,11 @@ impl Sqlite {
         self.hint_after(result)
     }
 
-    /// Like [`Sqlite::write`], for a write of thousands of rows. It has a transaction of its own: within a savepoint, each statement takes
-    /// longer than the one before it, because SQLite goes through the list of all changed pages.
+    /// Like [`Sqlite::write`], for one of a series of large writes. It has a transaction of its own: within a savepoint, each
+    /// statement takes longer than the one before it, because SQLite goes through the list of all changed pages.
+    ///
+    /// It first waits until the lock is free and then pauses, because other processes poll for the lock. They would never get it from
+    /// one series of writes, and rarely from two that pass it to each other. Run one at a time.
     ///
     /// # Errors
     /// The errors of [`Sqlite::write`].
@@ -227,6 +230,12 @@ impl Sqlite {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
+        // The error `None` rolls back, because an empty commit would count as the end of a disk fault.
+        let probe = self.0.writer.run(Job::Alone, |_| Err::<(), _>(None));
+        if let Err(Some::<StoreError>(error)) = probe.await {
+            return Err(error.into());
+        }
+        tokio::time::sleep(5 * LOCK_POLL).await;
         let result = self.timed(name, self.0.writer.run(Job::Alone, write)).await;
         self.hint_after(result)
     }

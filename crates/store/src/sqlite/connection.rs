@@ -25,7 +25,7 @@ const WRITER_CACHE_KIB: i32 = 64 * 1024;
 const CHECKPOINT_PAGES: i64 = 8_192;
 /// Interval at which a waiting writer tries to get the lock. It is short, so that other writes succeed between two batches of an
 /// import.
-const LOCK_POLL: Duration = Duration::from_millis(1);
+pub(super) const LOCK_POLL: Duration = Duration::from_millis(1);
 /// Number of steps of the SQLite virtual machine between two checks of the deadline, about 100 µs.
 const STEPS_PER_CHECK: i32 = 20_000;
 /// Number of prepared statements in the cache of a connection.
