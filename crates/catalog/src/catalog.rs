@@ -32,6 +32,8 @@ pub struct Catalog {
     ids: Ids,
     cursors: Cursors,
     import_skus: Arc<Semaphore>,
+    /// Permits for upserts. All imports share them, so that other writes do not queue behind a batch of each import.
+    pub(crate) upserts: Arc<Semaphore>,
 }
 
 impl Deref for Catalog {
@@ -75,6 +77,7 @@ impl Catalog {
         Self {
             reads: Arc::new(ReadBatcher::new(Arc::clone(&port))),
             views: Arc::new(view_batcher(Arc::clone(&port), clock.clone())),
+            upserts: Arc::new(Semaphore::new(port.parallel_upserts())),
             clock,
             port,
             ids,

@@ -30,25 +30,27 @@ pub const TOPIC: &str = "product";
 /// Topic of pictures in the change feed. The version of a picture is that of its product after the change.
 pub const PICTURE_TOPIC: &str = "picture";
 
-/// Condition on the revision of a product that is to be changed.
+/// Condition on a product that is to be changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Precondition {
     /// The product exists.
     Exists,
     /// The product has one of these revisions.
     OneOf(Vec<Revision>),
+    /// The product has this SKU.
+    HasSku(String),
 }
 
 impl Precondition {
     /// Returns [`CatalogError::RevisionConflict`] if the condition does not hold for `current`.
     fn check(&self, current: &Product) -> Result<(), CatalogError> {
         match self {
-            Self::OneOf(revisions) if !revisions.contains(&current.revision()) => {
-                Err(CatalogError::RevisionConflict {
-                    current: Box::new(current.clone()),
-                })
-            }
-            _ => Ok(()),
+            Self::Exists => Ok(()),
+            Self::OneOf(revisions) if revisions.contains(&current.revision()) => Ok(()),
+            Self::HasSku(sku) if *sku == current.sku => Ok(()),
+            _ => Err(CatalogError::RevisionConflict {
+                current: Box::new(current.clone()),
+            }),
         }
     }
 }
@@ -186,9 +188,10 @@ pub trait Port: IndexPort + PicturePort + ViewPort + Send + Sync + fmt::Debug {
         precondition: &Precondition,
     ) -> Result<Revision, CatalogError>;
 
-    /// Creates products, and replaces others that still have the previous version, in one transaction. No SKU may occur twice.
+    /// Creates products, and replaces others that still have the previous version. No SKU may occur twice.
     ///
-    /// Returns the new versions; `None` for a product that was not written, because its row has changed since it was read.
+    /// Returns the new versions; `None` for a product that was not written, usually because its row has changed since it was
+    /// read. After an error no product is written, but new categories can remain.
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError>;
 
     /// Number of concurrent [`upsert`](Port::upsert)s that makes an import fastest, at least 1.

@@ -2,19 +2,22 @@
 //!
 //! Products are read, edited and written without a lock in between. If another client has changed a product in the meantime, it is
 //! read and edited again. No change is lost, and the database never waits for the computation of an edit.
+//!
+//! If an attempt finishes no product, because of locks or changes, its products go to the end of the queue. The next attempt takes a
+//! single product, which can wait for its lock without blocking others, and each success doubles the number again.
 
 use stanchion_kernel::json::REQUIRED;
-use stanchion_store::StoreError;
+use stanchion_store::StoreError::{Busy, Conflict, StatementTimeout};
 
 use crate::model::{NewProduct, Product};
 use crate::port::{Edit, Precondition, Upserted, edited};
 use crate::row::Prepared;
 use crate::{Catalog, CatalogError, patch};
 
-/// Largest size of the stored products that are read at once, in bytes.
-const MAX_BYTES: usize = 8 * 1024 * 1024;
-/// Largest number of conflicts with other clients. A product causes several only if it changes all the time.
-const MAX_CONFLICTS: u32 = 100;
+/// Largest size of the stored products that are read and written at once, in bytes.
+const MAX_BYTES: usize = 512 * 1024;
+/// Largest number of attempts in a row that finish no product. A busy database needs no pause, because each waits for a timeout.
+const MAX_FAILURES: u32 = 30;
 /// Number of products after which other tasks can run.
 const YIELD_AFTER: usize = 50;
 
@@ -43,11 +46,22 @@ impl Catalog {
             edit,
             open: (0..skus.len()).collect(),
             most: skus.len(),
+            failures: 0,
             outcomes: skus.iter().map(|_| None).collect(),
         };
         let result = edits.write_all(self).await;
         let outcomes = edits.outcomes;
         Edited { outcomes, result }
+    }
+
+    /// Edits a product under its lock, which succeeds even if it changes all the time. Returns the new version, or `None` if the
+    /// product must be read again, for example because it has another SKU now.
+    async fn update_locked(&self, read: &Product, edit: Edit) -> Result<Option<i64>, CatalogError> {
+        let same_sku = Precondition::HasSku(read.sku.clone());
+        match self.update(None, read.id, &same_sku, edit).await {
+            Err(error @ CatalogError::Store(_)) => Err(error),
+            result => Ok(result.ok().map(|product| product.version)),
+        }
     }
 
     /// Prepares the write of an edit; `None` if the edit has no effect.
@@ -95,32 +109,46 @@ struct Edits<'a, F> {
     open: Vec<usize>,
     /// Largest number of products to request at once. The database would otherwise send large products again and again.
     most: usize,
+    /// Number of attempts since the last one that finished an edit.
+    failures: u32,
     /// Outcomes of finished edits.
     outcomes: Vec<Option<Outcome>>,
 }
 
 impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
     async fn write_all(&mut self, catalog: &Catalog) -> Result<(), CatalogError> {
-        let mut conflicts = 0;
         while !self.open.is_empty() {
-            conflicts += u32::from(self.write_next(catalog).await?);
-            if conflicts > MAX_CONFLICTS {
-                let reason = "other clients change the same products all the time";
-                return Err(StoreError::Conflict(reason.to_owned()).into());
+            let before = self.open.len();
+            let error = match self.write_next(catalog).await {
+                Ok(()) if self.open.len() < before => {
+                    self.failures = 0;
+                    continue;
+                }
+                Ok(()) => Conflict("other clients change the same products all the time".into()),
+                Err(CatalogError::Store(error @ (Busy(_) | Conflict(_) | StatementTimeout))) => {
+                    self.open.rotate_left(self.most.min(before));
+                    error
+                }
+                Err(error) => return Err(error),
+            };
+            self.failures += 1;
+            if self.failures == MAX_FAILURES {
+                return Err(error.into());
             }
+            tracing::debug!(%error, "repeating a write of products");
+            self.most = 1;
         }
         Ok(())
     }
 
-    /// Reads some products, edits and writes them. Returns whether another client has changed one of them in the meantime.
-    async fn write_next(&mut self, catalog: &Catalog) -> Result<bool, CatalogError> {
+    /// Reads some products, edits and writes them. Those that another client has changed in the meantime stay open, as do all after
+    /// an error.
+    async fn write_next(&mut self, catalog: &Catalog) -> Result<(), CatalogError> {
         let next = self.open.iter().take(self.most);
         let skus: Vec<&str> = next.map(|at| self.skus[*at]).collect();
         let stored = catalog.port().products_by_sku(&skus, MAX_BYTES).await?;
-        self.most = 2 * stored.len();
-        let later = self.open.split_off(stored.len());
         let (mut written, mut batch, mut finished) = (Vec::new(), Vec::new(), Vec::new());
-        for (n, current) in stored.into_iter().enumerate() {
+        for (n, current) in stored.iter().enumerate() {
             let at = self.open[n];
             let edit = (self.edit)(at);
             match edit.and_then(|edit| catalog.prepare_edit(current.as_ref(), edit)) {
@@ -135,12 +163,18 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
                 tokio::task::yield_now().await;
             }
         }
-        self.open = later;
-        let versions = match batch.is_empty() {
-            true => Vec::new(),
-            false => catalog.port().upsert(batch).await?,
+        let versions = match (&written[..], &stored[..]) {
+            ([], _) => Vec::new(),
+            ([at], [Some(current)]) if self.failures > 0 => {
+                vec![catalog.update_locked(current, (self.edit)(*at)?).await?]
+            }
+            _ => {
+                let _turn = catalog.upserts.acquire().await;
+                catalog.port().upsert(batch).await?
+            }
         };
-        let before = self.open.len();
+        self.most = 2 * stored.len();
+        self.open.drain(..stored.len());
         for (at, version) in written.into_iter().zip(versions) {
             match version {
                 Some(1) => finished.push((at, Ok(Upserted::Created))),
@@ -151,6 +185,6 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
         for (at, outcome) in finished {
             self.outcomes[at] = Some(outcome);
         }
-        Ok(self.open.len() > before)
+        Ok(())
     }
 }

@@ -2,10 +2,10 @@ use std::collections::HashSet;
 
 use super::line::SkuLine;
 
-/// Largest number of lines in a batch. More would delay other writers, fewer would cause more commits.
-const MAX_LINES: usize = 4_000;
-/// Largest size of the lines in a batch. It bounds the memory.
-const MAX_BYTES: usize = 4 * 1024 * 1024;
+/// Largest number of lines in a batch. Other writers wait for its transaction, and a limit check fails after one second.
+const MAX_LINES: usize = 250;
+/// Largest size of the lines in a batch, because long texts take longer to index.
+const MAX_BYTES: usize = 512 * 1024;
 
 /// Lines with different SKUs that are written together.
 #[derive(Default)]

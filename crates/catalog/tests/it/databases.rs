@@ -1,5 +1,7 @@
-use stanchion_catalog::Catalog;
+use std::ops::Range;
+
 use stanchion_catalog::conformance::Subject;
+use stanchion_catalog::{Catalog, ImportOptions, ImportSummary};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Migrations, Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres};
@@ -56,4 +58,14 @@ pub(crate) fn in_language(subject: &Subject, language: &str) -> Catalog {
     let ids = Ids::new(Clock::system(), Entropy::system());
     let language = serde_json::from_value(language.into()).unwrap();
     Catalog::with_language(&subject.store, ids, language)
+}
+
+/// Imports the products `S-0`, `S-1` and so on into a category.
+pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) -> ImportSummary {
+    let rest = r#""name":"Lamp","price":{"amount":5,"currency":"EUR"}"#;
+    let line = |n| format!("{{\"sku\":\"S-{n}\",\"category\":\"{category}\",{rest}}}\n");
+    let input = std::io::Cursor::new(skus.map(line).collect::<String>());
+    let (events, _) = tokio::sync::mpsc::channel(1);
+    let import = catalog.import(input, ImportOptions::default(), events);
+    import.await.unwrap()
 }

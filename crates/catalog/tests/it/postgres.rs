@@ -1,29 +1,22 @@
 use std::time::Duration;
 
-use stanchion_catalog::{
-    Catalog, CatalogError, Edit, ImportOptions, ListQuery, Precondition, ProductInput,
-};
+use stanchion_catalog::{Catalog, CatalogError, Edit, ListQuery, Precondition, ProductInput};
 use stanchion_store::{StoreConfig, StoreError};
-use stanchion_testkit::{Direction, Postgres, Proxy};
-use tokio::sync::mpsc;
+use stanchion_testkit::{Direction, Postgres, Proxy, eventually};
 use tokio::task::JoinSet;
 
-use crate::databases;
+use crate::databases::{self, import};
 
 stanchion_catalog::conformance_cases!(conformance_tests #[ignore = "needs PostgreSQL"] databases::postgres;);
 
+async fn with_lock_timeout(url: &str, timeout_ms: u64) -> Catalog {
+    let mut config = StoreConfig::new(url);
+    config.lock_timeout = Duration::from_millis(timeout_ms);
+    databases::open_subject(config).await.catalog
+}
+
 async fn import_1000_products(catalog: &Catalog) {
-    let line = |n| {
-        format!(
-            "{{\"sku\":\"S-{n}\",\"name\":\"Lamp {n}\",\"category\":\"c\",\
-             \"price\":{{\"amount\":5,\"currency\":\"EUR\"}}}}\n"
-        )
-    };
-    let text: String = (0..1_000).map(line).collect();
-    // The import sends fewer events than fit into the channel, so that no receiver is needed.
-    let (events, _received) = mpsc::channel(16);
-    let imported = catalog.import(std::io::Cursor::new(text), ImportOptions::default(), events);
-    assert_eq!(imported.await.unwrap().created, 1_000);
+    assert_eq!(import(catalog, 0..1_000, "c").await.created, 1_000);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -125,11 +118,7 @@ async fn a_product_with_a_locked_sku_cannot_be_deleted() {
     let mut tx = subject.store.begin().await.unwrap();
     assert!(subject.catalog.lock_sku(&mut tx, "LAMP-1").await.unwrap());
     assert!(!subject.catalog.lock_sku(&mut tx, "LAMP-2").await.unwrap());
-    let config = StoreConfig {
-        lock_timeout: Duration::from_millis(1),
-        ..StoreConfig::new(database.url())
-    };
-    let impatient = databases::open_subject(config).await.catalog;
+    let impatient = with_lock_timeout(database.url(), 1).await;
     let deleted = impatient.delete(None, id, &Precondition::Exists).await;
     assert!(
         matches!(deleted, Err(CatalogError::Store(StoreError::Busy(_)))),
@@ -174,4 +163,58 @@ async fn a_change_gets_its_turn_while_others_lock_the_sku_all_the_time() {
             .update(None, id, &Precondition::Exists, edit);
         assert_eq!(update.await.unwrap().name, name);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn an_import_waits_for_a_locked_product_without_keeping_other_locks() {
+    let (subject, database) = databases::postgres().await;
+    import(&subject.catalog, 0..9, "old").await;
+    let mut tx = subject.store.begin().await.unwrap();
+    assert!(subject.catalog.lock_sku(&mut tx, "S-4").await.unwrap());
+    let importer = with_lock_timeout(database.url(), 200).await;
+    let unlock = async {
+        let moved = "SELECT count(*) FROM stanchion_catalog.products WHERE category = 'new'";
+        let is_done = || async { database.psql(moved).await == "8" };
+        eventually("the others are committed", Duration::from_secs(8), is_done).await;
+        tx.rollback().await.unwrap();
+    };
+    let (summary, ()) = tokio::join!(import(&importer, 0..9, "new"), unlock);
+    assert_eq!(summary.updated, 9);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn an_import_gets_its_turn_while_others_change_a_product_all_the_time() {
+    let (subject, database) = databases::postgres().await;
+    import(&subject.catalog, 0..1, "old").await;
+    let id = subject.catalog.products_by_sku(&["S-0"], 1).await.unwrap();
+    let id = id[0].as_ref().unwrap().id;
+    let other = databases::open_subject(StoreConfig::new(database.url())).await;
+    let change = async |client| {
+        for n in 0_u64.. {
+            let edit = Edit::Patch(serde_json::json!({"description": format!("{client} {n}")}));
+            let update = other.catalog.update(None, id, &Precondition::Exists, edit);
+            update.await.unwrap();
+        }
+    };
+    let imports = async {
+        for category in ["a", "b", "c"] {
+            assert_eq!(import(&subject.catalog, 0..1, category).await.updated, 1);
+        }
+    };
+    tokio::select! {
+        _ = futures_util::future::join_all((0..5).map(change)) => unreachable!(),
+        () = imports => {}
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn imports_with_the_same_new_category_and_skus_succeed_together() {
+    let (_subject, database) = databases::postgres().await;
+    let catalog = with_lock_timeout(database.url(), 50).await;
+    let import = |skus| import(&catalog, skus, "new");
+    let (first, second) = tokio::join!(import(0..2_000), import(100..2_100));
+    assert_eq!(first.created + second.created, 2_100);
 }

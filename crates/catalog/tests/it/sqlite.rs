@@ -47,3 +47,26 @@ async fn responses_contain_the_stored_text_of_the_attributes() {
         assert!(response.contains(STORED), "{response}");
     }
 }
+
+/// On one thread, so that the imports cannot continue while the other writer is not scheduled.
+#[tokio::test]
+async fn another_write_waits_for_few_products_of_several_imports() {
+    let (subject, _folder) = databases::sqlite().await;
+    let Backend::Sqlite(sqlite) = subject.store.backend() else {
+        panic!("SQLite")
+    };
+    let count = |connection: &Connection| -> Result<u32, CatalogError> {
+        let count = "SELECT count(*) FROM stanchion_catalog_products";
+        Ok(connection.query_row(count, [], |row| row.get(0))?)
+    };
+    let write = async {
+        let mut before = 0;
+        while before < 2_000 {
+            let now = sqlite.write("count", count).await.unwrap();
+            assert!(now - before <= 500, "waited from {before} to {now}");
+            before = now;
+        }
+    };
+    let import = |skus| databases::import(&subject.catalog, skus, "c");
+    tokio::join!(import(0..1_000), import(1_000..2_000), write);
+}

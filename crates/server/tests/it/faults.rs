@@ -93,7 +93,7 @@ async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
     let import = stanchion(folder.path())
         .args(["import", "-"])
         .input(product("LOCK-2").to_string().as_bytes());
-    let complaint = fail(import.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300")).await;
+    let complaint = fail(import.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "10")).await;
     assert!(complaint.contains("busy"), "{complaint}");
     other.execute_batch("ROLLBACK").expect("unlocked");
     eventually("writes work again", DEADLINE, || async {

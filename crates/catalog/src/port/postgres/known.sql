@@ -1,5 +1,6 @@
 -- Reads products by their SKUs, without their pictures. The ids of missing products are NULL.
+-- LIMIT forces a lookup for each SKU. During an import the statistics are old, and a hash join would read the whole table for each batch.
 SELECT p.id, {selected}, p.popularity, p.version, p.created_at, p.updated_at, NULL::text AS images
 FROM unnest(:skus::text[]) WITH ORDINALITY AS wanted (sku, place)
-LEFT JOIN stanchion_catalog.products AS p ON p.sku = wanted.sku AND p.deleted_at IS NULL
+LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.products WHERE sku = wanted.sku AND deleted_at IS NULL LIMIT 1) AS p ON true
 ORDER BY wanted.place

@@ -29,6 +29,7 @@ const LOCK_SKU: &str = include_str!("lock_sku.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
 const CATEGORIES: &str = include_str!("categories.sql");
 const ADD_CATEGORIES: &str = include_str!("add_categories.sql");
+const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");
 const CLEAN_PENDING_LIST: &str = include_str!("clean_pending_list.sql");
@@ -50,7 +51,8 @@ impl Port for PostgresCatalog {
     ) -> Result<Vec<Option<Product>>, CatalogError> {
         let statement = KNOWN.postgres(&[]);
         let skus: Vec<String> = skus.iter().map(|sku| (*sku).to_owned()).collect();
-        let find = sqlx::query(statement.sql).bind(skus);
+        // A cached plan from the time when the table was empty can use any index.
+        let find = sqlx::query(statement.sql).persistent(false).bind(skus);
         self.read_up_to(max_bytes, statement.name, find).await
     }
 
@@ -120,6 +122,7 @@ impl Port for PostgresCatalog {
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
         let create = self.write(tx, "product_create", [new], |connection, new| {
             Box::pin(async move {
+                add_categories(connection, new).await?;
                 if write(connection, "create", new).await?.is_empty() {
                     return Err(sku_taken(connection, &new[0].product.sku).await);
                 }
@@ -147,6 +150,7 @@ impl Port for PostgresCatalog {
                 let new = [new];
                 // Without the savepoint a unique violation would end the caller's transaction.
                 let mut savepoint = connection.begin().await?;
+                add_categories(&mut savepoint, &new).await?;
                 match write(&mut savepoint, "replace", &new).await {
                     Ok(_) => savepoint.commit().await?,
                     Err(error) => {
@@ -207,9 +211,18 @@ impl Port for PostgresCatalog {
     }
 
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
+        // Committed first, because all writers of a new category wait for the transaction that inserts it.
+        let add = self.write(None, "category_add", &batch, |connection, batch| {
+            Box::pin(async move {
+                shorten_lock_timeout(connection, batch).await?;
+                add_categories(connection, batch).await
+            })
+        });
+        add.await?;
         let count = batch.len();
         let upsert = self.write(None, "product_upsert", batch, |connection, batch| {
             Box::pin(async move {
+                shorten_lock_timeout(connection, batch).await?;
                 let written = write(connection, "upsert", batch).await?;
                 let version = |new: &Prepared| written.get(&new.product.sku).copied();
                 Ok(batch.iter().map(version).collect())
@@ -274,6 +287,21 @@ async fn find(
     read_product(&found.ok_or(CatalogError::NotFound)?)
 }
 
+/// Makes a transaction for several products give up soon at a lock, because other writers wait for the locks that it already has.
+async fn shorten_lock_timeout(tx: &mut PgConnection, batch: &[Prepared]) -> sqlx::Result<()> {
+    if batch.len() > 1 {
+        sqlx::query(SHORT_LOCK_TIMEOUT).execute(tx).await?;
+    }
+    Ok(())
+}
+
+/// Creates the missing categories of products.
+async fn add_categories(tx: &mut PgConnection, batch: &[Prepared]) -> Result<(), CatalogError> {
+    let names = of_each(batch, |new| new.product.category.as_str());
+    sqlx::query(ADD_CATEGORIES).bind(names).execute(tx).await?;
+    Ok(())
+}
+
 /// Writes products in a `mode` of `write.sql`, and the changes to the feed. Returns the new version of each SKU that was
 /// written.
 async fn write(
@@ -281,13 +309,6 @@ async fn write(
     mode: &'static str,
     batch: &[Prepared],
 ) -> Result<HashMap<String, i64>, CatalogError> {
-    let categories: Vec<&str> = batch
-        .iter()
-        .map(|new| new.product.category.as_str())
-        .collect();
-    let add_categories = sqlx::query(ADD_CATEGORIES).bind(categories);
-    add_categories.execute(&mut *connection).await?;
-
     let mut write = sqlx::query_as(WRITE.postgres(&[mode]).sql)
         .bind(of_each(batch, |new| new.id))
         .bind(of_each(batch, matching::lexemes))

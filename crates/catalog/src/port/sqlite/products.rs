@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use rusqlite::types::{ToSqlOutput, ValueRef};
@@ -33,6 +34,9 @@ const DELETE: &str = include_str!("delete.sql");
 pub(super) const INDEX: &str = include_str!("index.sql");
 pub(super) const UNINDEX: &str = include_str!("unindex.sql");
 const ADD_CATEGORY: &str = include_str!("add_category.sql");
+
+/// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.
+const UPSERT_TIME: Duration = Duration::from_millis(50);
 
 #[async_trait]
 impl Port for SqliteCatalog {
@@ -209,16 +213,25 @@ impl Port for SqliteCatalog {
     }
 
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
-        let batch: Vec<Indexed> = batch.into_iter().map(Indexed::from).collect();
-        let now = self.clock.now();
-        let upsert = move |connection: &Connection| -> Result<_, CatalogError> {
-            add_categories(connection, now, &batch)?;
-            let upsert = |new| upsert(connection, now, new);
-            let versions: Result<Vec<_>, _> = batch.iter().map(upsert).collect();
-            Ok((versions?, batch))
-        };
-        // The batch is returned, so that the only writer thread does not spend time on freeing it.
-        let (versions, _batch) = self.sqlite.write_many("product_upsert", upsert).await?;
+        // Shared, so that the only writer thread does not spend time on freeing it.
+        let batch: Arc<[Indexed]> = batch.into_iter().map(Indexed::from).collect();
+        let mut versions = Vec::new();
+        while versions.len() < batch.len() {
+            let (all, done, clock) = (Arc::clone(&batch), versions.len(), self.clock.clone());
+            let write = move |connection: &Connection| -> Result<Vec<_>, CatalogError> {
+                let (now, until) = (clock.now(), clock.monotonic() + UPSERT_TIME);
+                add_categories(connection, now, &all[done..])?;
+                let next =
+                    (done..all.len()).take_while(|at| *at == done || clock.monotonic() < until);
+                next.map(|at| upsert(connection, now, &all[at])).collect()
+            };
+            match self.sqlite.write_many("product_upsert", write).await {
+                Ok(written) => versions.extend(written),
+                // The caller must learn what is committed. It gets the error when it repeats the rest.
+                Err(_) if done > 0 => versions.resize(batch.len(), None),
+                Err(error) => return Err(error),
+            }
+        }
         Ok(versions)
     }
 
