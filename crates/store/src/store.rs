@@ -313,9 +313,11 @@ pub(crate) enum Location {
 
 pub(crate) fn parse(url: &str) -> Result<Location, StoreError> {
     match url.split_once(':') {
-        Some(("sqlite", path)) if path.contains('?') => Err(StoreError::Config(
-            "the URL of a SQLite file has no parameters: remove `?` and the rest".to_owned(),
-        )),
+        Some(("sqlite", path)) if path.split('?').skip(1).any(|query| query.contains('=')) => {
+            Err(StoreError::Config(
+                "the URL of a SQLite file has no parameters: remove `?` and the rest".to_owned(),
+            ))
+        }
         Some(("sqlite", path)) if !path.is_empty() => {
             let path = path.strip_prefix("//").unwrap_or(path);
             Ok(Location::Sqlite(PathBuf::from(path)))

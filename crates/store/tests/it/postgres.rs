@@ -115,7 +115,6 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
 }
 
 #[tokio::test]
-#[ignore = "needs PostgreSQL"]
 async fn url_parameters_that_would_be_ignored_are_rejected() {
     for (url, named) in [
         ("postgres://h/d?ssl=true", "`ssl`"),
