@@ -117,7 +117,7 @@ async fn a_revoked_key_cannot_continue_an_export() {
         .header("content-type", "application/x-ndjson")
         .timeout(Duration::from_secs(60))
         .body((0..80).map(line).collect::<String>());
-    assert_eq!(import.status().await, StatusCode::OK);
+    assert_eq!(import.read_json().await["summary"]["created"], 80);
     let export = world.get("/v1/products/export").bearer_auth(&key);
     let export = export.fetch().await;
     assert_eq!(export.status(), StatusCode::OK);
