@@ -1,7 +1,7 @@
 use stanchion_sim::limiter::{Simulation, Wrong, check};
 
-/// Number of seeds within which the oracle must detect each defect.
-const SEEDS: u64 = 150;
+/// Number of seeds within which the oracle must detect each defect. One seed in 65 shows the rarest, `NeverFenced`.
+const SEEDS: u64 = 300;
 
 #[test]
 fn the_oracle_detects_every_wrong_limiter_within_a_few_seeds() {

@@ -2,8 +2,8 @@ use stanchion_sim::limiter::{History, Simulation, Store, check};
 
 use crate::seeds::{on_each, seeds};
 
-/// Number of seeds in a test run.
-const SEEDS: u64 = 1_000;
+/// Number of seeds in a test run. `.ci/release` runs 1,000.
+const SEEDS: u64 = 200;
 
 fn run(seed: u64, store: Store) -> History {
     let wrong = None;

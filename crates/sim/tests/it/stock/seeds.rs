@@ -2,8 +2,8 @@ use stanchion_sim::stock::{Simulation, check};
 
 use crate::seeds::{on_each, seeds};
 
-/// Number of seeds in a test run.
-const SEEDS: u64 = 1000;
+/// Number of seeds in a test run. `.ci/release` runs 1,000.
+const SEEDS: u64 = 200;
 
 #[test]
 fn every_answer_matches_the_oracle_with_every_seed() {
