@@ -22,7 +22,6 @@ use tracing::Level;
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, ParseError, Targets, filter_fn};
 use tracing_subscriber::layer::SubscriberExt as _;
-use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::config::TelemetrySection;
 use layer::LogLayer;
@@ -89,9 +88,9 @@ impl Telemetry {
         };
         #[cfg(not(feature = "otlp"))]
         refuse_export(section)?;
-        registry
-            .with(log)
-            .try_init()
+        // `try_init` would also forward the crate `log` if any dependency enables that feature. A filtered `log_enabled!`, as in
+        // each statement of `sqlx`, then discards the next line of its thread.
+        tracing::subscriber::set_global_default(registry.with(log))
             .map_err(|error| TelemetryError::Installed(error.to_string()))?;
         panics::install_hook();
         Ok(Self {
