@@ -127,16 +127,16 @@ impl Pictures {
         }
     }
 
-    /// Checks the object store. Makes this database the owner of a new one, unless unused files are not deleted. Call it at the start.
+    /// Checks the object store. Makes this database the owner of a new one, even if it deletes no files, because a copy of it could
+    /// otherwise claim the store and delete them. Call it at the start.
     ///
     /// # Errors
     /// [`ObjectsError::NotOwner`], [`ObjectsError::OtherStore`], and other errors of the object store and the database.
     pub async fn claim(&self) -> Result<(), AppError> {
-        let checked = match self.settings.collect {
-            true => self.objects.claim().await,
-            false => self.objects.check_content().await,
-        };
-        Ok(checked?)
+        match self.objects.claim().await {
+            Err(ObjectsError::NotOwner { .. }) if !self.settings.collect => Ok(()),
+            claimed => Ok(claimed?),
+        }
     }
 
     /// Shows copies of the database that the owner of the object store is alive, forever. See [`Objects::heartbeat`].

@@ -48,6 +48,16 @@ async fn a_copy_of_the_database_deletes_no_pictures_until_it_adopts_them() {
 }
 
 #[tokio::test]
+async fn a_server_that_deletes_no_images_owns_its_store_too() {
+    let client =
+        PicturesClient::with(|program| program.env("STANCHION_MEDIA__COLLECT", "false")).await;
+    let other = |arguments| client.with_database("sqlite:other.db", arguments);
+    succeed(other(&["migrate"])).await;
+    let refusal = fail(other(&["media", "adopt"])).await;
+    assert!(refusal.contains("--force"), "{refusal}");
+}
+
+#[tokio::test]
 async fn a_process_with_another_picture_store_does_not_start() {
     let client = PicturesClient::open().await;
     let product = client.product("A-1").await;
