@@ -26,6 +26,15 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
 }
 
 #[tokio::test]
+async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
+    let folder = TempDir::new().expect("a directory");
+    let check = stanchion(folder.path()).args(["serve", "--check"]);
+    let check = check.env("STANCHION_DATABASE__URL", "postgres://127.0.0.1:1/shop");
+    let complaint = fail(check.env("PGREQUIRESSL", "1")).await;
+    assert!(complaint.contains("PGREQUIRESSL"), "{complaint}");
+}
+
+#[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover() {
     let folder = TempDir::new().expect("a folder");

@@ -10,11 +10,22 @@ use crate::StoreError;
 const SUPPORTED: &str = "application_name, dbname, host, hostaddr, options, password, port, \
     sslcert, sslkey, sslmode, sslrootcert, target_session_attrs, user";
 
+/// Variables with which libpq demands a protection that `sqlx` lacks.
+const UNSUPPORTED_VARIABLES: &str = "PGCHANNELBINDING PGGSSENCMODE PGREQUIREAUTH PGREQUIREPEER PGREQUIRESSL PGSSLCRL PGSSLCRLDIR PGSSLMINPROTOCOLVERSION";
+
 /// Names with their values, which are still percent-encoded.
 type Parameters = BTreeMap<String, String>;
 
 /// Parses a URL. Errors contain no values, because those can be secrets.
 pub(super) fn parse(url: &str) -> Result<Hosts, StoreError> {
+    for name in UNSUPPORTED_VARIABLES.split(' ') {
+        if std::env::var(name).is_ok_and(|value| !["", "0", "disable", "prefer"].contains(&&*value))
+        {
+            return Err(StoreError::Config(format!(
+                "{name} is not supported: unset it, and use `sslmode=verify-full`"
+            )));
+        }
+    }
     let mut parameters = parameters(url)?;
     let mut take = |name| parameters.remove(name).unwrap_or_default();
     let (hosts, ports) = (take("host"), take("port"));
@@ -69,8 +80,9 @@ fn parameters(url: &str) -> Result<Parameters, StoreError> {
             .split_once('=')
             .ok_or_else(|| invalid("a parameter has no `=`"))?;
         if !SUPPORTED.split(", ").any(|supported| supported == name) {
-            // The `?` may belong to a password.
-            let name = if query.contains('@') { "***" } else { name };
+            // The `?` or the `&` may belong to a password.
+            let is_secret = query.contains('@') || query.contains("password=");
+            let name = if is_secret { "***" } else { name };
             return Err(invalid(&format!(
                 "`{name}` is not one of the parameters {SUPPORTED}"
             )));

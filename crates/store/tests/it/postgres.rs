@@ -135,6 +135,7 @@ async fn url_parameters_that_would_be_ignored_are_rejected() {
             "`lock_timeout`",
         ),
         ("postgres://a,b,c/d?port=1,2", "`port`"),
+        ("postgres://h/d?password=a&secret=b", "`***`"),
         ("postgres://u:1?secret=@h/d", "`***`"),
         ("sqlite:/dev/null/shop.db?mode=ro", "parameters"),
     ] {
