@@ -264,7 +264,6 @@ async fn a_full_disk_fails_large_writes_and_the_server_continues() {
 }
 
 #[tokio::test]
-#[ignore = "needs PostgreSQL"]
 async fn a_test_without_the_ignore_mark_cannot_start_a_server() {
     // With this option, the test binary does not tell marked tests from the others.
     let is_allowed = std::env::args().any(|word| word == "--include-ignored");

@@ -239,23 +239,25 @@ const ROOM: u64 = 256 << 10;
 /// Difference between the largest file and the history, and the size of the history. A segment of the write-ahead log counts as a file.
 const SIZES: &str = "SELECT greatest(1048576, max(pg_relation_size(oid))) - pg_relation_size('stanchion_jobs.history'),
     pg_relation_size('stanchion_jobs.history') FROM pg_class WHERE relkind IN ('r', 'i', 't')";
-const MAX_DOUBLINGS: u32 = 20;
+const MAX_ROUNDS: usize = 20;
 const DISABLE_VACUUM: &str = "ALTER TABLE stanchion_jobs.history SET (autovacuum_enabled = off)";
 const ENABLE_VACUUM: &str = "ALTER TABLE stanchion_jobs.history RESET (autovacuum_enabled)";
-/// Doubles the size of the history.
-const DOUBLE: &str = "BEGIN; UPDATE stanchion_jobs.history SET kind = kind; ROLLBACK";
+/// Adds a dead copy of each row to the history.
+const COPY: &str = "UPDATE stanchion_jobs.history SET kind = kind;";
 
 /// Makes the history the largest file of the database, so that it reaches the limit first. Every completion needs space there. Returns
 /// its size.
 async fn bloat(database: &Database) -> u64 {
     database.psql(DISABLE_VACUUM).await;
-    for _ in 0..MAX_DOUBLINGS {
+    for round in 1..=MAX_ROUNDS {
         let sizes = database.psql(SIZES).await;
         let (missing, size) = sizes.split_once('|').expect("two columns");
         if missing == "0" {
             return size.parse().expect("a number");
         }
-        database.psql(DOUBLE).await;
+        // On a busy machine the history has few rows, so each round adds more copies.
+        let copies = COPY.repeat(round * round);
+        database.psql(&format!("BEGIN; {copies} ROLLBACK")).await;
     }
     panic!("the history does not become the largest file");
 }
