@@ -32,7 +32,7 @@ impl Claims<'_> {
     /// Claims up to `most` suspects while it is their turn, and passes them to `take`. They have not started. Those with a
     /// quarantined input become dead letters.
     ///
-    /// Returns whether it was the turn of a suspect. The worker must then get no other jobs, or it would never have room for one.
+    /// Returns whether it was the turn of a suspect. The database withholds other jobs from a worker that must make room for it.
     pub(crate) async fn claim_suspects(
         &self,
         mut most: u32,

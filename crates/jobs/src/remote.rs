@@ -285,14 +285,16 @@ impl RemoteWorkers {
         let has_suspects = claims
             .claim_suspects(most, holder, |job| claimed.push(job))
             .await;
-        if !claimed.is_empty() || has_suspects? {
-            return Ok((self.start(claimed).await?, config.poll.min(SUSPECT_POLL)));
+        let soon = config.poll.min(SUSPECT_POLL);
+        if !claimed.is_empty() {
+            return Ok((self.start(claimed).await?, soon));
         }
+        let poll = if has_suspects? { soon } else { config.poll };
         let take = |jobs| claimed.extend(jobs);
         match claims.claim((most, true), holder, take).await {
             // Jobs of the calls before the error are held already.
             Err(error) if claimed.is_empty() => Err(error.into()),
-            _ => Ok((claimed, config.poll)),
+            _ => Ok((claimed, poll)),
         }
     }
 

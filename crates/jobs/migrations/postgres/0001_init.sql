@@ -42,6 +42,9 @@ CREATE TABLE stanchion_jobs.jobs (
     alone boolean NOT NULL DEFAULT false,
     -- Maximum number of leases of a worker that holds this suspect.
     group_limit stanchion_jobs.count NOT NULL DEFAULT 1,
+    -- Worker that gets no other jobs until it has room for this waiting suspect, and the end of that reservation.
+    reserved_worker text,
+    reserved_until timestamptz,
     -- Number of leases that expired while their worker held no other, since the job last ran to an end.
     lone_losses stanchion_jobs.count NOT NULL DEFAULT 0,
     cancel_requested boolean NOT NULL DEFAULT false,
@@ -77,6 +80,7 @@ CREATE INDEX jobs_ready ON stanchion_jobs.jobs (queue, priority, run_at, id) WHE
 CREATE INDEX jobs_alone ON stanchion_jobs.jobs (queue, priority, run_at, id) WHERE state = 'waiting' AND alone;
 -- With `state = 'running'` the planner may prefer the index of all leases.
 CREATE INDEX jobs_held_suspects ON stanchion_jobs.jobs (worker) WHERE alone AND lease IS NOT NULL;
+CREATE INDEX jobs_reserving ON stanchion_jobs.jobs (reserved_worker) WHERE reserved_worker IS NOT NULL;
 CREATE INDEX jobs_leased ON stanchion_jobs.jobs (leased_until) WHERE state = 'running';
 CREATE INDEX jobs_parked ON stanchion_jobs.jobs (kind, id) WHERE state = 'parked';
 

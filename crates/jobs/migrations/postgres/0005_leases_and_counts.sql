@@ -19,6 +19,9 @@ DECLARE
 BEGIN
     IF suspect_limit IS NULL THEN
         PERFORM pg_advisory_xact_lock_shared(hashtextextended('stanchion claim ' || holder, 0));
+        IF EXISTS (SELECT FROM stanchion_jobs.jobs WHERE reserved_worker = holder AND reserved_until > statement_timestamp()) THEN
+            RETURN 0;
+        END IF;
     ELSE
         PERFORM pg_advisory_xact_lock(hashtextextended('stanchion claim ' || holder, 0));
     END IF;

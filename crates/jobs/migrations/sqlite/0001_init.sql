@@ -21,6 +21,9 @@ CREATE TABLE stanchion_jobs_jobs (
     alone INTEGER NOT NULL DEFAULT 0 CHECK (alone IN (0, 1)),
     -- Maximum number of leases of a worker that holds this suspect.
     group_limit INTEGER NOT NULL DEFAULT 1,
+    -- Worker that gets no other jobs until it has room for this waiting suspect, and the end of that reservation.
+    reserved_worker TEXT,
+    reserved_until_us INTEGER,
     -- Number of leases that expired while their worker held no other, since the job last ran to an end.
     lone_losses INTEGER NOT NULL DEFAULT 0,
     cancel_requested INTEGER NOT NULL DEFAULT 0 CHECK (cancel_requested IN (0, 1)),
@@ -45,6 +48,7 @@ CREATE INDEX stanchion_jobs_jobs_ready ON stanchion_jobs_jobs (queue, priority, 
 CREATE INDEX stanchion_jobs_jobs_alone ON stanchion_jobs_jobs (queue, priority, run_at_us, id)
     WHERE state = 'waiting' AND alone = 1;
 CREATE INDEX stanchion_jobs_jobs_by_worker ON stanchion_jobs_jobs (worker, alone) WHERE state = 'running';
+CREATE INDEX stanchion_jobs_jobs_reserving ON stanchion_jobs_jobs (reserved_worker) WHERE reserved_worker IS NOT NULL;
 CREATE INDEX stanchion_jobs_jobs_leased ON stanchion_jobs_jobs (leased_until_us) WHERE state = 'running';
 CREATE INDEX stanchion_jobs_jobs_parked ON stanchion_jobs_jobs (kind, id) WHERE state = 'parked';
 

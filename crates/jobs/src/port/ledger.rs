@@ -57,7 +57,8 @@ pub trait Ledger: Queue {
     ) -> Result<bool, StoreError>;
 
     /// Claims the most urgent due job with a suspected input, unless the leases of the worker would then exceed the group limit of
-    /// one of its suspects. Call [`Ledger::start`] when it starts.
+    /// one of its suspects. The job then reserves one such worker, whose other claims are empty for a while. Call [`Ledger::start`]
+    /// when it starts.
     ///
     /// [`Claimed::crashes`] is the number of processes that died on the input. If it reaches the limit, the caller settles
     /// the job with [`Reason::Poison`].

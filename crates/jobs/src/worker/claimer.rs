@@ -148,10 +148,11 @@ impl Claimer {
                 tracing::warn!(%error, "cannot claim suspected jobs");
                 false
             });
-            if self.has_suspects || !waiting.is_empty() {
-                return Ok(!waiting.is_empty());
+            if !waiting.is_empty() {
+                return Ok(true);
+            } else if !self.has_suspects {
+                self.next_search_at = shared.now() + shared.config().maintenance.suspected;
             }
-            self.next_search_at = shared.now() + shared.config().maintenance.suspected;
         }
         // If all of them fit, they start at once, and the database stores that with the claim.
         let starts = free.fits_all;

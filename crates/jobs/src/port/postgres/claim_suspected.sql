@@ -1,4 +1,6 @@
--- Locks one suspect of each queue and claims the most urgent, if the worker has room for it.
+-- Locks one suspect of each queue and claims the most urgent, if the worker has room for it. Otherwise the suspect reserves the worker.
+-- The reservation ends when the oldest job of the worker has run for one lease (at most 10 seconds) or an eighth of the suspect's wait,
+-- whichever is longer. A long job thus stops no worker, and the suspect outwaits jobs of any length. Unless renewed, it ends in a minute.
 -- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
 WITH picked AS MATERIALIZED (
     SELECT p.id, p.priority, p.run_at, p.group_limit
@@ -11,16 +13,31 @@ WITH picked AS MATERIALIZED (
         LIMIT 1
         FOR UPDATE SKIP LOCKED
     ) AS p
-), fitting AS MATERIALIZED (
-    SELECT id FROM (SELECT id, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
-    WHERE stanchion_jobs.room($2, group_limit) > 0
+), chosen AS MATERIALIZED (
+    SELECT id, stanchion_jobs.room($2, group_limit) > 0 AS fits
+    FROM (SELECT id, group_limit FROM picked ORDER BY priority, run_at, id LIMIT 1) AS first
+), reserved AS (
+    UPDATE stanchion_jobs.jobs AS j
+    SET reserved_worker = $2, reserved_until = least(
+        statement_timestamp() + interval '1 minute',
+        (
+            SELECT coalesce(min(h.started_at), statement_timestamp()) FROM stanchion_jobs.jobs AS h
+            WHERE h.state = 'running' AND h.leased_until > statement_timestamp() - interval '10 seconds' AND h.worker = $2
+        ) + greatest(
+            least($4::bigint * interval '1 microsecond', interval '10 seconds'),
+            (statement_timestamp() - stanchion_jobs.waiting_since(j.run_at, j.attempts)) / 8
+        )
+    )
+    FROM chosen AS f
+    WHERE NOT f.fits AND j.id = ANY (ARRAY[f.id])
+        AND coalesce(j.reserved_worker = $2 OR j.reserved_until <= statement_timestamp(), true)
 ), claimed AS (
     UPDATE stanchion_jobs.jobs AS j
     SET state = 'running', attempt = j.attempt + 1, worker = $2, lease = $3,
         leased_until = clock_timestamp() + $4::bigint * interval '1 microsecond', lease_us = $4, renewed_at = clock_timestamp(),
-        started_at = NULL, percent = NULL, progress = NULL
-    FROM fitting AS f
-    WHERE j.id = ANY (ARRAY[f.id])
+        started_at = NULL, percent = NULL, progress = NULL, reserved_worker = NULL, reserved_until = NULL
+    FROM chosen AS f
+    WHERE f.fits AND j.id = ANY (ARRAY[f.id])
     RETURNING j.id, j.attempt, j.queue, j.kind, j.priority, j.args, j.input, j.max_attempts, j.max_lost_leases,
         j.timeout_us, j.backoff_base_us, j.backoff_cap_us, j.jitter, j.failures, j.lost_leases, j.traceparent,
         j.created_at, j.run_at, j.unique_key, j.unique_scope,

@@ -12,6 +12,8 @@ pub(super) const READY: &str = include_str!("ready.sql");
 pub(super) const SUSPECTED: &str = include_str!("suspected.sql");
 pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
 pub(super) const ROOM: &str = include_str!("room.sql");
+pub(super) const RESERVE: &str = include_str!("reserve.sql");
+pub(super) const RESERVED: &str = include_str!("reserved.sql");
 pub(super) const CRASHES: &str = include_str!("crashes.sql");
 const HAS_SUSPECTED_INPUTS: &str = include_str!("has_suspected_inputs.sql");
 pub(super) const SET_ASIDE: &str = include_str!("set_aside.sql");
@@ -31,6 +33,10 @@ pub(super) fn claim(
     claim: &Claim,
 ) -> Result<Vec<Claimed>, StoreError> {
     let mut claimed = Vec::new();
+    let mut reserved = connection.prepare_cached(RESERVED)?;
+    if reserved.exists((claim.holder.worker.as_str(), now.as_micros()))? {
+        return Ok(claimed);
+    }
     // Usually there are none, and the inputs need not be looked up.
     let has_suspected = connection
         .prepare_cached(HAS_SUSPECTED_INPUTS)?
@@ -95,7 +101,7 @@ pub(super) fn has_suspected(
     Ok(false)
 }
 
-/// Claims the most urgent suspect, if the worker has room for it.
+/// Claims the most urgent suspect, if the worker has room for it. Otherwise the suspect reserves the worker.
 pub(super) fn claim_suspected(
     connection: &Connection,
     now: Timestamp,
@@ -114,6 +120,9 @@ pub(super) fn claim_suspected(
         return Ok(None);
     };
     if room(connection, holder, Some(group_limit))? == 0 {
+        let (worker, lease) = (holder.worker.as_str(), micros(holder.lease_for));
+        let mut reserve = connection.prepare_cached(RESERVE)?;
+        reserve.execute((id, worker, now.as_micros(), lease))?;
         return Ok(None);
     }
     let (id, input) = (Uuid::from_bytes(id), InputHash(input));

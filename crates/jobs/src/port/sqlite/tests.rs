@@ -41,6 +41,8 @@ fn statements() -> Vec<&'static str> {
         claim::SUSPECTED,
         claim::HAS_SUSPECTED,
         claim::ROOM,
+        claim::RESERVE,
+        claim::RESERVED,
         claim::CRASHES,
         claim::SET_ASIDE,
         claim::CLAIM,

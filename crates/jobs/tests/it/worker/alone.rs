@@ -9,7 +9,9 @@ use stanchion_jobs::{
 };
 use stanchion_testkit::{eventually, hold};
 
-use super::bench::{Gate, LONG, becomes, enqueue, queue, row, works};
+use super::bench::{
+    Gate, LONG, Work, becomes, config, enqueue, handlers, queue, row, start, works,
+};
 
 pub(super) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
     Holder {
@@ -156,7 +158,7 @@ pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(s
     let fence = take_suspected(&subject).await;
     let gate = Gate::new();
     let inside = Arc::clone(&gate);
-    let worker = works(&subject, move |what: String, _context: Context| {
+    let handlers = handlers::<Work>(move |what: String, _context: Context| {
         let gate = Arc::clone(&inside);
         async move {
             if what == "long" {
@@ -165,6 +167,10 @@ pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(s
             Ok(())
         }
     });
+    // A suspect waits longer for the jobs of a worker with a long lease.
+    let mut config = config("worker");
+    config.lease = LONG;
+    let worker = start(&subject, handlers, config);
     let long = enqueue(&subject, "long").await;
     gate.entered(1).await;
     // While the suspected job waits, the worker claims no others.

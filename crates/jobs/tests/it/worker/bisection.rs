@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Claimed, Failure, Policy, Priority, Reason, State, Worker};
+use stanchion_jobs::{Claimed, Failure, JobId, Policy, Priority, Reason, State, Worker};
 use stanchion_kernel::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
 
 use super::alone::{AT_ONCE, crash, rescued};
-use super::bench::{Work, enqueue, enqueue_several, jobs, queue, row};
+use super::bench::{LONG, Work, enqueue, enqueue_several, jobs, queue, row};
 
 fn server(subject: &Subject, ageing: Duration) -> RemoteWorkers {
     let config = RemoteConfig {
@@ -23,11 +23,20 @@ fn server(subject: &Subject, ageing: Duration) -> RemoteWorkers {
 }
 
 async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
+    claim_from(server, ("main", AT_ONCE), worker, most).await
+}
+
+async fn claim_from(
+    server: &RemoteWorkers,
+    (name, lease): (&str, Duration),
+    worker: &str,
+    most: u32,
+) -> Vec<Claimed> {
     let request = ClaimRequest {
-        queue: queue("main"),
+        queue: queue(name),
         worker: Worker::new(worker).unwrap(),
         most,
-        lease: Some(AT_ONCE),
+        lease: Some(lease),
         wait: Duration::ZERO,
         kinds: Vec::new(),
     };
@@ -96,4 +105,23 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
     // Other jobs fill a group, but do not exceed it.
     assert_eq!(levels(never, "b", 100).await, [0; 0]);
     assert_eq!(levels(never, "c", 100).await, [9]);
+}
+
+pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subject: Subject) {
+    let ids = enqueue_several(&subject, 3).await;
+    crash(&subject, 1).await;
+    let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
+    job.queue = queue("other");
+    let others = [(); 3].map(|()| job.clone().with_id(JobId(subject.ids.next())));
+    subject.port.enqueue(others.into()).await.unwrap();
+    let server = server(&subject, Duration::MAX);
+    let get = async |name, worker| claim_from(&server, (name, LONG), worker, 1).await;
+    let (held, _) = (get("other", "a").await, get("other", "b").await);
+    // The job of `b` has outlasted the lease that it asks for, so the suspect does not wait for it.
+    assert_eq!(claim(&server, "b", 1).await[0].fence.job, ids[1]);
+    assert_eq!(get("main", "a").await, []);
+    assert_eq!(get("other", "a").await, []);
+    assert_eq!(get("main", "b").await[0].fence.job, ids[2]);
+    server.complete(vec![held[0].fence]).await;
+    assert_eq!(get("main", "a").await[0].fence.job, ids[0]);
 }
