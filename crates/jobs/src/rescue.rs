@@ -13,7 +13,7 @@ pub struct LostLease<'a> {
     pub lone_losses: u32,
     /// Whether the attempt had started.
     pub had_started: bool,
-    /// Number of leases that the worker holds, including this one.
+    /// Number of leases that the worker held when the first of them expired, including this one.
     pub leases: u32,
     /// Whether a cancellation was requested.
     pub cancel_requested: bool,

@@ -45,6 +45,8 @@ CREATE TABLE stanchion_jobs.jobs (
     -- Worker that gets no other jobs until it has room for this waiting suspect, and the end of that reservation.
     reserved_worker text,
     reserved_until timestamptz,
+    -- Largest number of leases that the worker held when another of them expired during this attempt.
+    group_size integer NOT NULL DEFAULT 1,
     -- Number of leases that expired while their worker held no other, since the job last ran to an end.
     lone_losses stanchion_jobs.count NOT NULL DEFAULT 0,
     cancel_requested boolean NOT NULL DEFAULT false,

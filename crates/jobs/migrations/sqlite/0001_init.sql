@@ -24,6 +24,8 @@ CREATE TABLE stanchion_jobs_jobs (
     -- Worker that gets no other jobs until it has room for this waiting suspect, and the end of that reservation.
     reserved_worker TEXT,
     reserved_until_us INTEGER,
+    -- Largest number of leases that the worker held when another of them expired during this attempt.
+    group_size INTEGER NOT NULL DEFAULT 1,
     -- Number of leases that expired while their worker held no other, since the job last ran to an end.
     lone_losses INTEGER NOT NULL DEFAULT 0,
     cancel_requested INTEGER NOT NULL DEFAULT 0 CHECK (cancel_requested IN (0, 1)),

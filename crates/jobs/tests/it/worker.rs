@@ -78,6 +78,7 @@ on_both! {
     bisection::a_healthy_job_survives_workers_that_are_killed,
     bisection::suspects_run_in_halves_and_keep_their_priority,
     bisection::a_suspect_reserves_one_worker_in_all_queues_for_a_while,
+    bisection::leases_that_expire_one_by_one_are_one_group,
     alone::a_worker_runs_half_as_many_jobs_beside_suspects,
     alone::repeated_crashes_quarantine_an_input_and_no_other,
     alone::a_suspected_job_that_another_worker_takes_blocks_no_claims,

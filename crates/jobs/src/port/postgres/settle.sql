@@ -59,7 +59,7 @@ WITH given AS (
         group_limit = CASE WHEN g.is_crash THEN g.group_limit ELSE j.group_limit END, --? requeues
         lone_losses = CASE WHEN g.clears_input THEN 0 ELSE j.lone_losses + g.is_lone_loss::integer END, --? requeues
         returned = g.delay_us IS NULL AND g.state = 'waiting' AND NOT (g.is_crash OR (j.alone AND NOT g.clears_input)), --? requeues
-        lease = NULL, leased_until = NULL, started_at = NULL, --? requeues
+        lease = NULL, leased_until = NULL, started_at = NULL, group_size = 1, --? requeues
         attempts = stanchion_jobs.with_attempt( --? requeues
             j.attempts, j.attempt, j.worker, j.started_at, clock_timestamp(), g.reason, g.message --? requeues
         ) --? requeues

@@ -23,6 +23,7 @@ pub(super) const ATTEMPT: &str = include_str!("attempt.sql");
 const ADD_CRASH: &str = include_str!("add_crash.sql");
 pub(super) const CLEAR_INPUT: &str = include_str!("clear_input.sql");
 pub(super) const EXPIRED: &str = include_str!("expired.sql");
+const RECORD_GROUPS: &str = include_str!("record_groups.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = include_str!("unpark.sql");
 pub(super) const STATE: &str = include_str!("state.sql");
@@ -212,6 +213,10 @@ pub(super) fn rescue(
     let mut rows = expired.query((now.as_micros(), limit, micros(scope.uptime), queues))?;
     while let Some(row) = rows.next()? {
         lost.push(lost_lease(row, rules)?);
+    }
+    if !lost.is_empty() {
+        let mut record = connection.prepare_cached(RECORD_GROUPS)?;
+        record.execute([now.as_micros()])?;
     }
     let mut all = Vec::with_capacity(lost.len());
     for (ending, rescued) in lost {

@@ -125,3 +125,13 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
     server.complete(vec![held[0].fence]).await;
     assert_eq!(get("main", "a").await[0].fence.job, ids[0]);
 }
+
+pub(super) async fn leases_that_expire_one_by_one_are_one_group(subject: Subject) {
+    enqueue_several(&subject, 4).await;
+    let server = server(&subject, Duration::MAX);
+    claim_from(&server, ("main", Duration::from_secs(2)), "dies", 1).await;
+    claim(&server, "dies", 3).await;
+    rescued(&subject, 3).await;
+    rescued(&subject, 1).await;
+    assert_eq!(claim(&server, "next", 4).await.len(), 2);
+}
