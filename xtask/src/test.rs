@@ -49,6 +49,16 @@ struct Suite {
     slow: bool,
 }
 
+impl Options {
+    /// Selects packages as a user of `cargo test` does, because another selection would build our crates with other features.
+    fn selection(&self) -> Vec<&str> {
+        match &self.package {
+            Some(name) => vec!["--package", name],
+            None => vec!["--workspace"],
+        }
+    }
+}
+
 impl Suite {
     fn contains(&self, test: &str) -> bool {
         self.all
@@ -66,11 +76,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         Some(name) => vec![metadata.package(name)?.name.as_str()],
         None => metadata.members().map(|package| &*package.name).collect(),
     };
-    // The same selection as that of `cargo test`, because another one would build our crates with other features.
-    let default_build = match &options.package {
-        Some(name) => vec!["--package", name],
-        None => vec!["--workspace"],
-    };
+    let default_build = options.selection();
     if options.suite.all {
         let mut test = shell::cargo();
         test.args(["test", "--locked", "--no-fail-fast"])

@@ -100,7 +100,7 @@ impl Demo {
 
 #[tokio::test]
 #[ignore = "needs an idle machine for three minutes"]
-async fn three_faults_are_found_mitigated_and_reported() {
+async fn slow_three_faults_are_found_mitigated_and_reported() {
     let auto = [("STANCHION_INCIDENT__AUTO", "shed,limit")];
     let ((mut slow, server), (backlog, _backlog), (greedy, _greedy)) =
         tokio::join!(Demo::start(&[]), Demo::start(&auto), Demo::start(&auto));

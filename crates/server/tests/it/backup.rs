@@ -31,7 +31,7 @@ const NOT_IN_BACKUPS: [&str; 8] = [
 
 /// Name of a database for a file.
 fn name(database: &str) -> String {
-    database.replace(['/', ':', '@'], "-")
+    database.replace(['/', ':', '@', '?'], "-")
 }
 
 /// Folder with the pictures of a database.

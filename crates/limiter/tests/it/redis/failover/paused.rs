@@ -61,7 +61,6 @@ async fn backend(url: String, is_leased: bool, clock: &Clock) -> Arc<dyn Backend
 
 /// Takes tokens until the process is killed. Prints the times of each admission since boot.
 #[tokio::test]
-#[ignore = "needs Redis"]
 async fn a_server() {
     let Ok(url) = std::env::var(URL) else {
         return;
