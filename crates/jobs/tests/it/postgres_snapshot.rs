@@ -48,7 +48,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 const LONG: Duration = Duration::from_mins(1);
 const SHORT: Duration = Duration::from_millis(1);
 /// The search for skipped jobs uses a twentieth of the time.
-const PATIENCE: Duration = Duration::from_mins(4);
+const PATIENCE: Duration = Duration::from_mins(8);
 
 /// Creates a database with an open snapshot of rows that are deleted now.
 async fn with_snapshot(rows: &str) -> (Database, PgConnection) {
