@@ -4,7 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use metrics::{counter, gauge};
 use stanchion_app::job_input::EVENTS_QUEUE;
 use stanchion_brokers::{BrokerError, Endpoint, Message, Receiver, Settings};
@@ -37,8 +37,10 @@ const BACKLOG_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which a full job queue is counted again.
 const FULL_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds of one transaction, so that it never reaches the statement timeout.
-const TRANSACTION_JOBS: usize = 1_000;
+const TRANSACTION_JOBS: usize = 250;
 const TRANSACTION_BYTES: usize = 4 << 20;
+/// Transactions of one batch that run at the same time, because PostgreSQL gives each of them only one CPU.
+const TRANSACTIONS: usize = 4;
 const OUTCOMES: [&str; 4] = ["enqueued", "duplicate", "invalid", "ignored"];
 
 pub(crate) struct Source {
@@ -219,14 +221,14 @@ impl Source {
         jobs
     }
 
-    /// Enqueues jobs, and repeats every commit that fails. Returns `false` if `stop` has ended the attempts.
+    /// Enqueues the jobs of a batch. Returns `false` if `stop` has ended the attempts.
     async fn commit(
         &self,
         services: &Services,
         jobs: Vec<NewJob>,
         stop: &CancellationToken,
     ) -> bool {
-        let (mut rest, mut failures) = (jobs.as_slice(), 0_u32);
+        let (mut rest, mut transactions) = (jobs.as_slice(), Vec::new());
         while !rest.is_empty() {
             let mut bytes = 0;
             let fits = |job: &&NewJob| {
@@ -235,26 +237,42 @@ impl Source {
             };
             let (chunk, later) =
                 rest.split_at(rest.iter().take(TRANSACTION_JOBS).take_while(fits).count());
-            match services.jobs.enqueue_all(None, chunk.to_vec()).await {
-                Ok(results) => {
-                    self.count_results(chunk, &results);
-                    rest = later;
-                }
-                Err(error) => {
-                    self.report(&format!("cannot enqueue the jobs: {error}"));
-                    let pause = sleep(RECOMMIT.pause(failures, services.random()));
-                    failures = failures.saturating_add(1);
-                    if stop.run_until_cancelled(pause).await.is_none() {
-                        return false;
-                    }
-                }
-            }
+            transactions.push(self.enqueue(services, chunk, stop));
+            rest = later;
+        }
+        let committed = stream::iter(transactions).buffer_unordered(TRANSACTIONS);
+        if committed.collect::<Vec<_>>().await.contains(&false) {
+            return false;
         }
         let mut state = self.state();
         if state.backlog == Some(0) {
             state.behind_since = None;
         }
         true
+    }
+
+    /// Enqueues jobs in one transaction, and repeats it until it succeeds or `stop` ends the attempts.
+    async fn enqueue(
+        &self,
+        services: &Services,
+        jobs: &[NewJob],
+        stop: &CancellationToken,
+    ) -> bool {
+        let mut failures = 0_u32;
+        loop {
+            match services.jobs.enqueue_all(None, jobs.to_vec()).await {
+                Ok(results) => {
+                    self.count_results(jobs, &results);
+                    return true;
+                }
+                Err(error) => self.report(&format!("cannot enqueue the jobs: {error}")),
+            }
+            let pause = sleep(RECOMMIT.pause(failures, services.random()));
+            failures = failures.saturating_add(1);
+            if stop.run_until_cancelled(pause).await.is_none() {
+                return false;
+            }
+        }
     }
 
     fn count_results(&self, jobs: &[NewJob], results: &[Enqueued]) {
