@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
-use stanchion_app::pictures::sandbox;
 use stanchion_kernel::settings::redact;
+use stanchion_shop::pictures::sandbox;
 
 use crate::commands::signals::until_signal;
 use crate::commands::{self, Session};

@@ -29,8 +29,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stanchion_events::{SourceSection, SubscriptionSection};
-use stanchion_http::{AuthConfig, HttpConfig};
 use stanchion_kernel::settings::{Key, redact};
+use stanchion_web::{AuthConfig, HttpConfig};
 
 pub use cache::{CacheSection, PolicyWord};
 pub use catalog::CatalogSection;

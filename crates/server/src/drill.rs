@@ -6,10 +6,10 @@ mod shop;
 use std::time::Duration;
 
 use axum::Router;
-use stanchion_http::DrillFault;
 use stanchion_stock::Stock;
 use stanchion_store::Store;
 use stanchion_store::keys::Keys;
+use stanchion_web::DrillFault;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

@@ -14,10 +14,10 @@ mod saturation;
 use std::time::Duration;
 
 use metrics_exporter_prometheus::PrometheusHandle;
-use stanchion_http::AdoptContext;
 use stanchion_incident::ingest::Tap;
 use stanchion_jobs::LinkTrace as AdoptJob;
 use stanchion_kernel::Clock;
+use stanchion_web::AdoptContext;
 use tracing::Level;
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, ParseError, Targets, filter_fn};

@@ -2,7 +2,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
-use stanchion_app::Sales;
+use stanchion_shop::Sales;
 
 use super::{Session, print, print_json};
 use crate::wiring::{database, stock};

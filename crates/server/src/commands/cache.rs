@@ -3,9 +3,9 @@ use std::process::ExitCode;
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value, json};
-use stanchion_app::CatalogCache;
-use stanchion_http::HttpConfig;
 use stanchion_kernel::Uuid;
+use stanchion_shop::CatalogCache;
+use stanchion_web::HttpConfig;
 
 use super::serve::{own_url, reachable};
 use super::{Session, print, print_json};

@@ -5,8 +5,8 @@ mod failover;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
-use stanchion_app::Redis;
 use stanchion_limiter::port::{FailoverStatus, Promise};
+use stanchion_shop::Redis;
 use stanchion_store::{Backend, Store, StoreError};
 
 use super::{Session, print};

@@ -4,9 +4,9 @@ use std::time::Duration;
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use stanchion_http::auth::{ApiKey, Scope};
 use stanchion_kernel::Uuid;
 use stanchion_store::keys::{KeyRecord, Keys, NewKey};
+use stanchion_web::auth::{ApiKey, Scope};
 
 use super::{Session, print, print_json, printable};
 use crate::wiring::database;

@@ -3,12 +3,12 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use stanchion_app::Pictures;
 use stanchion_catalog::Catalog;
-use stanchion_http::auth::ApiKey;
-use stanchion_http::{Drained, Draining, HttpConfig};
+use stanchion_shop::Pictures;
 use stanchion_stock::Stock;
 use stanchion_store::keys::Keys;
+use stanchion_web::auth::ApiKey;
+use stanchion_web::{Drained, Draining, HttpConfig};
 use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_on_signals, survive_hangup};

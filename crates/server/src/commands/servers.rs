@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use futures_util::future::join_all;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
-use stanchion_http::HttpConfig;
+use stanchion_web::HttpConfig;
 
 use super::serve::own_url;
 use super::{Session, printable};

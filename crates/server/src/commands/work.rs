@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use stanchion_http::{Draining, HttpConfig, Listener, metrics_router};
 use stanchion_jobs::fleet::end_with_parent;
+use stanchion_web::{Draining, HttpConfig, Listener, metrics_router};
 use tokio_util::sync::CancellationToken;
 
 use super::serve::reachable;

@@ -1,6 +1,6 @@
 //! Checks of keys against each other. Each function returns the first wrong key and the reason.
 
-use stanchion_http::{AuthConfig, HttpConfig};
+use stanchion_web::{AuthConfig, HttpConfig};
 
 use super::{CacheSection, DatabaseSection, PoolerWord};
 

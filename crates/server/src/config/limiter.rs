@@ -5,9 +5,9 @@ mod validate;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
-use stanchion_http::grpc::Rule;
 use stanchion_kernel::section;
 use stanchion_kernel::settings::ServerUrl;
+use stanchion_web::grpc::Rule;
 
 pub use entry::{Callers, FallbackWord, InitialWord, LimitEntry, Per, RateText};
 pub(super) use validate::{limit_errors, rule_error};

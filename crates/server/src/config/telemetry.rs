@@ -9,7 +9,7 @@ section! {
     [telemetry] TelemetrySection {
         /// Format of log lines.
         log: LogFormat = LogFormat::Text, Choice(&["text", "json"]);
-        /// Log level, or directives such as `info,stanchion_http=debug`.
+        /// Log level, or directives such as `info,stanchion_web=debug`.
         level: String = "info".to_owned(), Text;
         /// Maximum number of log lines that wait for a slow reader. Further lines are dropped and counted.
         log_queue_lines: usize = 4_096, Integer(16..=1_000_000);

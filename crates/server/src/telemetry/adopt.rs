@@ -5,8 +5,8 @@ use opentelemetry::trace::{
     SpanContext, SpanId, TraceContextExt as _, TraceFlags, TraceId, TraceState,
 };
 use opentelemetry_sdk::trace::{IdGenerator, RandomIdGenerator};
-use stanchion_http::TraceContext;
 use stanchion_jobs::Traceparent;
+use stanchion_web::TraceContext;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 

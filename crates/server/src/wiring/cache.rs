@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use stanchion_app::{CatalogCache, CatalogCacheConfig, Redis, RedisConfig};
 use stanchion_catalog::Catalog;
 use stanchion_kernel::Entropy;
+use stanchion_shop::{CatalogCache, CatalogCacheConfig, Redis, RedisConfig};
 use stanchion_store::Store;
 
 use super::buckets::place;
@@ -79,7 +79,7 @@ pub(crate) fn redis_config(section: &CacheSection) -> Option<RedisConfig> {
         place: place(urls, sentinel, section.redis_cluster),
         prefix: section.redis_prefix.clone(),
         // A server of another release can write other members.
-        format: stanchion_http::openapi(),
+        format: stanchion_web::openapi(),
         reply_within: Duration::from_millis(section.redis_reply_ms),
     })
 }

@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use anyhow::{Context as _, ensure};
 use futures_util::stream::{self, StreamExt as _};
 use stanchion_catalog::{Catalog, ProductInput, Status, View};
-use stanchion_http::auth::{ApiKey, Scope};
 use stanchion_kernel::Entropy;
 use stanchion_stock::{Adjust, Refusal, Stock, StockError};
 use stanchion_store::keys::{Keys, NewKey};
+use stanchion_web::auth::{ApiKey, Scope};
 
 use crate::demo;
 

@@ -6,9 +6,9 @@ use anyhow::Context as _;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream;
-use stanchion_app::{AppError, Pictures};
 use stanchion_catalog::{Catalog, ListQuery, MAX_LIMIT, Product, Status};
 use stanchion_media::demo::picture;
+use stanchion_shop::{AppError, Pictures};
 
 use crate::demo;
 

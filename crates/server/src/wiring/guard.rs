@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_app::pictures::IMPORT_QUEUE;
 use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig, Switch};
-use stanchion_http::Guard;
 use stanchion_jobs::PausedQueues;
+use stanchion_shop::pictures::IMPORT_QUEUE;
 use stanchion_store::{Store, StoreError};
+use stanchion_web::Guard;
 
 use crate::background::Background;
 use crate::commands::Session;

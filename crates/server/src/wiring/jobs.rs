@@ -3,9 +3,6 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_app::Pictures;
-use stanchion_app::job_input::EVENTS_QUEUE;
-use stanchion_app::pictures::{IMPORT_QUEUE, QUEUE};
 use stanchion_events::Events;
 use stanchion_guard::Mitigations;
 use stanchion_jobs::port::{RescueRules, Retention};
@@ -13,6 +10,9 @@ use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
 use stanchion_jobs::{
     Handlers, Jobs, PausedQueues, QueueName, Runner, Weight, Worker, WorkerConfig,
 };
+use stanchion_shop::Pictures;
+use stanchion_shop::job_input::EVENTS_QUEUE;
+use stanchion_shop::pictures::{IMPORT_QUEUE, QUEUE};
 use stanchion_store::Store;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;

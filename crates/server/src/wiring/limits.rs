@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use stanchion_http::RouteLimit;
 use stanchion_limiter::port::Backend;
 use stanchion_limiter::registry::Registry;
 use stanchion_limiter::{Limit, Limiter};
 use stanchion_store::Store;
+use stanchion_web::RouteLimit;
 
 use crate::commands::Session;
 use crate::config::{Callers, LimitEntry, Per};
@@ -51,19 +51,19 @@ pub(crate) async fn open(
 
 fn route_limit(entry: &LimitEntry, limit: Arc<Limit>, ipv6_prefix: u8) -> Option<RouteLimit> {
     let per = match entry.per {
-        Per::Client => stanchion_http::Per::Client { ipv6_prefix },
-        Per::Key => stanchion_http::Per::Key,
-        Per::Route => stanchion_http::Per::Route,
-        Per::Global => stanchion_http::Per::Global,
+        Per::Client => stanchion_web::Per::Client { ipv6_prefix },
+        Per::Key => stanchion_web::Per::Key,
+        Per::Route => stanchion_web::Per::Route,
+        Per::Global => stanchion_web::Per::Global,
         Per::Check => return None,
     };
     Some(RouteLimit {
         limit,
         per,
         callers: match entry.callers {
-            Callers::Anonymous => stanchion_http::Callers::Anonymous,
-            Callers::Authenticated => stanchion_http::Callers::Authenticated,
-            Callers::All => stanchion_http::Callers::All,
+            Callers::Anonymous => stanchion_web::Callers::Anonymous,
+            Callers::Authenticated => stanchion_web::Callers::Authenticated,
+            Callers::All => stanchion_web::Callers::All,
         },
         routes: entry.routes.clone(),
     })

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_app::{AppError, PictureSettings, Pictures};
 use stanchion_jobs::Jobs;
 use stanchion_media::{Encoding, PictureLimits, Pipeline, Recipe};
+use stanchion_shop::{AppError, PictureSettings, Pictures};
 use stanchion_store::Store;
 use stanchion_store::objects::{Inbox, Objects, ObjectsError};
 

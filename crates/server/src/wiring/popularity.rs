@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use stanchion_app::CatalogCache;
 use stanchion_catalog::{Catalog, CatalogError};
+use stanchion_shop::CatalogCache;
 use stanchion_store::Store;
 
 /// Interval at which one of the servers recalculates the popularity of all products.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use metrics::{describe_gauge, gauge};
-use stanchion_app::CatalogCache;
 use stanchion_catalog::{Catalog, CatalogError};
+use stanchion_shop::CatalogCache;
 use stanchion_store::Store;
 
 const OUTDATED: &str = "stanchion_search_outdated_products";

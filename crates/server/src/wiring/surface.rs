@@ -6,18 +6,18 @@ use std::time::Duration;
 use anyhow::Context as _;
 use axum::Router;
 use futures_util::future::join_all;
-use stanchion_app::{CatalogCache, Incidents, Sales};
 use stanchion_events::Events;
-use stanchion_http::auth::Authenticator;
-use stanchion_http::grpc::{RateLimit, RateLimitConfig, Rules};
-use stanchion_http::{
-    Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver,
-    Services, Surface,
-};
 use stanchion_limiter::Limiter;
+use stanchion_shop::{CatalogCache, Incidents, Sales};
 use stanchion_stock::Stock;
 use stanchion_store::Store;
 use stanchion_store::keys::Keys;
+use stanchion_web::auth::Authenticator;
+use stanchion_web::grpc::{RateLimit, RateLimitConfig, Rules};
+use stanchion_web::{
+    Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver,
+    Services, Surface,
+};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use metrics::gauge;
 use metrics_exporter_prometheus::PrometheusHandle;
-use stanchion_app::Pictures;
-use stanchion_http::auth::Authenticator;
 use stanchion_limiter::registry::Registry;
+use stanchion_shop::Pictures;
 use stanchion_stock::Stock;
 use stanchion_store::observe::Dependency;
 use stanchion_store::{Backend, Store};
+use stanchion_web::auth::Authenticator;
 
 use super::buckets::SharedBuckets;
 use super::{disks, popularity, search_index, stock};

@@ -24,7 +24,7 @@ async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
     let folder = TempDir::new().expect("a folder");
     let program = serve(folder.path())
         .env("STANCHION_TELEMETRY__LOG", "json")
-        .env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_http=debug");
+        .env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");
     let server = Server::start(program).await;
     request_in_trace(&server, "/v1/categories").await;
     let line = server.running.wait_for_line(TRACE, DEADLINE).await;

@@ -6,7 +6,7 @@ mod faults;
 mod fleet;
 mod process;
 mod rejected;
-#[path = "../../../media/tests/it/samples.rs"]
+#[path = "../../../domain/media/tests/it/samples.rs"]
 #[expect(
     clippy::unwrap_used,
     dead_code,

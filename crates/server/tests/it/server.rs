@@ -4,8 +4,8 @@ use std::path::Path;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_http::auth::Scope;
 use stanchion_testkit::{Program, Running};
+use stanchion_web::auth::Scope;
 
 use crate::program::{DEADLINE, new_key, stanchion};
 

@@ -10,7 +10,7 @@ fn format(format: LogFormat, message: &str, fields: &[(&'static str, Value)]) ->
     let line = Line {
         at: clock.now(),
         level: Level::WARN,
-        target: "stanchion_http",
+        target: "stanchion_web",
         message,
         fields,
         context: &[("trace_id", "4bf92f3577b34da6a3ce929d0e0e4736".to_owned())],
@@ -27,7 +27,7 @@ fn a_text_line_contains_time_level_target_message_and_fields() {
     );
     assert_eq!(
         line,
-        "2026-11-24T03:04:05.000006Z  WARN stanchion_http: slow request took_ms=1200 path=\"/v1 x\" \
+        "2026-11-24T03:04:05.000006Z  WARN stanchion_web: slow request took_ms=1200 path=\"/v1 x\" \
          trace_id=4bf92f3577b34da6a3ce929d0e0e4736\n"
     );
 }
@@ -41,7 +41,7 @@ fn a_json_line_is_one_object_with_the_trace_id_at_the_top_level() {
         json!({
             "timestamp": "2026-11-24T03:04:05.000006Z",
             "level": "WARN",
-            "target": "stanchion_http",
+            "target": "stanchion_web",
             "message": "slow request",
             "trace_id": "4bf92f3577b34da6a3ce929d0e0e4736",
             "fields": {"took_ms": 1200},

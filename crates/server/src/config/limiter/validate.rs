@@ -1,7 +1,7 @@
 //! Validation of `[[limiter.limits]]` and `[[limiter.envoy_rules]]`.
 
-use stanchion_http::grpc::Rules;
 use stanchion_limiter::port::MAX_ASKS;
+use stanchion_web::grpc::Rules;
 
 use super::{BackendWord, Callers, FallbackWord, LimitEntry, Per};
 use crate::config::file::{clip, nearest};
@@ -103,7 +103,7 @@ fn check(entry: &LimitEntry) -> Vec<String> {
 }
 
 fn unknown_route(route: &str) -> Option<String> {
-    let routes = stanchion_http::routes().into_iter();
+    let routes = stanchion_web::routes().into_iter();
     let routes = routes.filter(|known| !known.is_probe);
     let routes: Vec<String> = routes
         .map(|known| format!("{} {}", known.method, known.path))

@@ -5,10 +5,10 @@ use std::fs;
 use jpeg_encoder::{ColorType, Encoder};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_app::pictures::{QUEUE, RenderPicture};
 use stanchion_jobs::port::{Claim, Holder, Quota};
 use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
 use stanchion_media::demo::picture;
+use stanchion_shop::pictures::{QUEUE, RenderPicture};
 use stanchion_testkit::{Program, S3, eventually};
 
 use super::client::PicturesClient;

@@ -1,4 +1,4 @@
-//! Failures that other projects have shipped. The transports have theirs in `crates/brokers/tests`.
+//! Failures that other projects have shipped. The transports have theirs in `crates/domain/brokers/tests`.
 
 use std::time::Duration;
 

@@ -1,0 +1,119 @@
+//! Notifications of S3: sent directly, through SNS or through EventBridge. MinIO and Ceph use the direct form.
+
+use percent_encoding::percent_decode_str;
+use serde_json::Value;
+use stanchion_shop::pictures::ImportArgs;
+
+/// Largest number of records in a notification. S3 sends one.
+const MAX_RECORDS: usize = 100;
+
+/// Bucket and prefix of `media.inbox`.
+#[derive(Clone, Debug)]
+pub(super) struct Inbox {
+    /// `None` if the inbox is not on S3, such as a mounted bucket.
+    bucket: Option<String>,
+    /// Empty, or ends with a slash.
+    prefix: String,
+}
+
+/// A file that has arrived in the inbox.
+pub(super) struct NewFile {
+    pub(super) args: ImportArgs,
+    /// Id of this write. It also recognizes a notification that S3 has sent twice, as two messages.
+    pub(super) id: Option<String>,
+}
+
+impl Inbox {
+    pub(super) fn new(url: &str) -> Self {
+        let path = url
+            .strip_prefix("s3://")
+            .map(|path| path.trim_end_matches('/'));
+        let (bucket, prefix) = match path.map(|path| path.split_once('/').ok_or(path)) {
+            Some(Ok((bucket, prefix))) => (Some(bucket), format!("{prefix}/")),
+            Some(Err(bucket)) => (Some(bucket), String::new()),
+            None => (None, String::new()),
+        };
+        Self {
+            bucket: bucket.map(str::to_owned),
+            prefix,
+        }
+    }
+
+    /// Returns the files that a notification announces. Test events, deletions, directories and objects outside the prefix are left out.
+    pub(super) fn new_files(&self, body: &str) -> Result<Vec<NewFile>, String> {
+        let parse = |text| {
+            serde_json::from_str::<Value>(text)
+                .map_err(|why| format!("the notification is not JSON: {why}"))
+        };
+        let outer = parse(body)?;
+        let notification = match (outer["Type"].as_str(), outer["Message"].as_str()) {
+            (Some("Notification"), Some(inner)) => &parse(inner)?,
+            _ => &outer,
+        };
+        let created = if let Some(records) = notification["Records"].as_array() {
+            if records.len() > MAX_RECORDS {
+                return Err(format!(
+                    "the notification has more than {MAX_RECORDS} records"
+                ));
+            }
+            if records
+                .iter()
+                .any(|record| !record["eventName"].is_string() || !record["s3"].is_object())
+            {
+                return Err("a record has no `eventName` or no `s3`".to_owned());
+            }
+            let is_created =
+                |name: &str| name.trim_start_matches("s3:").starts_with("ObjectCreated:");
+            let records = records
+                .iter()
+                .filter(|record| record["eventName"].as_str().is_some_and(is_created));
+            records
+                .map(|record| (&record["s3"], &record["eventTime"]))
+                .collect()
+        } else if notification["source"] == "aws.s3" {
+            let is_created = notification["detail-type"] == "Object Created";
+            Vec::from_iter(is_created.then(|| (&notification["detail"], &notification["time"])))
+        } else if notification["Event"] == "s3:TestEvent" {
+            Vec::new()
+        } else {
+            return Err("the message is not a notification of S3".to_owned());
+        };
+        let files = created
+            .into_iter()
+            .map(|(record, time)| self.new_file(record, time));
+        files.filter_map(Result::transpose).collect()
+    }
+
+    fn new_file(&self, record: &Value, time: &Value) -> Result<Option<NewFile>, String> {
+        let (bucket, object) = (&record["bucket"]["name"], &record["object"]);
+        if self.bucket.as_ref().is_some_and(|inbox| bucket != inbox) {
+            return Err(format!("the bucket {bucket} is not that of `media.inbox`"));
+        }
+        // Keys are encoded like the fields of a form.
+        let key = object["key"]
+            .as_str()
+            .ok_or("a record has no object key")?
+            .replace('+', " ");
+        let key = percent_decode_str(&key)
+            .decode_utf8()
+            .map_err(|_| "the object key is not UTF-8")?;
+        let Some(key) = key
+            .strip_prefix(&self.prefix)
+            .filter(|key| !key.is_empty() && !key.ends_with('/'))
+        else {
+            return Ok(None);
+        };
+        // A SKU can contain a slash, and a file name cannot.
+        let sku = key.rsplit_once('/').map(|(sku, _name)| sku);
+        let sku =
+            sku.ok_or_else(|| format!("the object key {key:?} does not have the form SKU/NAME"))?;
+        let sequencer = object["sequencer"].as_str().filter(|text| !text.is_empty());
+        Ok(Some(NewFile {
+            id: sequencer.map(|sequencer| format!("{bucket} {key:?} {sequencer} {time}")),
+            args: ImportArgs {
+                sku: sku.to_owned(),
+                key: key.to_owned(),
+            },
+        }))
+    }
+}

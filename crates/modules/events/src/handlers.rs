@@ -1,0 +1,221 @@
+//! The internal jobs `event.deliver` and `message.invalid`.
+
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use stanchion_brokers::{Event, Message};
+use stanchion_jobs::{
+    Context, Failure, Handlers, Invalid, Job, JobId, JobsError, NewJob, UniqueScope,
+};
+use stanchion_shop::job_input::{DELIVER_EVENT, EVENTS_QUEUE, INVALID_MESSAGE};
+
+use crate::cloud_event::JOB_DEAD;
+use crate::source::Source;
+use crate::status::clip;
+use crate::subscription::Subscription;
+use crate::{Events, Services};
+
+/// Part of an invalid message that its dead letter keeps.
+const KEPT_BYTES: usize = 32 * 1024;
+/// Delay of an event whose subscription is paused, or busy with other retries.
+const SNOOZE: Duration = Duration::from_secs(10);
+
+struct DeliverEvent;
+
+#[derive(Deserialize, Serialize)]
+struct DeliverArgs {
+    subscription: String,
+    id: String,
+    r#type: String,
+    key: String,
+    event: Box<RawValue>,
+}
+
+impl Job for DeliverEvent {
+    const KIND: &'static str = DELIVER_EVENT;
+    type Args = DeliverArgs;
+
+    fn queue() -> &'static str {
+        EVENTS_QUEUE
+    }
+
+    fn unique(args: &DeliverArgs) -> Option<(Vec<u8>, UniqueScope)> {
+        Some((
+            format!("{} {}", args.subscription, args.id).into(),
+            UniqueScope::Remembered,
+        ))
+    }
+}
+
+struct InvalidMessage;
+
+#[derive(Deserialize, Serialize)]
+struct InvalidArgs {
+    source: String,
+    reason: String,
+    message_id: Option<String>,
+    /// Size of the whole message.
+    bytes: usize,
+    #[serde(flatten)]
+    body: KeptBody,
+}
+
+#[derive(Deserialize, Serialize)]
+enum KeptBody {
+    #[serde(rename = "body")]
+    Text(String),
+    #[serde(rename = "body_base64")]
+    Binary(String),
+}
+
+impl Job for InvalidMessage {
+    const KIND: &'static str = INVALID_MESSAGE;
+    type Args = InvalidArgs;
+
+    fn queue() -> &'static str {
+        EVENTS_QUEUE
+    }
+}
+
+/// Hands an event that keeps failing to the job queue.
+pub(crate) async fn set_aside(
+    subscription: &Subscription,
+    services: &Services,
+    event: &Event,
+) -> Result<(), JobsError> {
+    // Otherwise each undeliverable `job.dead` would die and cause the next one.
+    if event.r#type == JOB_DEAD
+        && let Ok(id) = event.key.parse()
+        && let Some(job) = services.jobs.ledger().job(JobId(id)).await?
+        && job
+            .args
+            .read()
+            .is_ok_and(|args: DeliverArgs| args.r#type == JOB_DEAD)
+        && job.kind.as_str() == DELIVER_EVENT
+    {
+        tracing::warn!(subscription = %subscription.name, job = %id, "dropped the `job.dead` of an undeliverable `job.dead`");
+        return Ok(());
+    }
+    let args = DeliverArgs {
+        subscription: subscription.name.to_string(),
+        id: event.id.clone(),
+        r#type: event.r#type.clone(),
+        key: event.key.clone(),
+        event: RawValue::from_string(event.body.clone()).unwrap_or_default(),
+    };
+    let job = services
+        .jobs
+        .enqueue::<DeliverEvent>(None, &args)
+        .await?
+        .id();
+    tracing::warn!(subscription = args.subscription, event = args.id, %job, "an event keeps failing and is now a job");
+    subscription.count("set_aside", 1);
+    Ok(())
+}
+
+/// Creates the job that becomes the dead letter of an invalid message.
+pub(crate) fn dead_letter(
+    source: &Source,
+    services: &Services,
+    message: &Message,
+    reason: String,
+) -> NewJob {
+    let kept = &message.body[..message.body.len().min(KEPT_BYTES)];
+    // A cut can split a character. In JSON, quotes and control characters need more room than Base64.
+    let text = kept.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    let is_whole = text.len() == kept.len()
+        || (kept.len() < message.body.len() && kept.len() - text.len() < 4);
+    let fits = serde_json::to_string(text).is_ok_and(|json| json.len() <= KEPT_BYTES * 3 / 2);
+    let args = InvalidArgs {
+        source: source.name.to_string(),
+        reason,
+        message_id: message.id.as_ref().map(clip),
+        bytes: message.body.len(),
+        body: match is_whole && fits {
+            true => KeptBody::Text(text.to_owned()),
+            false => KeptBody::Binary(BASE64_STANDARD.encode(kept)),
+        },
+    };
+    let job = services
+        .jobs
+        .job::<InvalidMessage>(&args)
+        .expect("all fields are bounded");
+    NewJob {
+        unique: Some(source.decoder.unique_by_delivery(&job, message, 0)),
+        ..job
+    }
+}
+
+impl Events {
+    /// Returns the handlers for the queue `stanchion.events`. Run them in a worker of their own, so that a hanging webhook takes no
+    /// capacity from images.
+    ///
+    /// # Errors
+    /// Those of [`Handlers::with`].
+    pub fn handlers(&self) -> Result<Handlers, Invalid> {
+        let (deliver, decode) = (self.clone(), self.clone());
+        Handlers::new()
+            .with::<DeliverEvent>(move |args, _: Context| deliver.clone().deliver(args))?
+            .with::<InvalidMessage>(move |args, context| decode.clone().decode_again(args, context))
+    }
+
+    async fn deliver(self, args: DeliverArgs) -> Result<(), Failure> {
+        let Some(subscription) = self.subscription(&args.subscription) else {
+            return Err(Failure::Error(
+                "this server does not have the subscription".into(),
+            ));
+        };
+        let permit = subscription.retries.try_acquire();
+        if permit.is_err() || subscription.is_paused(self.services()) {
+            return Err(Failure::Snooze(SNOOZE));
+        }
+        let event = Event {
+            id: args.id,
+            r#type: args.r#type,
+            key: args.key,
+            body: args.event.get().to_owned(),
+        };
+        let mut sender = subscription.endpoint.sender(&subscription.settings).await?;
+        sender
+            .send(&[event])
+            .await
+            .into_iter()
+            .collect::<Result<(), _>>()?;
+        subscription.count("delivered", 1);
+        Ok(())
+    }
+
+    /// Fails with the reason, unless the settings have changed. So a retry of the dead letter repairs a wrong `kinds`, for example.
+    async fn decode_again(self, args: InvalidArgs, context: Context) -> Result<(), Failure> {
+        let body = match args.body {
+            KeptBody::Text(text) => text.into_bytes(),
+            KeptBody::Binary(encoded) => BASE64_STANDARD.decode(encoded).unwrap_or_default(),
+        };
+        let Some(source) = self
+            .source(&args.source)
+            .filter(|_| body.len() == args.bytes)
+        else {
+            return Err(Failure::permanent(args.reason));
+        };
+        let id = args
+            .message_id
+            .unwrap_or_else(|| context.job_id().to_string());
+        let message = Message {
+            id: Some(id),
+            body: body.into(),
+            ..Message::default()
+        };
+        let services = self.services();
+        let jobs = source
+            .decoder
+            .decode(&message, &services.ids, services.store.clock().now());
+        services
+            .jobs
+            .enqueue_all(None, jobs.map_err(Failure::permanent)?)
+            .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,105 @@
+//! The sections `[sources.NAME]` and `[subscriptions.NAME]`.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize, Serializer};
+use stanchion_brokers::Endpoint;
+use stanchion_kernel::section;
+use stanchion_kernel::settings::{Secret, ServerUrl};
+use utoipa::ToSchema;
+
+section! {
+    /// `[sources.NAME]`: a queue or topic whose messages become jobs.
+    [sources.NAME] SourceSection {
+        /// Queue or topic in the broker, with its credentials. Required.
+        url: Option<ServerUrl> = None, Url(&["amqp://", "amqps://", "kafka://", "sqs://"]);
+        /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of `kind`, or an S3 notification.
+        format: Format = Format::Job, Choice(&["job", "json", "s3"]);
+        /// Job queue. The default is that of `image.import`; other kinds need another.
+        queue: String = stanchion_shop::pictures::IMPORT_QUEUE.to_owned(), Text;
+        /// Priority of the jobs; 0 is the highest.
+        priority: u8 = 4, Integer(0..=9);
+        /// Kinds that messages of the format `job` may have.
+        kinds: Vec<String> = Vec::new(), Strings;
+        /// Kind of all jobs of the format `json`.
+        kind: Option<String> = None, Text;
+        /// Number of waiting jobs in this queue and priority at which the source leaves further messages in the broker.
+        max_backlog: u32 = 100_000, Integer(1..=10_000_000);
+    }
+}
+
+section! {
+    /// `[subscriptions.NAME]`: a destination for events.
+    [subscriptions.NAME] SubscriptionSection {
+        /// Webhook, exchange, queue or topic. Required.
+        url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
+        /// Event types, such as `stock.out` or `product.*`. `feed.gap` is always sent.
+        types: Vec<String> = vec!["*".to_owned()], Strings;
+        /// Secrets `whsec_…` that sign webhooks; a webhook needs at least one. With two, each request has both signatures, so that
+        /// you can rotate them.
+        secrets: Vec<Secret> = Vec::new(), Secrets;
+    }
+}
+
+/// Format of the messages of a source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = MessageFormat)]
+pub enum Format {
+    /// A job as for `POST /v1/jobs`.
+    Job,
+    /// The arguments of a job.
+    Json,
+    /// A notification of S3.
+    S3,
+}
+
+/// URL of a subscription. It is printed without its password, and a webhook also without its path.
+#[derive(Clone, PartialEq, Eq, Deserialize)]
+#[serde(transparent)]
+pub struct Destination(pub ServerUrl);
+
+impl fmt::Debug for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match Endpoint::parse(self.0.reveal()) {
+            Ok(endpoint) => write!(f, "{endpoint}"),
+            Err(_) => f.write_str(Secret::HIDDEN),
+        }
+    }
+}
+
+impl Serialize for Destination {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&format_args!("{self:?}"))
+    }
+}
+
+/// A setting of a source or subscription that cannot work.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("`{key}`: {reason}")]
+pub struct SettingsError {
+    key: String,
+    reason: String,
+}
+
+impl SettingsError {
+    pub(crate) fn new(key: &str, reason: impl fmt::Display) -> Self {
+        Self {
+            key: key.to_owned(),
+            reason: reason.to_string(),
+        }
+    }
+
+    /// Adds the section to the key.
+    pub(crate) fn within(self, section: &str, name: &str) -> Self {
+        Self {
+            key: format!("{section}.{name}.{}", self.key),
+            ..self
+        }
+    }
+}
+
+pub(crate) fn endpoint(url: Option<&ServerUrl>) -> Result<Endpoint, SettingsError> {
+    let url = url.ok_or_else(|| SettingsError::new("url", "this key is required"))?;
+    Endpoint::parse(url.reveal()).map_err(|error| SettingsError::new("url", error))
+}

@@ -1,0 +1,75 @@
+use std::time::Duration;
+
+use stanchion_shop::{AppError, KeyedAnswer, run_once};
+use stanchion_store::idempotency::{IdempotencyKey, StoredAnswer};
+
+use crate::shop::{Shop, new_product};
+
+fn key(fingerprint: u8) -> IdempotencyKey {
+    IdempotencyKey {
+        caller: "till".to_owned(),
+        route: "POST /v1/products".to_owned(),
+        key: "order-1".to_owned(),
+        fingerprint: [fingerprint; 32],
+    }
+}
+
+fn answer(body: &str) -> StoredAnswer {
+    StoredAnswer {
+        status: 201,
+        headers: "{}".to_owned(),
+        body: body.into(),
+    }
+}
+
+/// Creates a product with this SKU and answers with the SKU. Fails afterwards if `fails` is set.
+async fn create(
+    shop: &Shop,
+    fingerprint: u8,
+    sku: &str,
+    fails: bool,
+) -> Result<KeyedAnswer, AppError> {
+    let (key, keep) = (key(fingerprint), Duration::from_secs(60));
+    run_once(&shop.store, &key, keep, async |tx| {
+        let created = shop.catalog.create(Some(tx), new_product(sku, "active"));
+        created.await?;
+        if fails {
+            return Err(AppError::TooManyPictures { max: 0 });
+        }
+        Ok(answer(sku))
+    })
+    .await
+}
+
+async fn exists(shop: &Shop, sku: &str) -> bool {
+    shop.catalog.statuses(&[sku]).await.unwrap() != [None]
+}
+
+#[tokio::test]
+async fn a_retry_gets_the_stored_answer_and_changes_nothing() {
+    let shop = Shop::open().await;
+    let first = create(&shop, 1, "A-1", false).await.unwrap();
+    assert_eq!(first, KeyedAnswer::First(answer("A-1")));
+    let retry = create(&shop, 1, "A-2", false).await.unwrap();
+    assert_eq!(retry, KeyedAnswer::Repeated(answer("A-1")));
+    assert!(exists(&shop, "A-1").await && !exists(&shop, "A-2").await);
+}
+
+#[tokio::test]
+async fn a_key_cannot_be_used_for_another_request() {
+    let shop = Shop::open().await;
+    create(&shop, 1, "A-1", false).await.unwrap();
+    let reused = create(&shop, 2, "A-2", false).await;
+    assert!(matches!(reused, Err(AppError::KeyReused)), "{reused:?}");
+    assert!(!exists(&shop, "A-2").await);
+}
+
+#[tokio::test]
+async fn a_failed_write_is_rolled_back_and_can_be_retried() {
+    let shop = Shop::open().await;
+    assert!(create(&shop, 1, "A-1", true).await.is_err());
+    assert!(!exists(&shop, "A-1").await);
+    let retry = create(&shop, 1, "A-1", false).await.unwrap();
+    assert_eq!(retry, KeyedAnswer::First(answer("A-1")));
+    assert!(exists(&shop, "A-1").await);
+}

@@ -1,0 +1,177 @@
+use std::time::Duration;
+
+use serde_json::json;
+use stanchion_catalog::{Edit, Precondition};
+use stanchion_kernel::Clock;
+use stanchion_shop::{AppError, Sales};
+use stanchion_stock::{Adjust, Lines, Refusal, Reservation, Reserve, Short, StockError};
+use stanchion_store::idempotency::IdempotencyKey;
+
+use crate::shop::Shop;
+
+fn key(route: &str) -> IdempotencyKey {
+    IdempotencyKey {
+        caller: "shop".to_owned(),
+        route: route.to_owned(),
+        key: "1".to_owned(),
+        fingerprint: [0; 32],
+    }
+}
+
+async fn reserve(shop: &Shop, sku: &str) -> Result<Reservation, AppError> {
+    let reserve = Reserve {
+        lines: Lines::one(sku, 2).unwrap(),
+        ttl: None,
+        key: None,
+    };
+    shop.sales.reserve(reserve).await
+}
+
+async fn add_stock(shop: &Shop, sku: &str, pieces: i64) -> Result<(), AppError> {
+    let adjust = Adjust {
+        sku: sku.to_owned(),
+        delta: pieces,
+        ..Adjust::default()
+    };
+    shop.sales.adjust(adjust).await.map(|_| ())
+}
+
+#[tokio::test]
+async fn only_active_products_can_be_reserved() {
+    let shop = Shop::open().await;
+    for status in ["draft", "active", "archived"] {
+        shop.product(status, status).await;
+        add_stock(&shop, status, 5).await.unwrap();
+    }
+    assert_eq!(reserve(&shop, "active").await.unwrap().lines.len(), 1);
+    for status in ["draft", "archived"] {
+        let rejected = reserve(&shop, status).await;
+        assert!(
+            matches!(&rejected, Err(AppError::NotForSale(skus)) if skus == &[status]),
+            "{rejected:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_sku_without_a_product_cannot_have_stock() {
+    let shop = Shop::open().await;
+    for rejected in [
+        add_stock(&shop, "A-1", 5).await,
+        reserve(&shop, "A-1").await.map(|_| ()),
+    ] {
+        assert!(
+            matches!(&rejected, Err(AppError::UnknownSkus(skus)) if skus == &["A-1"]),
+            "{rejected:?}"
+        );
+    }
+    assert!(!shop.sales.has_product("A-1").await.unwrap());
+}
+
+#[tokio::test]
+async fn a_product_that_never_had_stock_is_out_of_stock() {
+    let shop = Shop::open().await;
+    shop.product("A-1", "active").await;
+    let Err(AppError::Stock(StockError::Refused(Refusal::Insufficient { lines }))) =
+        reserve(&shop, "A-1").await
+    else {
+        panic!("the reservation has another result");
+    };
+    let expected = Short {
+        sku: "A-1".to_owned(),
+        requested: 2,
+        available: 0,
+    };
+    assert_eq!(lines, [expected]);
+}
+
+#[tokio::test]
+async fn a_retry_gets_the_first_outcome_after_the_product_was_deleted() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    let adjust = Adjust {
+        sku: "A-1".to_owned(),
+        delta: 5,
+        key: Some(key("adjust")),
+        ..Adjust::default()
+    };
+    let reserve = |key| Reserve {
+        lines: Lines::one("A-1", 2).unwrap(),
+        ttl: None,
+        key: Some(key),
+    };
+    let adjusted = shop.sales.adjust(adjust.clone()).await.unwrap();
+    let reserved = shop.sales.reserve(reserve(key("reserve"))).await.unwrap();
+
+    let deleted = shop.catalog.delete(None, product.id, &Precondition::Exists);
+    deleted.await.unwrap();
+    shop.sales_clock.advance(Duration::from_millis(500));
+    assert_eq!(shop.sales.adjust(adjust).await.unwrap(), adjusted);
+    let retried = shop.sales.reserve(reserve(key("reserve"))).await;
+    assert_eq!(retried.unwrap(), reserved);
+    let new = shop.sales.reserve(reserve(key("another"))).await;
+    assert!(matches!(new, Err(AppError::UnknownSkus(_))), "{new:?}");
+}
+
+#[tokio::test]
+async fn an_archived_product_can_be_reserved_for_half_a_second() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    add_stock(&shop, "A-1", 10).await.unwrap();
+    reserve(&shop, "A-1").await.unwrap();
+    let archive = Edit::Patch(json!({"status": "archived"}));
+    let archived = shop
+        .catalog
+        .update(None, product.id, &Precondition::Exists, archive);
+    archived.await.unwrap();
+    shop.sales_clock.advance(Duration::from_millis(499));
+    reserve(&shop, "A-1").await.unwrap();
+    shop.sales_clock.advance(Duration::from_millis(1));
+    let rejected = reserve(&shop, "A-1").await;
+    assert!(
+        matches!(rejected, Err(AppError::NotForSale(_))),
+        "{rejected:?}"
+    );
+}
+
+/// Another server has deleted the product, and this one has cached its status.
+#[tokio::test]
+async fn pieces_that_arrive_after_the_product_was_deleted_are_refused() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    add_stock(&shop, "A-1", 5).await.unwrap();
+    let other = Sales::new(
+        shop.store.clone(),
+        shop.catalog.clone(),
+        shop.stock.clone(),
+        Clock::system(),
+    );
+    let deleted = other.delete_product(product.id, &Precondition::Exists);
+    deleted.await.unwrap();
+    let late = add_stock(&shop, "A-1", 3).await;
+    assert!(matches!(late, Err(AppError::UnknownSkus(_))), "{late:?}");
+    shop.product("A-1", "active").await;
+    let row = shop.stock.row("A-1").await.unwrap().unwrap();
+    assert_eq!((row.on_hand, row.version), (0, 2));
+    assert_eq!(shop.sales.audit(10).await.unwrap(), []);
+}
+
+#[tokio::test]
+async fn a_product_can_be_sold_as_soon_as_it_is_created_or_activated() {
+    let shop = Shop::open().await;
+    reserve(&shop, "A-1").await.unwrap_err();
+    shop.product("A-1", "active").await;
+    add_stock(&shop, "A-1", 5).await.unwrap();
+    reserve(&shop, "A-1").await.unwrap();
+    for status in ["draft", "archived"] {
+        let product = shop.product(status, status).await;
+        add_stock(&shop, status, 5).await.unwrap();
+        reserve(&shop, status).await.unwrap_err();
+        let activate = Edit::Patch(json!({"status": "active"}));
+        shop.catalog
+            .update(None, product.id, &Precondition::Exists, activate)
+            .await
+            .unwrap();
+        reserve(&shop, status).await.unwrap();
+    }
+}

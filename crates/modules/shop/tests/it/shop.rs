@@ -1,0 +1,115 @@
+//! All services of a shop on a fresh database.
+
+use std::time::Duration;
+
+use serde_json::json;
+use stanchion_catalog::{Catalog, NewProduct, Product, ProductInput};
+use stanchion_jobs::Jobs;
+use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
+use stanchion_shop::{PictureSettings, Pictures, Sales};
+use stanchion_stock::{Stock, StockConfig};
+use stanchion_store::objects::Objects;
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::TempDir;
+
+/// Time limit for background work, long enough for a busy machine.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
+
+pub(crate) struct Shop {
+    pub(crate) store: Store,
+    pub(crate) catalog: Catalog,
+    pub(crate) jobs: Jobs,
+    pub(crate) stock: Stock,
+    pub(crate) sales: Sales,
+    /// Clock of `sales`.
+    pub(crate) sales_clock: ManualClock,
+    pub(crate) pictures: Pictures,
+    folder: TempDir,
+}
+
+impl Shop {
+    pub(crate) async fn open() -> Self {
+        Self::with(PictureSettings::default()).await
+    }
+
+    /// Opens a shop with these settings, except for the working folder.
+    pub(crate) async fn with(settings: PictureSettings) -> Self {
+        let folder = TempDir::new().unwrap();
+        let at = |name: &str| folder.path().join(name);
+        std::fs::create_dir(at("work")).unwrap();
+        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let config = StoreConfig::new(format!("sqlite:{}", at("shop.db").display()));
+        let store = Store::open(config, clock.clone(), entropy.clone());
+        let store = store.await.unwrap();
+        let migrations = [
+            stanchion_store::MIGRATIONS,
+            stanchion_catalog::MIGRATIONS,
+            stanchion_stock::MIGRATIONS,
+            stanchion_jobs::MIGRATIONS,
+        ];
+        store.migrate(&migrations).await.unwrap();
+        store.ready().await.unwrap();
+        let ids = Ids::new(clock.clone(), entropy.clone());
+        let catalog = Catalog::new(&store, ids.clone());
+        let stock = Stock::new(&store, ids.clone(), clock, entropy, StockConfig::default());
+        let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
+        let media = format!("file:{}", at("media").display());
+        let objects = Objects::open(&store, &media, &[]).unwrap();
+        let settings = PictureSettings {
+            folder: at("work"),
+            ..settings
+        };
+        let pictures = Pictures::new(
+            store.clone(),
+            catalog.clone(),
+            jobs.clone(),
+            objects,
+            settings,
+        );
+        let (sales_time, sales_clock) = Clock::manual(Timestamp::default());
+        Self {
+            sales: Sales::new(store.clone(), catalog.clone(), stock.clone(), sales_time),
+            sales_clock,
+            stock,
+            store,
+            catalog,
+            jobs,
+            pictures,
+            folder,
+        }
+    }
+
+    /// Creates a product with this SKU and status.
+    pub(crate) async fn product(&self, sku: &str, status: &str) -> Product {
+        let created = self.catalog.create(None, new_product(sku, status));
+        created.await.unwrap()
+    }
+
+    /// Names of the files in the object store, without the one that contains its owner.
+    pub(crate) fn stored_files(&self) -> Vec<String> {
+        let mut files = self.files("media");
+        files.retain(|name| name != "OWNER");
+        files
+    }
+
+    /// Names of the temporary files of uploads.
+    pub(crate) fn temporary_files(&self) -> Vec<String> {
+        self.files("work")
+    }
+
+    fn files(&self, folder: &str) -> Vec<String> {
+        let entries = std::fs::read_dir(self.folder.path().join(folder));
+        let entries = entries.into_iter().flatten().map(Result::unwrap);
+        let names = entries.map(|entry| entry.file_name().into_string().unwrap());
+        names.collect()
+    }
+}
+
+pub(crate) fn new_product(sku: &str, status: &str) -> NewProduct {
+    let product = json!({
+        "sku": sku, "name": "Lamp", "category": "lamps", "status": status,
+        "price": {"amount": 100, "currency": "EUR"},
+    });
+    let product: ProductInput = serde_json::from_value(product).unwrap();
+    product.check().unwrap()
+}

@@ -1,0 +1,252 @@
+//! Conditional requests: entity tags, `If-Match` and `If-None-Match` (RFC 9110 §8.8.3 and §13).
+
+use std::fmt::{self, Write as _};
+
+use axum::extract::FromRequestParts;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
+use axum::response::{IntoResponse as _, Response};
+use stanchion_shop::body_hash;
+
+use crate::app::App;
+use crate::problem::{Problem, ProblemKind};
+
+/// Maximum number of tags in a header.
+const MAX_TAGS: usize = 64;
+/// Suffixes that Apache and Caddy add to the tag of a response that they compress.
+const CODINGS: [&str; 3] = ["-gzip", "-br", "-zstd"];
+/// Memory that is enough for the tag of a product.
+const USUAL_BYTES: usize = 64;
+
+/// Strong entity tag, including the quotes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ETag(String);
+
+/// Value of `If-Match` or `If-None-Match`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Tags {
+    /// `*`, which matches any version.
+    Any,
+    /// Texts between the quotes of the tags.
+    List(Vec<String>),
+}
+
+impl ETag {
+    /// Creates a tag. The text must only contain letters, digits, `-`, `_` and `.`.
+    #[must_use]
+    pub fn new(opaque: fmt::Arguments<'_>) -> Self {
+        let mut tag = Self(String::with_capacity(USUAL_BYTES));
+        let _cannot_fail = write!(tag.0, "\"{opaque}\"");
+        debug_assert!(
+            tag.opaque()
+                .bytes()
+                .all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
+        );
+        tag
+    }
+
+    /// Text between the quotes.
+    #[must_use]
+    pub fn opaque(&self) -> &str {
+        self.0.trim_matches('"')
+    }
+
+    /// Converts the tag to a header value.
+    #[must_use]
+    pub fn header(self) -> HeaderValue {
+        HeaderValue::try_from(self.0).unwrap_or(HeaderValue::from_static("\"\""))
+    }
+}
+
+impl Tags {
+    /// Parses a header; `None` if it is missing.
+    ///
+    /// # Errors
+    /// `bad-request` if the value is neither `*` nor a list of tags.
+    pub fn read(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, Problem> {
+        let mut tags = Vec::new();
+        let mut any = false;
+        let mut present = false;
+        for field in headers.get_all(name) {
+            present = true;
+            let text = field.to_str().map_err(|_| malformed(name))?.trim();
+            if text == "*" {
+                any = true;
+            } else {
+                parse_list(text, &mut tags).ok_or_else(|| malformed(name))?;
+            }
+        }
+        match (present, any) {
+            (false, _) => Ok(None),
+            (true, true) if tags.is_empty() => Ok(Some(Self::Any)),
+            (true, true) => Err(malformed(name)),
+            (true, false) if tags.is_empty() => Err(malformed(name)),
+            (true, false) => Ok(Some(Self::List(tags))),
+        }
+    }
+
+    /// Weak comparison for `If-None-Match`.
+    #[must_use]
+    pub fn has(&self, current: &ETag) -> bool {
+        match self {
+            Self::Any => true,
+            Self::List(tags) => tags.iter().any(|tag| tag == current.opaque()),
+        }
+    }
+
+    /// Tags for `If-Match`; `None` for `*`.
+    ///
+    /// Weak tags count too, although RFC 9110 excludes them. A tag names a version and not bytes, and proxies weaken it when they compress.
+    #[must_use]
+    pub fn listed(&self) -> Option<impl Iterator<Item = &str>> {
+        match self {
+            Self::Any => None,
+            Self::List(tags) => Some(tags.iter().map(String::as_str)),
+        }
+    }
+}
+
+/// Extractor for the `If-None-Match` header.
+pub(crate) struct IfNoneMatch(pub(crate) Option<Tags>);
+
+impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        Tags::read(&parts.headers, &IF_NONE_MATCH).map(Self)
+    }
+}
+
+/// Parses the `If-Match` header, which is required for a change.
+///
+/// # Errors
+/// `precondition-required` if it is missing, `bad-request` if it is invalid.
+pub fn required_if_match(headers: &HeaderMap) -> Result<Tags, Problem> {
+    Tags::read(headers, &axum::http::header::IF_MATCH)?.ok_or_else(|| {
+        Problem::new(ProblemKind::PreconditionRequired)
+            .detail("send `If-Match` with the `ETag` of the version that you read")
+    })
+}
+
+/// Creates a private JSON response. With a version, its tag has the incarnation of the database, the version and the hash of the body.
+pub(crate) fn versioned(app: &App, version: Option<i64>, view: &impl serde::Serialize) -> Response {
+    let Ok(body) = serde_json::to_vec(view) else {
+        return Problem::new(ProblemKind::Internal).into_response();
+    };
+    let (incarnation, hash) = (app.store.incarnation(), body_hash(&body));
+    let tag =
+        version.map(|version| ETag::new(format_args!("{incarnation:x}.{version:x}.{hash:x}")));
+    let headers = [
+        (CONTENT_TYPE, HeaderValue::from_static("application/json")),
+        (CACHE_CONTROL, HeaderValue::from_static("private, no-cache")),
+    ];
+    (headers, tag.map(|tag| [(ETAG, tag.header())]), body).into_response()
+}
+
+/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another incarnation of the database.
+pub(crate) fn version(app: &App, opaque: &str) -> Option<i64> {
+    let (incarnation, rest) = opaque.split_once('.')?;
+    let (version, _hash) = rest.split_once('.')?;
+    let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
+    let version = i64::from_str_radix(version, 16).ok()?;
+    (incarnation == app.store.incarnation()).then_some(version)
+}
+
+fn malformed(name: &HeaderName) -> Problem {
+    Problem::new(ProblemKind::BadRequest)
+        .detail(format!("`{name}` must be `*` or a list of entity tags"))
+}
+
+fn parse_list(mut text: &str, tags: &mut Vec<String>) -> Option<()> {
+    loop {
+        text = text.trim_start_matches([' ', '\t', ',']);
+        if text.is_empty() {
+            return Some(());
+        }
+        let rest = text.strip_prefix("W/").unwrap_or(text);
+        let (opaque, rest) = rest.strip_prefix('"')?.split_once('"')?;
+        let valid = opaque
+            .bytes()
+            .all(|b| b == 0x21 || (0x23..=0x7e).contains(&b));
+        let rest = rest.trim_start_matches([' ', '\t']);
+        if !valid || !(rest.is_empty() || rest.starts_with(',')) || tags.len() == MAX_TAGS {
+            return None;
+        }
+        let original = CODINGS
+            .iter()
+            .find_map(|coding| opaque.strip_suffix(coding));
+        tags.push(original.unwrap_or(opaque).to_owned());
+        text = rest;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use axum::http::header::IF_MATCH;
+    use proptest::prelude::*;
+
+    fn read(fields: &[&str]) -> Result<Option<Tags>, ProblemKind> {
+        let mut headers = HeaderMap::new();
+        for field in fields {
+            headers.append(IF_MATCH, HeaderValue::from_str(field).unwrap());
+        }
+        Tags::read(&headers, &IF_MATCH).map_err(|problem| problem.kind())
+    }
+
+    fn tag() -> ETag {
+        ETag::new(format_args!("a1"))
+    }
+
+    #[test]
+    fn a_star_and_lists_in_several_headers_are_parsed() {
+        assert_eq!(read(&[]), Ok(None));
+        assert_eq!(read(&["*"]), Ok(Some(Tags::Any)));
+        let Ok(Some(Tags::List(tags))) = read(&["\"x\", W/\"y,z\" ", ",\"a1\""]) else {
+            panic!()
+        };
+        assert_eq!(tags, ["x", "y,z", "a1"]);
+    }
+
+    #[test]
+    fn a_tag_matches_after_a_proxy_has_compressed_the_response() {
+        for field in ["W/\"a1\"", "\"a1-gzip\"", "W/\"a1-br\""] {
+            let tags = read(&[field]).unwrap().unwrap();
+            assert!(tags.has(&tag()));
+            assert!(tags.listed().unwrap().eq(["a1"]));
+        }
+    }
+
+    #[test]
+    fn invalid_lists_of_tags_are_rejected() {
+        for field in [
+            "",
+            "a1",
+            "\"a1",
+            "\"a\" \"b\"",
+            "*, \"a\"",
+            "w/\"a\"",
+            "\"a b\"",
+        ] {
+            assert_eq!(read(&[field]), Err(ProblemKind::BadRequest), "{field:?}");
+        }
+        assert_eq!(read(&["*", "\"a\""]), Err(ProblemKind::BadRequest));
+        let many = vec!["\"a\""; MAX_TAGS + 1].join(",");
+        assert_eq!(read(&[&many]), Err(ProblemKind::BadRequest));
+    }
+
+    proptest! {
+        #[test]
+        fn a_tag_is_found_in_any_list(others in prop::collection::vec("[!#-~]{0,8}", 0..5)) {
+            let list: Vec<String> = others.iter().map(|other| format!("\"{other}\"")).collect();
+            let field = format!("{},{}", list.join(" , "), tag().header().to_str().unwrap());
+            prop_assert!(read(&[&field]).unwrap().unwrap().has(&tag()));
+        }
+
+        #[test]
+        fn parsing_never_panics(field in "[ -~]{0,60}") {
+            let _ = read(&[&field]);
+        }
+    }
+}

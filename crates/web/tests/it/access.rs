@@ -1,0 +1,266 @@
+//! Required credentials of all routes.
+
+use std::collections::BTreeSet;
+
+use reqwest::{Method, StatusCode};
+use stanchion_kernel::Uuid;
+use stanchion_store::keys::NewKey;
+use stanchion_testkit::eventually;
+use stanchion_web::auth::{Access, ApiKey, Scope, ScopeSet};
+use stanchion_web::{AuthConfig, HttpConfig};
+
+use crate::world::{Fetch as _, Options, SOON, World, problem};
+
+/// Routes that need no credentials.
+const OPEN: [&str; 8] = [
+    "GET /",
+    "GET /docs",
+    "GET /docs/{file}",
+    "GET /healthz",
+    "GET /metrics",
+    "GET /openapi.json",
+    "GET /problems/{name}",
+    "GET /readyz",
+];
+/// Routes that can be public, depending on the configuration.
+const ANONYMOUS: [&str; 6] = [
+    "GET /media/{key}",
+    "GET /v1/categories",
+    "GET /v1/images/{id}",
+    "GET /v1/products",
+    "GET /v1/products/{id}",
+    "POST /v1/products/{id}/views",
+];
+
+fn closed() -> Options {
+    let auth = AuthConfig {
+        anonymous_read: false,
+        ..AuthConfig::default()
+    };
+    Options {
+        auth,
+        ..Options::default()
+    }
+}
+
+fn concrete(path: &str) -> String {
+    path.replace("{id}", &Uuid::from_u128(7).to_string())
+        .replace("{queue}", "mail")
+        .replace("{file}", "index.html")
+        .replace("{name}", "not-found")
+}
+
+#[tokio::test]
+async fn only_the_allowed_routes_need_no_credentials() {
+    let world = World::with(closed()).await;
+    let with = |wanted: fn(Access) -> bool| -> BTreeSet<String> {
+        let routes = world.routes.iter().filter(|route| wanted(route.access));
+        routes
+            .map(|route| format!("{} {}", route.method, route.path))
+            .collect()
+    };
+    let open = with(|access| access == Access::Open);
+    let expected = OPEN.map(str::to_owned).into();
+    assert_eq!(open, expected);
+    let anonymous = with(|access| matches!(access, Access::AnonymousRead(_)));
+    assert_eq!(anonymous, ANONYMOUS.map(str::to_owned).into());
+}
+
+#[tokio::test]
+async fn all_other_routes_require_a_valid_key_with_the_scope() {
+    let world = World::with(closed()).await;
+    let known: ApiKey = world.key(&Scope::ALL).await.parse().unwrap();
+    let wrong = ApiKey {
+        secret: [7; 32],
+        ..known.clone()
+    };
+    let unknown = ApiKey {
+        id: Uuid::from_u128(99),
+        ..known
+    };
+    let mut checked = 0;
+    for route in world
+        .routes
+        .iter()
+        .filter(|route| route.access != Access::Open)
+    {
+        let name = format!("{} {}", route.method, route.path);
+        let method: Method = route.method.parse().unwrap();
+        let request = || world.request(method.clone(), &concrete(&route.path));
+        let none = request().fetch().await;
+        assert_eq!(none.status(), StatusCode::UNAUTHORIZED, "{name}");
+        assert_eq!(
+            none.headers()["www-authenticate"],
+            "Bearer realm=\"stanchion\""
+        );
+        let mut refusals = Vec::new();
+        for text in [wrong.to_string(), unknown.to_string(), "garbage".to_owned()] {
+            let response = request().bearer_auth(text).fetch().await;
+            assert_eq!(response.status(), StatusCode::UNAUTHORIZED, "{name}");
+            let challenge = response.headers()["www-authenticate"].clone();
+            let mut told = problem(response, "unauthenticated").await;
+            told["instance"].take();
+            refusals.push((challenge, told));
+        }
+        assert!(
+            refusals.windows(2).all(|pair| pair[0] == pair[1]),
+            "{name}: the responses differ"
+        );
+        let needed = route.access.scope().unwrap();
+        let others = Scope::ALL
+            .into_iter()
+            .filter(|scope| !ScopeSet::from_iter([*scope]).allows(needed));
+        let without = world.key(&others.collect::<Vec<_>>()).await;
+        let response = request().bearer_auth(&without).fetch().await;
+        assert_eq!(response.status(), StatusCode::FORBIDDEN, "{name}");
+        assert_eq!(
+            problem(response, "forbidden").await["scope"],
+            needed.as_str()
+        );
+        let with = world.key(&[needed]).await;
+        let response = request().bearer_auth(&with).fetch().await;
+        let refused =
+            [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
+        assert!(!refused, "{name} rejects a key with the scope");
+        checked += 1;
+    }
+    assert_eq!(
+        checked, 56,
+        "a route was added or removed: check its access"
+    );
+}
+
+#[tokio::test]
+async fn open_routes_ignore_credentials() {
+    let world = World::with(closed()).await;
+    for route in world
+        .routes
+        .iter()
+        .filter(|route| route.access == Access::Open)
+    {
+        let path = concrete(&route.path);
+        let response = world
+            .get(&path)
+            .header("accept", "text/html")
+            .bearer_auth("garbage")
+            .fetch()
+            .await;
+        assert!(
+            response.status().as_u16() < 400,
+            "{path}: {}",
+            response.status()
+        );
+    }
+}
+
+#[tokio::test]
+async fn invalid_credentials_are_rejected_even_if_none_are_required() {
+    let world = World::start().await;
+    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    for field in [
+        "Bearer garbage",
+        "Basic dXNlcjpwYXNz",
+        "Bearer",
+        "Bearer a, b",
+    ] {
+        let request = world.get("/v1/products").header("authorization", field);
+        problem(request.fetch().await, "unauthenticated").await;
+    }
+    let reader = world.key(&[Scope::CatalogRead]).await;
+    let twice = world
+        .get("/v1/products")
+        .bearer_auth(&reader)
+        .bearer_auth(&reader);
+    problem(twice.fetch().await, "unauthenticated").await;
+}
+
+#[tokio::test]
+async fn a_key_without_the_scope_can_read_everything_that_is_public() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::JobsRead]).await;
+    let mut checked = Vec::new();
+    for route in &world.routes {
+        if !matches!(route.access, Access::AnonymousRead(_)) {
+            continue;
+        }
+        let path = concrete(&route.path);
+        let request = || world.request(route.method.parse().unwrap(), &path);
+        let anonymous = request().status().await;
+        let with_key = request().bearer_auth(&key).status().await;
+        assert_eq!(with_key, anonymous, "{path}");
+        checked.push(format!("{} {}", route.method, route.path));
+    }
+    checked.sort();
+    assert_eq!(checked, ANONYMOUS);
+}
+
+#[tokio::test]
+async fn metrics_require_a_key_on_a_public_address() {
+    let http = HttpConfig {
+        listen: "0.0.0.0:8080".parse().unwrap(),
+        ..HttpConfig::default()
+    };
+    let options = Options {
+        http,
+        ..Options::default()
+    };
+    let world = World::with(options).await;
+    problem(world.get("/metrics").fetch().await, "unauthenticated").await;
+    for (scope, expected) in [
+        (Scope::Ops, StatusCode::FORBIDDEN),
+        (Scope::MetricsRead, StatusCode::OK),
+    ] {
+        let key = world.key(&[scope]).await;
+        let request = world.get("/metrics").bearer_auth(&key);
+        assert_eq!(request.status().await, expected, "{scope}");
+    }
+}
+
+on_both_databases! { a_revoked_key_is_rejected_immediately }
+
+async fn a_revoked_key_is_rejected_immediately(world: World) {
+    let follower = world.keys.clone();
+    let follow = tokio::spawn(async move { follower.follow().await });
+    let admin = world.key(&[Scope::Ops]).await;
+    let victim = world.key(&[Scope::CatalogRead]).await;
+    let id = victim.parse::<ApiKey>().unwrap().id;
+    let ask = || async {
+        world
+            .get("/v1/products")
+            .bearer_auth(&victim)
+            .status()
+            .await
+    };
+    eventually("the key works", SOON, || async {
+        ask().await == StatusCode::OK
+    })
+    .await;
+    let revoke = world
+        .request(Method::DELETE, &format!("/v1/keys/{id}"))
+        .bearer_auth(&admin);
+    assert_eq!(revoke.status().await, StatusCode::NO_CONTENT);
+    assert_eq!(ask().await, StatusCode::UNAUTHORIZED);
+    follow.abort();
+}
+
+#[tokio::test]
+async fn an_expired_key_is_refused() {
+    let world = World::start().await;
+    let new = NewKey {
+        name: "short".to_owned(),
+        scopes: vec!["catalog:read".to_owned()],
+        expires_in: Some(std::time::Duration::from_millis(1)),
+        created_by: None,
+    };
+    let made = world.keys.create(new).await.unwrap();
+    let key = ApiKey {
+        id: made.record.id,
+        secret: made.secret,
+    }
+    .to_string();
+    eventually("the key has expired", SOON, || async {
+        let response = world.get("/v1/products").bearer_auth(&key).fetch().await;
+        response.status() == StatusCode::UNAUTHORIZED
+    })
+    .await;
+}

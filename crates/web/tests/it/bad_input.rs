@@ -1,0 +1,338 @@
+//! Invalid requests: each returns a specific problem and changes nothing.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+
+use crate::raw::Raw;
+use crate::world::{Fetch as _, Options, World, problem, product};
+
+async fn post(world: &World, key: &str, body: impl Into<reqwest::Body>) -> reqwest::Response {
+    let request = world.request(Method::POST, "/v1/products").bearer_auth(key);
+    request
+        .header("content-type", "application/json")
+        .body(body)
+        .fetch()
+        .await
+}
+
+/// Description, body and expected problem.
+fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
+    let with = |from: &str, to: &str| valid.replace(from, to).into_bytes();
+    let deep = "[".repeat(30_000).into_bytes();
+    let second_sku = with("{\"attributes\"", "{\"sku\":\"B\",\"attributes\"");
+    let second_colour = with("\"colour\":", "\"colour\":1,\"colour\":");
+    [
+        ("nothing", Vec::new(), "invalid-json"),
+        ("truncated", valid.as_bytes()[..40].to_vec(), "invalid-json"),
+        (
+            "two documents",
+            valid.repeat(2).into_bytes(),
+            "invalid-json",
+        ),
+        (
+            "not UTF-8",
+            b"{\"sku\":\"\xff\xfe\"}".to_vec(),
+            "invalid-json",
+        ),
+        (
+            "a lone surrogate",
+            with("Lamp A", "\\ud800"),
+            "invalid-json",
+        ),
+        ("nested too deep", deep, "invalid-json"),
+        ("a member twice", second_sku, "invalid-json"),
+        ("an attribute twice", second_colour, "invalid-json"),
+        ("too large", vec![b' '; 65 * 1024], "payload-too-large"),
+        ("a wrong type", with("4999", "\"4999\""), "validation"),
+        (
+            "an overflowing price",
+            with("4999", "92233720368547758070"),
+            "validation",
+        ),
+        ("a negative price", with("4999", "-1"), "validation"),
+        ("an unknown currency", with("EUR", "XXX"), "validation"),
+        (
+            "an unknown member",
+            with("\"sku\"", "\"id\":1,\"sku\""),
+            "validation",
+        ),
+    ]
+}
+
+#[tokio::test]
+async fn an_invalid_product_is_rejected_and_not_stored() {
+    let http = HttpConfig {
+        max_body_bytes: 64 * 1024,
+        ..HttpConfig::default()
+    };
+    let world = World::with(Options {
+        http,
+        ..Options::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let valid = product("A", "active").to_string();
+    for (what, body, kind) in broken(&valid) {
+        assert_ne!(body, valid.as_bytes(), "{what}: the body is still valid");
+        let told = problem(post(&world, &key, body).await, kind).await;
+        assert!(
+            told["detail"].is_string() || told["errors"].is_array(),
+            "{what}: {told}"
+        );
+    }
+    let stored: Value = world
+        .get("/v1/products")
+        .bearer_auth(&key)
+        .read_json()
+        .await;
+    assert_eq!(stored["items"], json!([]));
+}
+
+#[tokio::test]
+async fn an_unsupported_media_type_is_rejected() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let id = "/v1/products/0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11";
+    for (method, path, types) in [
+        (
+            Method::POST,
+            "/v1/products",
+            &["text/plain", "", "application/json; charset=latin1"][..],
+        ),
+        (
+            Method::PATCH,
+            id,
+            &[
+                "application/json-patch+json",
+                "application/x-www-form-urlencoded",
+            ],
+        ),
+        (
+            Method::POST,
+            "/v1/products/import",
+            &["application/json", "multipart/form-data"],
+        ),
+    ] {
+        for given in types {
+            let request = world
+                .request(method.clone(), path)
+                .bearer_auth(&key)
+                .header("if-match", "*");
+            let request = request.header("content-type", *given).body("{}");
+            problem(request.fetch().await, "unsupported-media-type").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_compressed_body_is_rejected_by_every_route() {
+    let world = World::start().await;
+    let scopes = [Scope::CatalogWrite, Scope::JobsWork, Scope::StockWrite];
+    let key = world.key(&scopes).await;
+    let id = "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11";
+    for (method, path, media_type) in [
+        (Method::POST, "/v1/products", "application/json"),
+        (Method::PATCH, "/v1/products/{id}", "application/json"),
+        (Method::POST, "/v1/products/import", "application/x-ndjson"),
+        (Method::POST, "/v1/products/{id}/images", "image/jpeg"),
+        (Method::POST, "/v1/jobs", "application/json"),
+        (Method::POST, "/v1/reservations/{id}/release", ""),
+    ] {
+        let path = path.replace("{id}", id);
+        let request = world.request(method, &path).bearer_auth(&key);
+        let request = request.header("content-type", media_type).body("\x1f");
+        let response = request.header("content-encoding", "gzip").fetch().await;
+        assert_eq!(response.headers()["accept-encoding"], "identity", "{path}");
+        let told = problem(response, "unsupported-media-type").await;
+        let detail = told["detail"].as_str().unwrap();
+        assert!(detail.contains("`Content-Encoding`"), "{path}: {detail}");
+    }
+    let plain = world
+        .request(Method::POST, "/v1/products")
+        .bearer_auth(&key);
+    let plain = plain.header("content-encoding", "identity");
+    let created = plain.json(&product("A", "active")).status().await;
+    assert_eq!(created, StatusCode::CREATED);
+    // Some clients send a compressed file without the header.
+    let import = world.request(Method::POST, "/v1/products/import");
+    let import = import.header("content-type", "application/octet-stream");
+    let import = import
+        .bearer_auth(&key)
+        .body(b"\x1f\x8b\x08\0rest".to_vec());
+    problem(import.fetch().await, "unsupported-media-type").await;
+}
+
+/// Invalid queries.
+const REFUSED: [&str; 18] = [
+    "limit=0",
+    "limit=201",
+    "limit=-1",
+    "limit=1e3",
+    "limit=99999999999999999999",
+    "limit=1&limit=2",
+    "sort=id",
+    "status=deleted",
+    "page=2",
+    "sku=%00",
+    "category=a%00b",
+    "attr.a%00=1",
+    "sort=relevance",
+    "attr.=1",
+    "attr.a:b=1",
+    "attr.a=1&attr.a=2",
+    "attribute=colour",
+    "attribute=a:1&attr.a=2",
+];
+
+/// Texts for injection attacks.
+const HOSTILE: [&str; 9] = [
+    "' OR '1'='1",
+    "\"; DROP TABLE products; --",
+    "a* OR b",
+    "NEAR(",
+    "(((",
+    "%",
+    "_",
+    "\\",
+    "\u{202e}",
+];
+
+async fn ask(world: &World, parameter: &str, value: &str) -> reqwest::Result<reqwest::Response> {
+    let url = world.url("/v1/products");
+    let url = reqwest::Url::parse_with_params(&url, [(parameter, value)]).unwrap();
+    world.client.get(url).send().await
+}
+
+on_both_databases! { hostile_queries_are_rejected_or_return_nothing }
+
+async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    world.product(&key, "A", "active").await;
+    for query in REFUSED {
+        problem(
+            world.get(&format!("/v1/products?{query}")).fetch().await,
+            "bad-request",
+        )
+        .await;
+    }
+    let long = "A".repeat(5_000);
+    for cursor in ["x", "", "AAAA", &long, "' OR 1=1 --", "../../etc/passwd"] {
+        let response = ask(&world, "cursor", cursor).await;
+        problem(response.unwrap(), "invalid-cursor").await;
+    }
+    for text in HOSTILE {
+        for parameter in ["q", "sku", "category", "attr.colour", "attr.a'--"] {
+            let response = ask(&world, parameter, text).await;
+            let response = response.unwrap();
+            assert_eq!(response.status(), StatusCode::OK, "{parameter}={text}");
+            let page: Value = response.json().await.unwrap();
+            assert!(page["items"].as_array().unwrap().len() <= 1);
+        }
+    }
+    let left: Value = world.get("/v1/products").read_json().await;
+    assert_eq!(left["items"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn invalid_ids_and_unknown_paths_are_not_found() {
+    let world = World::start().await;
+    for id in [
+        "1",
+        "x",
+        "%00",
+        "..%2f..",
+        "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a1",
+        "'--",
+    ] {
+        problem(
+            world.get(&format!("/v1/products/{id}")).fetch().await,
+            "not-found",
+        )
+        .await;
+    }
+    for path in [
+        "/",
+        "/v1",
+        "/v1/products/",
+        "/v2/products",
+        "/docs/../v1",
+        "/metrics/",
+    ] {
+        problem(world.get(path).fetch().await, "not-found").await;
+    }
+}
+
+#[tokio::test]
+async fn an_unsupported_method_returns_the_allowed_methods() {
+    let world = World::start().await;
+    let response = world.request(Method::DELETE, "/v1/products").fetch().await;
+    let allowed = response.headers()["allow"].to_str().unwrap().to_owned();
+    problem(response, "method-not-allowed").await;
+    let allowed: Vec<&str> = allowed.split(',').map(str::trim).collect();
+    assert!(
+        allowed.contains(&"GET") && allowed.contains(&"POST"),
+        "{allowed:?}"
+    );
+}
+
+#[tokio::test]
+async fn headers_cannot_be_injected_into_a_response() {
+    let world = World::start().await;
+    let id = "a%0d%0aset-cookie:x=1";
+    let response = world
+        .get(&format!("/v1/products/{id}"))
+        .header("x-request-id", "a b")
+        .fetch()
+        .await;
+    assert!(!response.headers().contains_key("set-cookie"));
+    assert_ne!(response.headers()["x-request-id"], "a b");
+    problem(response, "not-found").await;
+    let mut raw = Raw::connect(world.address).await;
+    raw.send("GET /healthz HTTP/1.1\r\nhost: x\r\nx-request-id: a\rb\r\n\r\n")
+        .await;
+    assert!(raw.rest().await.starts_with("HTTP/1.1 400"));
+}
+
+#[tokio::test]
+async fn invalid_http_closes_only_its_connection() {
+    let world = World::start().await;
+    for bytes in [
+        "\u{16}\u{3}\u{1}",
+        "GET\r\n\r\n",
+        "GET / HTTP/9.9\r\n\r\n",
+        "\0\0\0\0\r\n\r\n",
+    ] {
+        let mut raw = Raw::connect(world.address).await;
+        raw.try_send(bytes).await;
+        raw.finish().await;
+        let answer = raw.rest().await;
+        assert!(
+            answer.is_empty() || answer.starts_with("HTTP/1.1 400"),
+            "{bytes:?}: {answer}"
+        );
+    }
+    let smuggled = "POST /v1/products HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello";
+    let mut raw = Raw::connect(world.address).await;
+    raw.send(smuggled).await;
+    assert!(raw.rest().await.starts_with("HTTP/1.1 400"));
+    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn a_request_without_one_valid_host_is_rejected() {
+    let world = World::start().await;
+    for (head, status) in [
+        ("GET /healthz HTTP/1.1\r\n", 400),
+        ("GET /healthz HTTP/1.1\r\nhost: a\r\nhost: a\r\n", 400),
+        ("GET /healthz HTTP/1.1\r\nhost: a/b\r\n", 400),
+        ("GET /healthz HTTP/1.0\r\n", 200),
+    ] {
+        let mut raw = Raw::connect(world.address).await;
+        raw.send(format!("{head}connection: close\r\n\r\n")).await;
+        let answer = raw.rest().await;
+        assert_eq!(answer[9..12], status.to_string(), "{head}: {answer}");
+        assert_eq!(answer.contains("/problems/bad-request"), status == 400);
+    }
+}

@@ -1,0 +1,198 @@
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_store::StoreConfig;
+use stanchion_testkit::{TempDir, eventually};
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Options, SOON, World, open_with, problem};
+
+on_both_databases! {
+    a_client_reads_every_change_since_its_cursor
+    a_waiting_request_gets_the_next_change_of_its_topic
+}
+
+/// A server, with the keys of a consumer and of a writer.
+struct Feed {
+    world: World,
+    consumer: String,
+    writer: String,
+}
+
+impl FromWorld for Feed {
+    async fn from_world(world: World) -> Self {
+        Self {
+            consumer: world.key(&[Scope::ChangesRead]).await,
+            writer: world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await,
+            world,
+        }
+    }
+}
+
+impl Feed {
+    async fn read(&self, query: &str) -> Value {
+        let request = self.world.get(&format!("/v1/changes?{query}"));
+        let response = request.bearer_auth(&self.consumer).fetch().await;
+        assert_eq!(response.status(), StatusCode::OK, "{query}");
+        response.json().await.unwrap()
+    }
+
+    /// Cursor at the newest change.
+    async fn now(&self) -> String {
+        let page = self.read("after=now").await;
+        assert_eq!(page["items"], json!([]));
+        page["next_cursor"].as_str().unwrap().to_owned()
+    }
+
+    async fn adjust(&self, sku: &str) {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let adjust = self.world.request(Method::POST, &path);
+        let adjust = adjust.bearer_auth(&self.writer).json(&json!({"delta": 5}));
+        assert_eq!(adjust.status().await, StatusCode::OK);
+    }
+}
+
+async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
+    feed.world.product(&feed.writer, "OLD", "active").await;
+    let mut cursor = feed.now().await;
+    let (product, _) = feed.world.product(&feed.writer, "NEW", "active").await;
+    let id = product["id"].as_str().unwrap();
+    feed.adjust("OLD").await;
+    let path = format!("/v1/products/{id}");
+    for (method, body) in [
+        (Method::PATCH, json!({"name": "Other"})),
+        (Method::DELETE, json!(null)),
+    ] {
+        let write = feed.world.request(method, &path).bearer_auth(&feed.writer);
+        let write = write.header("if-match", "*").json(&body).fetch().await;
+        assert!(write.status().is_success(), "{}", write.status());
+    }
+    let mut changes = Vec::new();
+    while changes.len() < 4 {
+        let page = feed.read(&format!("after={cursor}")).await;
+        changes.extend(page["items"].as_array().unwrap().clone());
+        page["next_cursor"]
+            .as_str()
+            .unwrap()
+            .clone_into(&mut cursor);
+    }
+    let of_topic = |topic| {
+        let of_topic = changes.iter().filter(|change| change["topic"] == topic);
+        let members = |change: &Value| json!([change["key"], change["version"], change["kind"]]);
+        of_topic.map(members).collect::<Vec<Value>>()
+    };
+    assert_eq!(
+        of_topic("product"),
+        [
+            json!([id, 1, "created"]),
+            json!([id, 2, "updated"]),
+            json!([id, 3, "deleted"]),
+        ]
+    );
+    assert_eq!(of_topic("stock"), [json!(["OLD", 1, "created"])]);
+    assert!(changes[0]["time"].as_str().unwrap().ends_with('Z'));
+    let rest = feed.read(&format!("after={cursor}&wait_seconds=0")).await;
+    assert_eq!(rest["items"], json!([]));
+}
+
+async fn a_waiting_request_gets_the_next_change_of_its_topic(feed: Feed) {
+    feed.world.product(&feed.writer, "OLD", "active").await;
+    let query = format!("topic=product&topic=picture&after={}", feed.now().await);
+    let write = async {
+        feed.adjust("OLD").await;
+        feed.world.product(&feed.writer, "NEW", "draft").await
+    };
+    let (page, (product, _)) = tokio::join!(feed.read(&query), write);
+    let items = page["items"].as_array().unwrap();
+    assert_eq!((items.len(), &items[0]["key"]), (1, &product["id"]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
+    const MOST: usize = 256;
+    let options = Options {
+        // The requests wait for up to 20 seconds, so that a busy machine has time for the test.
+        http: HttpConfig {
+            request_timeout_ms: 60_000,
+            ..HttpConfig::default()
+        },
+        on_postgres: true,
+        database: Some(|config| config.max_connections = 2),
+        ..Options::default()
+    };
+    let feed = Feed::from_world(World::with(options).await).await;
+    let path = format!("/v1/changes?topic=product&after={}", feed.now().await);
+    let wait = || {
+        let request = feed.world.get(&path).bearer_auth(&feed.consumer);
+        tokio::spawn(request.timeout(Duration::from_mins(1)).fetch())
+    };
+    let waiting: Vec<_> = (0..MOST + 10).map(|_| wait()).collect();
+    let refused = || async {
+        waiting
+            .iter()
+            .filter(|request| request.is_finished())
+            .count()
+            == 10
+    };
+    eventually("10 requests are refused", SOON, refused).await;
+    let reads = (0..20).map(|_| feed.world.get("/v1/products").status());
+    assert_eq!(join_all(reads).await, [StatusCode::OK; 20]);
+    feed.world.product(&feed.writer, "NEW", "active").await;
+    let mut answered = 0;
+    for response in join_all(waiting).await {
+        let response = response.unwrap();
+        if response.status() == StatusCode::OK {
+            let page: Value = response.json().await.unwrap();
+            answered += page["items"].as_array().unwrap().len();
+        } else {
+            problem(response, "overloaded").await;
+        }
+    }
+    assert_eq!(answered, MOST);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
+    let folder = TempDir::new().unwrap();
+    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let feed = Feed::from_world(World::over(&url, Options::default()).await).await;
+    let cursor = feed.now().await;
+    feed.world.product(&feed.writer, "NEW", "active").await;
+    let forget: fn(&mut StoreConfig) = |config| config.feed_retention = Duration::ZERO;
+    let store = open_with(&url, Some(forget)).await;
+    assert!(store.prune_feed().await.unwrap() > 0);
+    let request = feed.world.get(&format!("/v1/changes?after={cursor}"));
+    let response = request.bearer_auth(&feed.consumer).fetch().await;
+    assert_eq!(response.status(), StatusCode::GONE);
+    let expired = problem(response, "cursor-expired").await;
+    let steps = expired["detail"].as_str().unwrap();
+    assert!(
+        steps.contains("after=now") && steps.contains("export"),
+        "{steps}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn invalid_requests_for_changes_are_rejected() {
+    let feed = Feed::from_world(World::start().await).await;
+    for (query, name) in [
+        ("", "bad-request"),
+        ("after=now&after=now", "bad-request"),
+        ("after=now&topic=key", "bad-request"),
+        ("after=now&wait_seconds=21", "bad-request"),
+        ("after=now&limit=5", "bad-request"),
+        ("after=", "invalid-cursor"),
+        ("after=AAAA", "invalid-cursor"),
+    ] {
+        let request = feed.world.get(&format!("/v1/changes?{query}"));
+        let response = request.bearer_auth(&feed.consumer).fetch().await;
+        problem(response, name).await;
+    }
+    let request = feed.world.get("/v1/changes?after=now");
+    let request = request.bearer_auth(&feed.writer);
+    assert_eq!(request.status().await, StatusCode::FORBIDDEN);
+}

@@ -1,0 +1,113 @@
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, World, problem, product};
+
+#[tokio::test]
+async fn a_cached_product_returns_not_modified_without_a_body() {
+    let http = HttpConfig {
+        product_max_age_seconds: 60,
+        ..HttpConfig::default()
+    };
+    let world = World::with(Options {
+        http,
+        ..Options::default()
+    })
+    .await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (made, tag) = world.product(&writer, "A", "active").await;
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    for known in [&*tag, "*", &format!("\"x\", W/{tag}")] {
+        let response = world
+            .get(&place)
+            .header("if-none-match", known)
+            .fetch()
+            .await;
+        assert_eq!(response.status(), StatusCode::NOT_MODIFIED, "{known}");
+        assert_eq!(response.headers()["etag"].to_str().unwrap(), tag);
+        assert_eq!(
+            response.headers()["cache-control"],
+            "public, max-age=60, must-revalidate"
+        );
+        assert!(response.bytes().await.unwrap().is_empty());
+    }
+    let other = world
+        .get(&place)
+        .header("if-none-match", "\"x\"")
+        .fetch()
+        .await;
+    assert_eq!(other.status(), StatusCode::OK);
+    let head = world.request(Method::HEAD, &place).fetch().await;
+    assert_eq!(
+        (head.status(), head.headers()["etag"].to_str().unwrap()),
+        (StatusCode::OK, &*tag)
+    );
+}
+
+#[tokio::test]
+async fn an_update_requires_the_current_etag() {
+    let world = World::start().await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (made, tag) = world.product(&writer, "A", "active").await;
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let put = |tag: Option<&str>| {
+        let request = world
+            .request(Method::PUT, &place)
+            .bearer_auth(&writer)
+            .json(&product("B", "active"));
+        match tag {
+            Some(tag) => request.header("if-match", tag).fetch(),
+            None => request.fetch(),
+        }
+    };
+    problem(put(None).await, "precondition-required").await;
+    problem(put(Some("A")).await, "bad-request").await;
+    let elsewhere = tag.replacen('"', "\"f", 1);
+    let weak = format!("W/{elsewhere}");
+    for wrong in [&*weak, "\"x\"", "\"1.1.1\"", &elsewhere] {
+        problem(put(Some(wrong)).await, "precondition-failed").await;
+    }
+    let listed = format!("\"x\", {tag}");
+    assert_eq!(put(Some(&listed)).await.status(), StatusCode::OK);
+    problem(put(Some(&tag)).await, "precondition-failed").await;
+    assert_eq!(put(Some("*")).await.status(), StatusCode::OK);
+}
+
+#[tokio::test]
+async fn a_response_can_be_sent_back_with_its_weakened_etag() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite, Scope::LimitsAdmin]).await;
+    let (made, _) = world.product(&key, "A", "active").await;
+    let product = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let put = |path: &str| world.request(Method::PUT, path).bearer_auth(&key);
+    let limit = json!({"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1});
+    put("/v1/limits/mail").json(&limit).fetch().await;
+    for (path, member) in [(&*product, "weight_grams"), ("/v1/limits/mail", "burst")] {
+        let read = world.get(path).bearer_auth(&key).fetch().await;
+        let weak = format!("W/{}", read.headers()["etag"].to_str().unwrap());
+        let mut body: Value = read.json().await.unwrap();
+        body[member] = json!(7);
+        let send = || put(path).header("if-match", &weak).json(&body);
+        let changed = send().read_json().await;
+        assert_eq!(changed[member], 7, "{changed}");
+        problem(send().fetch().await, "precondition-failed").await;
+    }
+}
+
+#[tokio::test]
+async fn stock_can_be_adjusted_with_a_weakened_etag() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
+    world.product(&key, "A", "active").await;
+    let adjust = || {
+        let request = world.request(Method::POST, "/v1/stock/A/adjustments");
+        request.bearer_auth(&key).json(&json!({"delta": 1}))
+    };
+    let first = adjust().fetch().await;
+    let weak = format!("W/{}", first.headers()["etag"].to_str().unwrap());
+    for status in [StatusCode::OK, StatusCode::PRECONDITION_FAILED] {
+        assert_eq!(adjust().header("if-match", &weak).status().await, status);
+    }
+}

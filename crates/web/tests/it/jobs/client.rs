@@ -1,0 +1,117 @@
+use std::time::Duration;
+
+use reqwest::{Method, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion_jobs::port::RescueRules;
+use stanchion_testkit::eventually;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, SOON, World};
+
+/// A server, with the keys of a worker and of an administrator.
+pub(super) struct Client {
+    pub(super) world: World,
+    pub(super) worker: String,
+    pub(super) admin: String,
+}
+
+/// Returns the fence of a claimed job.
+pub(super) fn fence(job: &Value) -> Value {
+    json!({"attempt": job["attempt"], "lease": job["lease"]})
+}
+
+/// Returns the fence with further members.
+pub(super) fn fence_with(job: &Value, more: &Value) -> Value {
+    merged(fence(job), more)
+}
+
+/// Returns an object with further members.
+pub(super) fn merged(mut body: Value, more: &Value) -> Value {
+    for (name, value) in more.as_object().unwrap() {
+        body[name] = value.clone();
+    }
+    body
+}
+
+impl FromWorld for Client {
+    async fn from_world(world: World) -> Self {
+        Self {
+            worker: world.key(&[Scope::JobsWork]).await,
+            admin: world.key(&[Scope::JobsAdmin]).await,
+            world,
+        }
+    }
+}
+
+impl Client {
+    /// Sends a request as a worker.
+    pub(super) async fn post(&self, path: &str, body: Value) -> Response {
+        self.post_with(&self.worker, path, body).await
+    }
+
+    pub(super) async fn post_as_admin(&self, path: &str, body: Value) -> Response {
+        self.post_with(&self.admin, path, body).await
+    }
+
+    async fn post_with(&self, key: &str, path: &str, body: Value) -> Response {
+        let request = self.world.request(Method::POST, path);
+        let request = request.bearer_auth(key).json(&body);
+        request.fetch().await
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Value {
+        let request = self.world.get(path).bearer_auth(&self.admin);
+        let answer = request.fetch().await;
+        assert_eq!(answer.status(), StatusCode::OK, "{path}");
+        answer.json().await.unwrap()
+    }
+
+    /// Enqueues a job of the kind `greet` in the queue `mail`, with further members. Returns its id.
+    pub(super) async fn enqueue(&self, more: Value) -> String {
+        let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}});
+        let answer = self.post("/v1/jobs", merged(body, &more)).await;
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        let made: Value = answer.json().await.unwrap();
+        made["id"].as_str().unwrap().to_owned()
+    }
+
+    /// Claims jobs from the queue `mail`, with further members.
+    pub(super) async fn claim(&self, more: Value) -> Vec<Value> {
+        let body = merged(json!({"worker": "test"}), &more);
+        let answer = self.post("/v1/queues/mail/claim", body).await;
+        assert_eq!(answer.status(), StatusCode::OK);
+        let claimed: Value = answer.json().await.unwrap();
+        claimed["jobs"].as_array().unwrap().clone()
+    }
+
+    /// Claims one job and waits for it.
+    pub(super) async fn take(&self, mut more: Value) -> Value {
+        more["wait_seconds"] = json!(5);
+        let claimed = self.claim(more).await;
+        assert_eq!(claimed.len(), 1, "{claimed:?}");
+        claimed[0].clone()
+    }
+
+    /// Sends `heartbeat`, `complete` or `fail` for a claimed job.
+    pub(super) async fn report(&self, job: &Value, report: &str, body: Value) -> Response {
+        let id = job["id"].as_str().unwrap();
+        self.post(&format!("/v1/jobs/{id}/{report}"), body).await
+    }
+
+    pub(super) async fn job(&self, id: &str) -> Value {
+        self.get(&format!("/v1/jobs/{id}")).await
+    }
+
+    /// Rescues jobs with expired leases, as a server does, until this one is in `state`.
+    pub(super) async fn rescued(&self, id: &str, state: &str) {
+        eventually("the lease has expired", SOON, || async {
+            let rescued = self.world.ledger.rescue(RescueRules::default(), 100);
+            rescued.await.unwrap();
+            self.job(id).await["state"] == state
+        })
+        .await;
+    }
+}
+
+/// Timeout that is shorter than the wait of a claim.
+pub(super) const IMPATIENT: Duration = Duration::from_millis(300);

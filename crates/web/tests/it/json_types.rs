@@ -1,0 +1,70 @@
+//! Values of a wrong type in each JSON body of the OpenAPI document.
+
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, World};
+
+/// Words of Rust and of `serde`.
+const FOREIGN: &str =
+    "struct enum variant sequence map tuple unit field fields u8 u16 u32 u64 usize i32 i64 f64";
+
+/// Returns a value of each JSON type for a schema, and for each of its members and items. The flag marks an array in place of an object.
+fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
+    if let Some(reference) = schema["$ref"].as_str() {
+        return bodies(document, document.pointer(&reference[1..]).unwrap());
+    }
+    if let Some(first) = schema["oneOf"].get(0) {
+        return bodies(document, first);
+    }
+    let others = [json!(-1.5), json!("?"), json!({"?": null})];
+    let mut all = others.map(|value| (value, false)).to_vec();
+    all.push((json!([]), schema["type"] == "object"));
+    for (name, member) in schema["properties"].as_object().into_iter().flatten() {
+        let values = bodies(document, member).into_iter();
+        all.extend(values.map(|(value, flag)| (json!({name: value}), flag)));
+    }
+    if let Some(item) = schema.get("items") {
+        let values = bodies(document, item).into_iter();
+        all.extend(values.map(|(value, flag)| (json!([value]), flag)));
+    }
+    all
+}
+
+#[tokio::test]
+async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
+    let world = World::start().await;
+    let key = world.key(&Scope::ALL).await;
+    let (product, _) = world.product(&key, "A", "active").await;
+    let document = world.get("/openapi.json").read_json().await;
+    let (mut arrays, mut wrong) = (0, Vec::new());
+    for (path, operations) in document["paths"].as_object().unwrap() {
+        let path = path
+            .replace("{id}", product["id"].as_str().unwrap())
+            .replace(['{', '}'], "");
+        for (method, operation) in operations.as_object().unwrap() {
+            let schema = operation.pointer("/requestBody/content/application~1json/schema");
+            for (body, is_array) in schema
+                .map(|schema| bodies(&document, schema))
+                .unwrap_or_default()
+            {
+                let request = world.request(method.to_uppercase().parse().unwrap(), &path);
+                let request = request
+                    .bearer_auth(&key)
+                    .header("if-match", "*")
+                    .json(&body);
+                let text = request.fetch().await.text().await.unwrap();
+                let mut words = text.split(|c: char| !c.is_alphanumeric());
+                let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));
+                let is_rejected =
+                    text.contains("must be an object") || text.contains("must be a JSON object");
+                arrays += usize::from(is_array);
+                if is_foreign || (is_array && !is_rejected) {
+                    wrong.push(format!("{method} {path} {body}: {text}"));
+                }
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(arrays > 30, "{arrays}");
+}

@@ -1,0 +1,168 @@
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, World, problem};
+
+async fn make(world: &World, admin: &str, body: &Value) -> reqwest::Response {
+    world
+        .request(Method::POST, "/v1/keys")
+        .bearer_auth(admin)
+        .json(body)
+        .fetch()
+        .await
+}
+
+on_both_databases! {
+    the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected
+    a_new_key_expires_with_its_creator_and_shows_it
+    a_revocation_lists_or_revokes_the_descendants
+}
+
+async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(world: World) {
+    let admin = world.key(&Scope::ALL).await;
+    let body = json!({"name": "shop", "scopes": ["catalog:write"], "expires_in_seconds": 600});
+    let made = make(&world, &admin, &body).await;
+    assert_eq!(made.status(), StatusCode::CREATED);
+    assert_eq!(made.headers()["cache-control"], "no-store");
+    let made: Value = made.json().await.unwrap();
+    let key = made["key"].as_str().unwrap();
+    world.product(key, "A", "active").await;
+
+    let listed = world
+        .get("/v1/keys?limit=1")
+        .bearer_auth(&admin)
+        .fetch()
+        .await;
+    let listed = listed.text().await.unwrap();
+    assert!(
+        !listed.contains(key) && !listed.contains("hash"),
+        "{listed}"
+    );
+    let page: Value = serde_json::from_str(&listed).unwrap();
+    assert_eq!(page["items"][0]["id"], made["id"]);
+    assert!(page["items"][0]["expires_at"].is_string());
+    let next = format!("/v1/keys?cursor={}", page["next_cursor"].as_str().unwrap());
+    let rest: Value = world.get(&next).bearer_auth(&admin).read_json().await;
+    assert_eq!(rest["items"].as_array().unwrap().len(), 1);
+
+    let place = format!("/v1/keys/{}", made["id"].as_str().unwrap());
+    let revoke = || {
+        world
+            .request(Method::DELETE, &place)
+            .bearer_auth(&admin)
+            .fetch()
+    };
+    assert_eq!(revoke().await.status(), StatusCode::NO_CONTENT);
+    problem(revoke().await, "not-found").await;
+    let refused = world.get("/v1/products").bearer_auth(key).fetch().await;
+    problem(refused, "unauthenticated").await;
+}
+
+#[tokio::test]
+async fn a_caller_cannot_create_a_key_with_more_scopes() {
+    let world = World::start().await;
+    let operator = world.key(&[Scope::Ops]).await;
+    let refused = make(
+        &world,
+        &operator,
+        &json!({"name": "x", "scopes": ["ops", "catalog:write"]}),
+    )
+    .await;
+    assert_eq!(
+        problem(refused, "forbidden").await["scope"],
+        "catalog:write"
+    );
+    let made = make(&world, &operator, &json!({"name": "x", "scopes": ["ops"]})).await;
+    assert_eq!(made.status(), StatusCode::CREATED);
+}
+
+async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
+    let admin = world.key(&[Scope::Ops]).await;
+    let body = json!({"name": "short", "scopes": ["ops"], "expires_in_seconds": 600});
+    let short: Value = make(&world, &admin, &body).await.json().await.unwrap();
+    for life in [json!(null), json!(86_400)] {
+        let body = json!({"name": "child", "scopes": ["ops"], "expires_in_seconds": life});
+        let made = make(&world, short["key"].as_str().unwrap(), &body).await;
+        let made: Value = made.json().await.unwrap();
+        assert_eq!(made["expires_at"], short["expires_at"], "{life}");
+        let creator = format!("key:{}", short["id"].as_str().unwrap());
+        assert_eq!(made["created_by"], creator);
+    }
+}
+
+async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
+    let admin = world.key(&[Scope::Ops]).await;
+    let body = json!({"name": "family", "scopes": ["ops"]});
+    let mut family = vec![
+        make(&world, &admin, &body)
+            .await
+            .json::<Value>()
+            .await
+            .unwrap(),
+    ];
+    for n in 0..2 {
+        let creator = family[n]["key"].as_str().unwrap();
+        let made = make(&world, creator, &body).await;
+        family.push(made.json().await.unwrap());
+    }
+    let revoke = async |query: &str| {
+        let path = format!("/v1/keys/{}{query}", family[0]["id"].as_str().unwrap());
+        let request = world.request(Method::DELETE, &path);
+        request.bearer_auth(&admin).fetch().await
+    };
+    let list = async |key: &Value| {
+        let request = world
+            .get("/v1/keys")
+            .bearer_auth(key["key"].as_str().unwrap());
+        request.status().await
+    };
+    problem(revoke("?descendants=maybe").await, "bad-request").await;
+    let revoked = revoke("").await;
+    assert_eq!(revoked.status(), StatusCode::OK);
+    let revoked: Value = revoked.json().await.unwrap();
+    let valid = revoked["valid_descendants"].as_array().unwrap().iter();
+    let valid: Vec<_> = valid.map(|key| &key["id"]).collect();
+    assert_eq!(valid, [&family[1]["id"], &family[2]["id"]]);
+    assert_eq!(list(&family[2]).await, StatusCode::OK);
+
+    let revoked = revoke("?descendants=true").await;
+    assert_eq!(revoked.status(), StatusCode::NO_CONTENT);
+    for key in &family {
+        assert_eq!(list(key).await, StatusCode::UNAUTHORIZED);
+    }
+    problem(revoke("?descendants=true").await, "not-found").await;
+}
+
+#[tokio::test]
+async fn errors_of_a_new_key_are_listed_by_field() {
+    let world = World::start().await;
+    let admin = world.key(&Scope::ALL).await;
+    for (body, pointer) in [
+        (json!({"name": "", "scopes": ["ops"]}), "/name"),
+        (json!({"name": "a\u{0}b", "scopes": ["ops"]}), "/name"),
+        (json!({"name": "n".repeat(101), "scopes": ["ops"]}), "/name"),
+        (json!({"name": "x", "scopes": []}), "/scopes"),
+        (json!({"name": "x", "scopes": ["ops", "root"]}), "/scopes/1"),
+        (json!({"name": "x", "scopes": ["ops", "ops"]}), "/scopes/1"),
+        (
+            json!({"name": "x", "scopes": ["ops"], "expires_in_seconds": 0}),
+            "/expires_in_seconds",
+        ),
+        (
+            json!({"name": "x", "scopes": ["ops"], "admin": true}),
+            "/admin",
+        ),
+    ] {
+        let problem = problem(make(&world, &admin, &body).await, "validation").await;
+        assert_eq!(problem["errors"][0]["pointer"], pointer, "{problem}");
+    }
+    for (path, kind) in [
+        ("/v1/keys?cursor=x", "invalid-cursor"),
+        ("/v1/keys?limit=0", "bad-request"),
+        ("/v1/keys?limit=4294967295", "bad-request"),
+        ("/v1/keys?page=2", "bad-request"),
+    ] {
+        problem(world.get(path).bearer_auth(&admin).fetch().await, kind).await;
+    }
+}

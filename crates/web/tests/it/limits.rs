@@ -1,0 +1,270 @@
+//! Limits on size, concurrency and time.
+
+use reqwest::{Method, StatusCode};
+use stanchion_testkit::eventually;
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+
+use crate::raw::Raw;
+use crate::world::{Fetch as _, Options, RENDITION, SOON, World, client, problem};
+
+async fn with(http: HttpConfig) -> World {
+    World::with(Options {
+        http,
+        ..Options::default()
+    })
+    .await
+}
+
+/// A request that keeps its permit, because its body is incomplete.
+pub(crate) fn half_a_post(key: &str) -> String {
+    format!(
+        "POST /v1/products HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
+         content-type: application/json\r\ncontent-length: 1000\r\n\r\n{{\"sku\":"
+    )
+}
+
+/// Starts an import, and waits until the server has read its first line.
+async fn begun_import(world: &World, key: &str) -> Raw {
+    let mut raw = Raw::connect(world.address).await;
+    let head = format!(
+        "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
+         content-type: application/x-ndjson\r\ncontent-length: 1000\r\n\r\nnot a product\n"
+    );
+    raw.send(head).await;
+    let _ = raw.until("\"line\":1").await;
+    raw
+}
+
+#[tokio::test]
+async fn a_stalled_request_body_times_out() {
+    let world = with(HttpConfig {
+        body_read_timeout_ms: 100,
+        ..HttpConfig::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let mut raw = Raw::connect(world.address).await;
+    raw.send(half_a_post(&key)).await;
+    let answer = raw.until("/problems/request-timeout").await;
+    assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
+}
+
+#[tokio::test]
+async fn a_slow_response_times_out() {
+    let world = with(HttpConfig {
+        request_timeout_ms: 100,
+        ..HttpConfig::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let mut raw = Raw::connect(world.address).await;
+    raw.send(half_a_post(&key)).await;
+    let answer = raw.until("/problems/deadline-exceeded").await;
+    assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
+    assert!(answer.to_lowercase().contains("retry-after: 1"), "{answer}");
+}
+
+#[tokio::test]
+async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
+    let world = with(HttpConfig {
+        max_in_flight: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let mut holder = Raw::connect(world.address).await;
+    holder.send(half_a_post(&key)).await;
+    let full = || async {
+        let response = world.get("/v1/products").fetch().await;
+        response.status() == StatusCode::SERVICE_UNAVAILABLE
+    };
+    eventually("the only permit is in use", SOON, full).await;
+    let refused = world.get("/v1/products").fetch().await;
+    assert_eq!(refused.headers()["retry-after"], "1");
+    problem(refused, "overloaded").await;
+    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    drop(holder);
+    eventually("the permit is released", SOON, || async { !full().await }).await;
+}
+
+#[tokio::test]
+async fn a_stream_keeps_its_permit_until_its_end() {
+    let world = with(HttpConfig {
+        max_streams: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let holder = begun_import(&world, &key).await;
+    let refused = world
+        .get("/v1/products/export")
+        .bearer_auth(&key)
+        .fetch()
+        .await;
+    problem(refused, "overloaded").await;
+    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    drop(holder);
+    eventually("the permit is released", SOON, || async {
+        let export = world
+            .get("/v1/products/export")
+            .bearer_auth(&key)
+            .fetch()
+            .await;
+        export.status() == StatusCode::OK
+    })
+    .await;
+}
+
+/// Server with a rendition that is larger than all network buffers.
+async fn with_large_rendition(http: HttpConfig) -> World {
+    World::with(Options {
+        http,
+        rendition_bytes: Some(1 << 30),
+        ..Options::default()
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_download_keeps_its_permit_until_its_end() {
+    let world = with_large_rendition(HttpConfig {
+        max_downloads: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let mut holder = Raw::connect(world.address).await;
+    let request = format!("GET {RENDITION} HTTP/1.1\r\nhost: x\r\n\r\n");
+    holder.send(request).await;
+    let head = holder.until("\r\n\r\n").await;
+    assert!(head.starts_with("HTTP/1.1 200"), "{head}");
+    let refused = world.get(RENDITION).fetch().await;
+    assert_eq!(refused.headers()["retry-after"], "1");
+    problem(refused, "overloaded").await;
+    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    drop(holder);
+    eventually("the permit is released", SOON, || async {
+        world.get(RENDITION).status().await == StatusCode::OK
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_stalled_download_is_aborted() {
+    let world = with_large_rendition(HttpConfig {
+        max_downloads: 1,
+        request_timeout_ms: 500,
+        ..HttpConfig::default()
+    })
+    .await;
+    // The client stops reading the response, but keeps the connection open.
+    let holder = client().http2_prior_knowledge().build().unwrap();
+    let held = holder.get(world.url(RENDITION)).fetch().await;
+    assert_eq!(held.status(), StatusCode::OK);
+    eventually("the permit is released", SOON, || async {
+        world.get(RENDITION).status().await == StatusCode::OK
+    })
+    .await;
+    assert!(held.bytes().await.is_err(), "the download is aborted");
+}
+
+#[tokio::test]
+async fn downloads_do_not_block_other_requests() {
+    let world = with_large_rendition(HttpConfig {
+        max_in_flight: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let held = world.get(RENDITION).fetch().await;
+    assert_eq!(held.status(), StatusCode::OK);
+    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
+    drop(held);
+}
+
+#[tokio::test]
+async fn too_many_or_too_large_headers_are_rejected() {
+    let world = with(HttpConfig {
+        max_headers: 20,
+        ..HttpConfig::default()
+    })
+    .await;
+    let many: String = (0..30).map(|n| format!("x-{n}: y\r\n")).collect();
+    let large = format!("x: {}\r\n", "y".repeat(64 * 1024));
+    for fields in [many, large] {
+        let mut raw = Raw::connect(world.address).await;
+        raw.try_send(format!("GET /healthz HTTP/1.1\r\nhost: x\r\n{fields}\r\n"))
+            .await;
+        let answer = raw.rest().await;
+        assert!(
+            answer.is_empty() || answer.starts_with("HTTP/1.1 431"),
+            "{answer}"
+        );
+    }
+    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn a_stalled_request_head_closes_its_connection() {
+    let world = with(HttpConfig {
+        header_read_timeout_ms: 100,
+        ..HttpConfig::default()
+    })
+    .await;
+    let mut raw = Raw::connect(world.address).await;
+    raw.send("GET /healthz HTTP/1.1\r\nhost: ").await;
+    let answer = raw.rest().await;
+    assert!(
+        answer.is_empty() || answer.starts_with("HTTP/1.1 408"),
+        "{answer}"
+    );
+}
+
+#[tokio::test]
+async fn an_idle_connection_is_closed() {
+    let world = with(HttpConfig {
+        idle_timeout_ms: 100,
+        ..HttpConfig::default()
+    })
+    .await;
+    assert_eq!(Raw::connect(world.address).await.rest().await, "");
+}
+
+#[tokio::test]
+async fn only_large_responses_are_compressed() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let (made, _) = world.product(&key, "A", "active").await;
+    let coding = |path: &str, accepted: &'static str| {
+        // Callers that write get current lists.
+        let request = world.request(Method::GET, path).bearer_auth(&key);
+        let request = request.header("accept-encoding", accepted);
+        async move {
+            let response = request.fetch().await;
+            response
+                .headers()
+                .get("content-encoding")
+                .map(|value| value.to_str().unwrap().to_owned())
+        }
+    };
+    assert_eq!(
+        coding("/v1/products", "gzip").await,
+        None,
+        "a small response is not compressed"
+    );
+    for n in 0..20 {
+        world.product(&key, &format!("B-{n}"), "active").await;
+    }
+    assert_eq!(
+        coding("/v1/products", "gzip").await.as_deref(),
+        Some("gzip")
+    );
+    assert_eq!(coding("/v1/products", "identity").await, None);
+    assert_eq!(
+        coding("/openapi.json", "gzip, br").await.as_deref(),
+        Some("gzip")
+    );
+    // A strong tag must differ for compressed responses.
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    assert_eq!(coding(&place, "gzip").await, None);
+}

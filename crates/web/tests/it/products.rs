@@ -1,0 +1,260 @@
+//! Products over HTTP, on both databases.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_shop::CatalogCache;
+use stanchion_testkit::eventually;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, SOON, World, problem, product};
+
+on_both_databases! {
+    a_product_is_created_updated_and_deleted
+    a_retry_with_its_key_returns_the_first_response
+    concurrent_requests_with_one_key_create_one_product
+    pages_filters_and_search_work_together
+    views_have_the_access_of_their_product_and_keep_its_etag
+}
+
+/// A product that a test changes.
+struct Subject<'a> {
+    world: &'a World,
+    writer: String,
+    place: String,
+}
+
+impl Subject<'_> {
+    async fn change(&self, method: Method, tag: &str, body: Option<&Value>) -> reqwest::Response {
+        let request = self
+            .world
+            .request(method, &self.place)
+            .bearer_auth(&self.writer);
+        let request = request.header("if-match", tag);
+        let request = match body {
+            Some(body) => request.json(body),
+            None => request,
+        };
+        request.fetch().await
+    }
+}
+
+fn tag_of(response: &reqwest::Response) -> String {
+    response.headers()["etag"].to_str().unwrap().to_owned()
+}
+
+async fn a_product_is_created_updated_and_deleted(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let made = world
+        .request(Method::POST, "/v1/products")
+        .bearer_auth(&writer);
+    let made = made.json(&product("LAMP-1", "active")).fetch().await;
+    assert_eq!(made.status(), StatusCode::CREATED);
+    let place = made.headers()["location"].to_str().unwrap().to_owned();
+    let first = tag_of(&made);
+    let body: Value = made.json().await.unwrap();
+    assert_eq!(
+        place,
+        format!("/v1/products/{}", body["id"].as_str().unwrap())
+    );
+    let got = world.get(&place).fetch().await;
+    assert_eq!(tag_of(&got), first);
+    assert_eq!(
+        got.headers()["cache-control"],
+        "public, max-age=0, must-revalidate"
+    );
+    assert_eq!(got.json::<Value>().await.unwrap(), body);
+    change_and_delete(
+        &Subject {
+            world: &world,
+            writer,
+            place,
+        },
+        &first,
+    )
+    .await;
+}
+
+async fn change_and_delete(subject: &Subject<'_>, first: &str) {
+    let replacement = product("LAMP-2", "active");
+    let replaced = subject.change(Method::PUT, first, Some(&replacement)).await;
+    assert_eq!(replaced.status(), StatusCode::OK);
+    let second = tag_of(&replaced);
+    assert_ne!(first, second);
+    let lost = subject.change(Method::PUT, first, Some(&replacement)).await;
+    assert_eq!(
+        problem(lost, "precondition-failed").await["current_version"],
+        2
+    );
+
+    let patch = json!({"attributes": {"colour": null, "watts": 9}, "price": {"amount": 1}});
+    let patched = subject.change(Method::PATCH, &second, Some(&patch)).await;
+    assert_eq!(patched.status(), StatusCode::OK);
+    let third = tag_of(&patched);
+    let patched: Value = patched.json().await.unwrap();
+    assert_eq!(patched["attributes"], json!({"watts": 9}));
+    assert_eq!(patched["price"], json!({"amount": 1, "currency": "EUR"}));
+    assert_eq!(patched["version"], 3);
+
+    let deleted = subject.change(Method::DELETE, &third, None).await;
+    assert_eq!(deleted.status(), StatusCode::NO_CONTENT);
+    problem(subject.world.get(&subject.place).fetch().await, "not-found").await;
+    problem(subject.change(Method::DELETE, "*", None).await, "not-found").await;
+}
+
+async fn a_retry_with_its_key_returns_the_first_response(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let post = |key: &str, body: &Value| {
+        let request = world
+            .request(Method::POST, "/v1/products")
+            .bearer_auth(&writer);
+        request.header("idempotency-key", key).json(body).fetch()
+    };
+    let body = product("LAMP-1", "active");
+    let first = post("a-1", &body).await;
+    let (status, tag) = (first.status(), first.headers()["etag"].clone());
+    let first: Value = first.json().await.unwrap();
+    let retried = post("a-1", &body).await;
+    assert_eq!(
+        (retried.status(), &retried.headers()["etag"]),
+        (status, &tag)
+    );
+    assert_eq!(retried.headers()["idempotent-replayed"], "true");
+    assert_eq!(retried.json::<Value>().await.unwrap(), first);
+    problem(
+        post("a-1", &product("LAMP-2", "active")).await,
+        "idempotency-key-reused",
+    )
+    .await;
+    problem(post("a-2", &body).await, "sku-taken").await;
+    problem(post("", &body).await, "bad-request").await;
+    problem(post(&"k".repeat(256), &body).await, "bad-request").await;
+    let listed: Value = world.get("/v1/products").read_json().await;
+    assert_eq!(listed["items"], json!([first]));
+}
+
+async fn concurrent_requests_with_one_key_create_one_product(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let send = || {
+        let request = world
+            .request(Method::POST, "/v1/products")
+            .bearer_auth(&writer);
+        request
+            .header("idempotency-key", "k")
+            .json(&product("LAMP-1", "active"))
+            .fetch()
+    };
+    let answers = tokio::join!(send(), send(), send(), send());
+    let mut bodies = Vec::new();
+    for answer in [answers.0, answers.1, answers.2, answers.3] {
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        bodies.push(answer.text().await.unwrap());
+    }
+    assert!(bodies.windows(2).all(|pair| pair[0] == pair[1]));
+}
+
+#[tokio::test]
+async fn callers_without_write_access_see_active_products_only() {
+    let world = World::start().await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let reader = world.key(&[Scope::CatalogRead]).await;
+    let (active, _) = world.product(&writer, "A", "active").await;
+    let (draft, _) = world.product(&writer, "D", "draft").await;
+    world.product(&writer, "Z", "archived").await;
+    let place = |product: &Value| format!("/v1/products/{}", product["id"].as_str().unwrap());
+    let count = |request: reqwest::RequestBuilder| async {
+        let page: Value = request.read_json().await;
+        page["items"].as_array().unwrap().len()
+    };
+    for credential in [None, Some(&reader)] {
+        let get = |path: &str| match credential {
+            Some(key) => world.get(path).bearer_auth(key),
+            None => world.get(path),
+        };
+        assert_eq!(count(get("/v1/products")).await, 1);
+        assert_eq!(
+            count(get("/v1/products?status=draft&status=archived")).await,
+            0
+        );
+        assert_eq!(
+            count(get("/v1/products?status=draft&status=active")).await,
+            1
+        );
+        assert_eq!(get(&place(&active)).status().await, StatusCode::OK);
+        problem(get(&place(&draft)).fetch().await, "not-found").await;
+    }
+    assert_eq!(
+        count(world.get("/v1/products").bearer_auth(&writer)).await,
+        3
+    );
+    let drafts = world.get("/v1/products?status=draft").bearer_auth(&writer);
+    assert_eq!(count(drafts).await, 1);
+    let seen = world.get(&place(&draft)).bearer_auth(&writer).fetch().await;
+    assert_eq!(seen.headers()["cache-control"], "private, no-cache");
+}
+
+async fn pages_filters_and_search_work_together(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    for n in 0..7 {
+        world.product(&writer, &format!("LAMP-{n}"), "active").await;
+    }
+    let mut path =
+        "/v1/products?limit=3&sort=name&attr.colour=moss&category=lamps&q=lam".to_owned();
+    let mut skus = Vec::new();
+    loop {
+        let response = world.get(&path).fetch().await;
+        let status = response.status();
+        let page: Value = response.json().await.unwrap();
+        assert_eq!(status, StatusCode::OK, "{page}");
+        skus.extend(
+            page["items"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|item| item["sku"].clone()),
+        );
+        let Some(cursor) = page["next_cursor"].as_str() else {
+            break;
+        };
+        path = format!("{}&cursor={cursor}", path.split("&cursor").next().unwrap());
+    }
+    assert_eq!(
+        skus,
+        (0..7)
+            .map(|n| json!(format!("LAMP-{n}")))
+            .collect::<Vec<_>>()
+    );
+    let none = world.get("/v1/products?attr.colour=red").fetch().await;
+    assert_eq!(
+        none.json::<Value>().await.unwrap(),
+        json!({"items": [], "next_cursor": null})
+    );
+}
+
+async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let path = |product: &Value| format!("/v1/products/{}", product["id"].as_str().unwrap());
+    let view = |path: &str| world.request(Method::POST, &format!("{path}/views"));
+    let (lamp, tag) = world.product(&writer, "LAMP", "active").await;
+    let (draft, _) = world.product(&writer, "DRAFT", "draft").await;
+    let (lamp, draft) = (path(&lamp), path(&draft));
+    assert_eq!(view(&lamp).status().await, StatusCode::NO_CONTENT);
+    assert_eq!(tag_of(&world.get(&lamp).fetch().await), tag);
+    problem(view(&draft).fetch().await, "not-found").await;
+    let by_writer = view(&draft).bearer_auth(&writer);
+    assert_eq!(by_writer.status().await, StatusCode::NO_CONTENT);
+    let unknown = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
+    problem(view(unknown).fetch().await, "not-found").await;
+
+    world.product(&writer, "NEWER", "active").await;
+    let popular = async || {
+        let request = world.get("/v1/products?sort=popular");
+        let list = request.bearer_auth(&writer).read_json().await;
+        let items = list["items"].as_array().unwrap().iter();
+        items.map(|item| item["sku"].clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(popular().await, ["NEWER", "DRAFT", "LAMP"]);
+    assert_eq!(world.catalog.update_popularity().await.unwrap(), 2);
+    CatalogCache::purge_lists(&world.store).await.unwrap();
+    let is_sorted = || async { popular().await == ["DRAFT", "LAMP", "NEWER"] };
+    eventually("the list has the new order", SOON, is_sorted).await;
+}

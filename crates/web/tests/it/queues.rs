@@ -1,0 +1,97 @@
+//! Autoscaling with KEDA, by the manifest in the handbook.
+
+use axum::http::Uri;
+use reqwest::StatusCode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, World};
+
+const HANDBOOK: &str = include_str!("../../../../docs/jobs.md");
+
+/// Part of KEDA's `ScaledObject` that this server is responsible for.
+#[derive(Deserialize)]
+struct ScaledObject {
+    spec: Spec,
+}
+
+#[derive(Deserialize)]
+struct Spec {
+    triggers: Vec<Trigger>,
+}
+
+#[derive(Deserialize)]
+struct Trigger {
+    r#type: String,
+    metadata: Metadata,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Metadata {
+    url: String,
+    value_location: String,
+    target_value: String,
+    auth_mode: String,
+}
+
+fn metadata() -> Metadata {
+    let blocks = HANDBOOK.split("```yaml\n").skip(1);
+    let manifest = blocks
+        .map(|block| block.split("```").next().unwrap())
+        .flat_map(|block| block.split("---\n"))
+        .find(|document| document.contains("kind: ScaledObject"))
+        .unwrap();
+    let object: ScaledObject = serde_saphyr::from_str(manifest).unwrap();
+    let trigger = object.spec.triggers.into_iter().next().unwrap();
+    assert_eq!(trigger.r#type, "metrics-api");
+    trigger.metadata
+}
+
+#[tokio::test]
+async fn the_keda_trigger_of_the_handbook_reads_the_number_of_workers() {
+    let world = World::start().await;
+    let metadata = metadata();
+    assert_eq!(
+        metadata.target_value, "1",
+        "the metric is a number of workers"
+    );
+    assert_eq!(metadata.auth_mode, "bearer");
+    let url: Uri = metadata.url.parse().unwrap();
+    let path = url.path_and_query().unwrap().as_str();
+    let key = world.key(&[Scope::JobsRead]).await;
+    let workers_wanted = async || {
+        let request = world.get(path).bearer_auth(&key);
+        let response: Value = request.read_json().await;
+        response[&metadata.value_location].as_f64().unwrap()
+    };
+    let producer = world.key(&[Scope::JobsWork]).await;
+    for n in 0..60 {
+        let job = json!({"kind": "greet", "queue": "mail", "args": {"name": n}});
+        let request = world.request(reqwest::Method::POST, "/v1/jobs");
+        let request = request.bearer_auth(&producer).json(&job);
+        assert_eq!(request.status().await, StatusCode::CREATED);
+    }
+    // 60 jobs of an assumed second each, in 60 seconds, by workers that run 4 at the same time.
+    assert_eq!(workers_wanted().await, 0.25);
+}
+
+#[tokio::test]
+async fn invalid_targets_are_rejected() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::JobsAdmin]).await;
+    for (query, status) in [
+        ("", StatusCode::OK),
+        ("queue=mail&drain_seconds=86400&slots=10000", StatusCode::OK),
+        ("drain_seconds=0", StatusCode::BAD_REQUEST),
+        ("drain_seconds=86401", StatusCode::BAD_REQUEST),
+        ("slots=many", StatusCode::BAD_REQUEST),
+        ("slots=0", StatusCode::BAD_REQUEST),
+        ("slots=1&slots=2", StatusCode::BAD_REQUEST),
+        ("queue=Two%20Words", StatusCode::BAD_REQUEST),
+    ] {
+        let request = world.get(&format!("/v1/queues?{query}")).bearer_auth(&key);
+        assert_eq!(request.status().await, status, "{query}");
+    }
+}

@@ -1,0 +1,229 @@
+//! Clients that hold connections, memory or permits without using them.
+
+use reqwest::{Method, StatusCode};
+use stanchion_testkit::eventually;
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+use tokio::sync::Mutex;
+
+use crate::http2::Unreading;
+use crate::listener::begun;
+use crate::raw::Raw;
+use crate::world::{Fetch as _, Options, SOON, World, client, problem};
+
+/// Path of a response without a body, so that the client has read it completely.
+const EMPTY: &str = "/docs";
+const PROBE: &str = "GET /healthz HTTP/1.1\r\nhost: x\r\n\r\n";
+
+async fn with(http: HttpConfig) -> World {
+    World::with(Options {
+        http,
+        ..Options::default()
+    })
+    .await
+}
+
+/// Sends PING frames until the server closes the connection.
+async fn is_closed_soon(client: Unreading) {
+    let client = Mutex::new(client);
+    eventually("the server closes the connection", SOON, || async {
+        client.lock().await.ping().await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn pings_do_not_keep_a_connection_open() {
+    let unread = HttpConfig {
+        request_timeout_ms: 300,
+        ..HttpConfig::default()
+    };
+    let idle = HttpConfig {
+        idle_timeout_ms: 300,
+        ..HttpConfig::default()
+    };
+    for (http, path) in [(unread, "/openapi.json"), (idle, "")] {
+        let world = with(http).await;
+        let mut client = Unreading::connect(world.address).await;
+        if !path.is_empty() {
+            client.get(path, "").await;
+        }
+        is_closed_soon(client).await;
+    }
+}
+
+#[tokio::test]
+async fn memory_of_unread_responses_is_bounded() {
+    let world = with(HttpConfig {
+        max_unread_bytes: 1 << 20,
+        ..HttpConfig::default()
+    })
+    .await;
+    let document = world.get("/openapi.json").fetch().await;
+    let size = document.bytes().await.unwrap().len();
+    let mut client = Unreading::connect(world.address).await;
+    for _ in 0..=(1 << 20) / size {
+        client.get("/openapi.json", "").await;
+    }
+    is_closed_soon(client).await;
+    assert_eq!(world.get("/openapi.json").status().await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn a_connection_needs_a_complete_request_in_time() {
+    let world = with(HttpConfig {
+        header_read_timeout_ms: 300,
+        ..HttpConfig::default()
+    })
+    .await;
+    for start in [
+        "",
+        "PRI * HTTP/2.0\r\n\r\nSM",
+        "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+    ] {
+        let mut raw = Raw::connect(world.address).await;
+        raw.send(start).await;
+        let _settings = raw.rest().await;
+    }
+}
+
+#[tokio::test]
+async fn a_new_connection_replaces_the_longest_idle_one() {
+    let world = with(HttpConfig {
+        max_connections: 2,
+        ..HttpConfig::default()
+    })
+    .await;
+    let mut slow = Raw::connect(world.address).await;
+    slow.send("PRI * HT").await;
+    let mut idle = Raw::connect(world.address).await;
+    idle.send(PROBE).await;
+    let _ = idle.until("ok\n").await;
+    let slow = Mutex::new(slow);
+    eventually("the slow connection is replaced", SOON, || async {
+        probe(&world).await;
+        slow.lock().await.is_closed().await
+    })
+    .await;
+    idle.send(PROBE).await;
+    let _ = idle.until("ok\n").await;
+}
+
+async fn probe(world: &World) -> String {
+    let mut probe = Raw::connect(world.address).await;
+    probe.send(PROBE).await;
+    probe.until("ok\n").await
+}
+
+#[tokio::test]
+async fn health_checks_succeed_while_requests_use_all_connections() {
+    let world = with(HttpConfig {
+        max_connections: 2,
+        ..HttpConfig::default()
+    })
+    .await;
+    let _busy = [begun(&world, 100).await, begun(&world, 100).await];
+    assert!(probe(&world).await.contains("connection: close"));
+    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    let refused = problem(world.get("/v1/products").fetch().await, "overloaded").await;
+    let detail = "the server has the maximum number of connections";
+    assert_eq!(refused["detail"], detail);
+    let operator = world.key(&[Scope::Ops]).await;
+    let mitigations = world.get("/v1/mitigations").bearer_auth(operator);
+    assert_eq!(mitigations.status().await, StatusCode::OK);
+    let mut silent = Vec::new();
+    for _ in 0..200 {
+        silent.push(Raw::connect(world.address).await);
+    }
+    probe(&world).await;
+}
+
+#[tokio::test]
+async fn a_connection_ends_at_its_maximum_age_without_failed_requests() {
+    let world = with(HttpConfig {
+        max_connection_age_seconds: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let mut first = Raw::connect(world.address).await;
+    let mut answer = String::new();
+    while !answer.contains("connection: close") {
+        first.send(PROBE).await;
+        answer = first.until("ok\n").await;
+    }
+    assert_eq!(first.rest().await, "");
+    let mut second = Unreading::connect(world.address).await;
+    second.get(EMPTY, "").await;
+    is_closed_soon(second).await;
+}
+
+#[tokio::test]
+async fn a_draining_server_moves_its_clients_and_still_serves_them() {
+    let world = World::start().await;
+    let mut first = Raw::connect(world.address).await;
+    first.send(PROBE).await;
+    let _ = first.until("ok\n").await;
+    let second = client().http2_prior_knowledge().build().unwrap();
+    let ask = || second.get(world.url("/healthz")).fetch();
+    assert_eq!(ask().await.status(), StatusCode::OK);
+    let mut old = Unreading::connect(world.address).await;
+    old.get(EMPTY, "").await;
+    assert!(!old.is_ok().await, "the response is a redirect");
+    world.draining.begin();
+    is_closed_soon(old).await;
+    for _ in 0..3 {
+        assert_eq!(ask().await.status(), StatusCode::OK);
+    }
+    first.send(PROBE).await;
+    let answer = first.rest().await;
+    assert!(answer.contains("connection: close"), "{answer}");
+    assert!(answer.ends_with("ok\n"), "{answer}");
+    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn an_unread_export_releases_its_permit() {
+    let world = with(HttpConfig {
+        max_streams: 1,
+        request_timeout_ms: 500,
+        ..HttpConfig::default()
+    })
+    .await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    world.product(&key, "A", "active").await;
+    let mut holder = Unreading::connect(world.address).await;
+    holder.get("/v1/products/export", &key).await;
+    assert!(holder.is_ok().await);
+    // Uploads have their own permits.
+    let upload = world.request(
+        Method::POST,
+        "/v1/products/00000000-0000-7000-8000-000000000000/images",
+    );
+    let upload = upload.bearer_auth(&key).header("content-type", "image/png");
+    assert_eq!(upload.body("x").status().await, StatusCode::NOT_FOUND);
+    eventually("the permit is released", SOON, || async {
+        let export = world.get("/v1/products/export").bearer_auth(&key);
+        export.status().await == StatusCode::OK
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn one_key_cannot_use_all_streams() {
+    let world = with(HttpConfig {
+        max_streams_per_key: 1,
+        ..HttpConfig::default()
+    })
+    .await;
+    let keys = [
+        world.key(&[Scope::CatalogWrite]).await,
+        world.key(&[Scope::CatalogRead]).await,
+    ];
+    world.product(&keys[0], "A", "active").await;
+    let mut holder = Unreading::connect(world.address).await;
+    holder.get("/v1/products/export", &keys[0]).await;
+    assert!(holder.is_ok().await);
+    let export = |key: &str| world.get("/v1/products/export").bearer_auth(key).fetch();
+    problem(export(&keys[0]).await, "overloaded").await;
+    assert_eq!(export(&keys[1]).await.status(), StatusCode::OK);
+}

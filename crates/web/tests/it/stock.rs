@@ -1,0 +1,413 @@
+//! Stock and reservations over HTTP, on both databases.
+
+use futures_util::future::join_all;
+use reqwest::{Method, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion_stock::Adjust;
+use stanchion_testkit::{Postgres, eventually};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Options, SOON, World, open, problem};
+
+/// A server with three products, and a key with all scopes for stock.
+struct Shop {
+    world: World,
+    key: String,
+}
+
+impl FromWorld for Shop {
+    async fn from_world(world: World) -> Self {
+        let scopes = [Scope::CatalogWrite, Scope::StockRead, Scope::StockWrite];
+        let key = world.key(&scopes).await;
+        for (sku, status) in [("LAMP", "active"), ("VASE", "active"), ("OLD", "archived")] {
+            world.product(&key, sku, status).await;
+        }
+        Self { world, key }
+    }
+}
+
+impl Shop {
+    async fn get(&self, path: &str) -> Response {
+        let request = self.world.get(path).bearer_auth(&self.key);
+        request.fetch().await
+    }
+
+    async fn post(&self, path: &str, key: Option<&str>, body: Value) -> Response {
+        let request = self
+            .world
+            .request(Method::POST, path)
+            .bearer_auth(&self.key);
+        let request = match key {
+            Some(key) => request.header("idempotency-key", key),
+            None => request,
+        };
+        request.json(&body).fetch().await
+    }
+
+    async fn receive(&self, sku: &str, pieces: i64) -> Value {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let answer = self.post(&path, None, json!({"delta": pieces, "reason": "delivery"}));
+        let answer = answer.await;
+        assert_eq!(answer.status(), StatusCode::OK);
+        answer.json().await.unwrap()
+    }
+
+    async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
+        self.post(
+            "/v1/reservations",
+            key,
+            json!({"lines": lines, "ttl_seconds": 60}),
+        )
+        .await
+    }
+
+    async fn held(&self, sku: &str, quantity: i64) -> String {
+        let answer = self
+            .reserve(None, json!([{"sku": sku, "quantity": quantity}]))
+            .await;
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        let location = answer.headers()["location"].to_str().unwrap().to_owned();
+        let made: Value = answer.json().await.unwrap();
+        assert_eq!(made["state"], "held");
+        assert_eq!(
+            location,
+            format!("/v1/reservations/{}", made["id"].as_str().unwrap())
+        );
+        location
+    }
+
+    async fn levels(&self, sku: &str) -> (i64, i64, i64) {
+        let stock: Value = self
+            .get(&format!("/v1/stock/{sku}"))
+            .await
+            .json()
+            .await
+            .unwrap();
+        let of = |name: &str| stock[name].as_i64().unwrap();
+        (of("on_hand"), of("reserved"), of("available"))
+    }
+}
+
+on_both_databases! {
+    a_retry_shows_the_present_state_of_its_reservation
+    all_but_the_first_response_are_marked_as_replayed
+    a_key_covers_the_parsed_body_and_if_match
+    pieces_are_received_reserved_sold_and_released
+    a_retry_gets_the_first_response_and_changes_nothing
+    a_refusal_is_stored_with_its_key
+    a_refused_reservation_changes_nothing
+    invalid_requests_are_rejected
+    a_reservation_is_settled_once
+    an_adjustment_requires_the_version_of_its_if_match_header
+}
+
+async fn pieces_are_received_reserved_sold_and_released(shop: Shop) {
+    assert_eq!(
+        shop.levels("LAMP").await,
+        (0, 0, 0),
+        "a product without a receipt"
+    );
+    shop.receive("LAMP", 10).await;
+    let sold = shop.held("LAMP", 4).await;
+    assert_eq!(shop.levels("LAMP").await, (10, 4, 6));
+    let part = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
+    let answer = shop.post(&format!("{sold}/commit"), None, part).await;
+    let settled: Value = answer.json().await.unwrap();
+    assert_eq!(settled["state"], "committed");
+    assert_eq!(
+        settled["lines"][0],
+        json!({"sku": "LAMP", "quantity": 4, "committed": 3})
+    );
+    assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
+    let returned = shop.held("LAMP", 7).await;
+    let answer = shop
+        .post(&format!("{returned}/release"), None, json!({}))
+        .await;
+    assert_eq!(answer.status(), StatusCode::OK);
+    assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
+    let shown: Value = shop.get(&returned).await.json().await.unwrap();
+    assert_eq!(shown["state"], "released");
+    assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
+}
+
+async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
+    shop.receive("LAMP", 10).await;
+    let line = json!([{"sku": "LAMP", "quantity": 1}]);
+    let first: Value = shop
+        .reserve(Some("a"), line.clone())
+        .await
+        .json()
+        .await
+        .unwrap();
+    let again = shop.reserve(Some("a"), line).await;
+    assert_eq!(again.status(), StatusCode::CREATED);
+    assert_eq!(again.json::<Value>().await.unwrap(), first);
+    let other = shop
+        .reserve(Some("a"), json!([{"sku": "LAMP", "quantity": 2}]))
+        .await;
+    assert_eq!(other.status(), StatusCode::UNPROCESSABLE_ENTITY);
+    problem(other, "idempotency-key-reused").await;
+    assert_eq!(shop.levels("LAMP").await, (10, 1, 9));
+    for _ in 0..2 {
+        let path = "/v1/stock/LAMP/adjustments";
+        let answer = shop.post(path, Some("b"), json!({"delta": 5})).await;
+        assert_eq!(answer.json::<Value>().await.unwrap()["on_hand"], 15);
+    }
+    let elsewhere = shop.post("/v1/stock/VASE/adjustments", Some("b"), json!({"delta": 5}));
+    problem(elsewhere.await, "idempotency-key-reused").await;
+    assert_eq!(shop.levels("VASE").await, (0, 0, 0));
+}
+
+async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
+    shop.receive("LAMP", 10).await;
+    let reserve = async |key, ttl: u32| {
+        let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
+        let answer = shop.post("/v1/reservations", Some(key), body).await;
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        answer.json::<Value>().await.unwrap()
+    };
+    let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
+    let path = format!("/v1/reservations/{}/commit", sold["id"].as_str().unwrap());
+    let sold: Value = shop
+        .post(&path, None, json!({}))
+        .await
+        .json()
+        .await
+        .unwrap();
+    assert_eq!(reserve("sold", 600).await, sold);
+    // No background task ends reservations here.
+    eventually("the retry shows the expiry", SOON, || async {
+        let again = reserve("short", 1).await;
+        assert_eq!(again["id"], short["id"]);
+        again["state"] == "expired"
+    })
+    .await;
+    assert_eq!(shop.levels("LAMP").await, (9, 0, 9));
+}
+
+async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
+    shop.receive("LAMP", 10).await;
+    let commit = format!("{}/commit", shop.held("LAMP", 1).await);
+    let release = format!("{}/release", shop.held("LAMP", 1).await);
+    let order = |sku| json!({"lines": [{"sku": sku, "quantity": 1}]});
+    for (key, path, body, status) in [
+        ("a", "/v1/reservations", order("LAMP"), 201),
+        ("b", "/v1/reservations", order("VASE"), 409),
+        ("c", "/v1/stock/LAMP/adjustments", json!({"delta": 1}), 200),
+        ("d", &commit, json!({}), 200),
+        ("e", &release, json!({}), 200),
+    ] {
+        let answers = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;
+        assert!(
+            answers.iter().all(|answer| answer.status() == status),
+            "{answers:?}"
+        );
+        let marks = answers
+            .iter()
+            .filter_map(|answer| answer.headers().get("idempotent-replayed"));
+        assert_eq!(marks.collect::<Vec<_>>(), ["true"; 2], "{path}");
+    }
+}
+
+async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
+    for (tag, body, status) in [
+        ("*", r#"{"delta":1,"reason":"x"}"#, 200),
+        ("*", r#"{ "reason": "x", "delta": 1 }"#, 200),
+        (r#""1.1""#, r#"{"delta":1,"reason":"x"}"#, 422),
+    ] {
+        let request = shop
+            .world
+            .request(Method::POST, "/v1/stock/LAMP/adjustments");
+        let request = request
+            .bearer_auth(&shop.key)
+            .header("idempotency-key", "a")
+            .header("if-match", tag)
+            .header("content-type", "application/json");
+        assert_eq!(request.body(body).fetch().await.status(), status);
+    }
+    assert_eq!(shop.levels("LAMP").await, (1, 0, 1));
+}
+
+async fn a_refusal_is_stored_with_its_key(shop: Shop) {
+    shop.receive("LAMP", 1).await;
+    let two = json!([{"sku": "LAMP", "quantity": 2}]);
+    let refused = shop.reserve(Some("a"), two.clone()).await;
+    assert_eq!(refused.status(), StatusCode::CONFLICT);
+    problem(refused, "insufficient-stock").await;
+    shop.receive("LAMP", 9).await;
+    problem(shop.reserve(Some("a"), two).await, "insufficient-stock").await;
+    assert_eq!(shop.levels("LAMP").await, (10, 0, 10));
+}
+
+async fn a_refused_reservation_changes_nothing(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let lines = json!([{"sku": "LAMP", "quantity": 1}, {"sku": "VASE", "quantity": 2}]);
+    let refused = problem(shop.reserve(None, lines).await, "insufficient-stock").await;
+    let short = json!([{"sku": "VASE", "requested": 2, "available": 0}]);
+    assert_eq!(refused["lines"], short);
+    let unknown = shop
+        .reserve(None, json!([{"sku": "NONE", "quantity": 1}]))
+        .await;
+    assert_eq!(unknown.status(), StatusCode::UNPROCESSABLE_ENTITY);
+    assert_eq!(
+        problem(unknown, "unknown-sku").await["skus"],
+        json!(["NONE"])
+    );
+    let archived = shop
+        .reserve(None, json!([{"sku": "OLD", "quantity": 1}]))
+        .await;
+    assert_eq!(archived.status(), StatusCode::CONFLICT);
+    assert_eq!(
+        problem(archived, "not-for-sale").await["skus"],
+        json!(["OLD"])
+    );
+    let unknown = shop
+        .post("/v1/stock/NONE/adjustments", None, json!({"delta": 1}))
+        .await;
+    problem(unknown, "unknown-sku").await;
+    problem(shop.get("/v1/stock/NONE").await, "not-found").await;
+    assert_eq!(shop.levels("LAMP").await, (3, 0, 3));
+}
+
+async fn invalid_requests_are_rejected(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let many: Vec<Value> = (0..10_000)
+        .map(|n| json!({"sku": format!("S{n}"), "quantity": 1}))
+        .collect();
+    let lamp = |quantity: Value| json!({"lines": [{"sku": "LAMP", "quantity": quantity}]});
+    let bodies = [
+        (lamp(json!(0)), "/lines/0"),
+        (lamp(json!(-1)), "/lines/0"),
+        (lamp(json!(i64::MAX)), "/lines/0"),
+        (json!({"lines": []}), "/lines"),
+        (json!({"lines": many}), "/lines"),
+        (
+            json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": 0}),
+            "/ttl_seconds",
+        ),
+        (
+            json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": 3_153_600_000_u64}),
+            "/ttl_seconds",
+        ),
+        (
+            json!({"lines": [{"sku": "LAMP", "quantity": 1}, {"sku": "LAMP", "quantity": 1}]}),
+            "/lines/1",
+        ),
+    ];
+    for (body, pointer) in bodies {
+        let refused = shop.post("/v1/reservations", None, body).await;
+        let refused = problem(refused, "validation").await;
+        assert_eq!(refused["errors"][0]["pointer"], pointer, "{refused}");
+    }
+    for body in [lamp(json!("1")), lamp(json!(1.5)), lamp(json!(1e30))] {
+        let refused = shop.post("/v1/reservations", None, body).await;
+        assert_eq!(refused.status(), StatusCode::UNPROCESSABLE_ENTITY);
+    }
+    for (delta, status) in [
+        (0, "validation"),
+        (i64::MAX, "validation"),
+        (-4, "stock-out-of-bounds"),
+    ] {
+        let refused = shop
+            .post("/v1/stock/LAMP/adjustments", None, json!({"delta": delta}))
+            .await;
+        problem(refused, status).await;
+    }
+    assert_eq!(shop.levels("LAMP").await, (3, 0, 3));
+}
+
+async fn a_reservation_is_settled_once(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let held = shop.held("LAMP", 2).await;
+    let too_many = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
+    let refused = shop.post(&format!("{held}/commit"), None, too_many).await;
+    problem(refused, "more-than-reserved").await;
+    for _ in 0..2 {
+        let request = shop.world.request(Method::POST, &format!("{held}/commit"));
+        let answer = request.bearer_auth(&shop.key).fetch().await;
+        assert_eq!(answer.status(), StatusCode::OK, "without a body, and again");
+    }
+    let late = shop.post(&format!("{held}/release"), None, json!({})).await;
+    assert_eq!(late.status(), StatusCode::CONFLICT);
+    let late = problem(late, "reservation-settled").await;
+    assert_eq!(late["reservation"]["state"], "committed");
+    let none = "/v1/reservations/00000000-0000-7000-8000-000000000000";
+    problem(shop.get(none).await, "not-found").await;
+    problem(
+        shop.post(&format!("{none}/commit"), None, json!({})).await,
+        "not-found",
+    )
+    .await;
+    assert_eq!(shop.levels("LAMP").await, (1, 0, 1));
+}
+
+async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let tag = shop.get("/v1/stock/LAMP").await.headers()["etag"].clone();
+    let adjust = |tag: reqwest::header::HeaderValue| {
+        let request = shop
+            .world
+            .request(Method::POST, "/v1/stock/LAMP/adjustments");
+        let request = request.bearer_auth(&shop.key).header("if-match", tag);
+        request.json(&json!({"delta": 1})).fetch()
+    };
+    let changed = adjust(tag.clone()).await;
+    assert_eq!(changed.status(), StatusCode::OK);
+    assert_ne!(changed.headers()["etag"], tag);
+    let stale = adjust(tag).await;
+    assert_eq!(stale.status(), StatusCode::PRECONDITION_FAILED);
+    assert_eq!(
+        problem(stale, "precondition-failed").await["current_version"],
+        2
+    );
+    let foreign = adjust("\"1.1\"".parse().unwrap()).await;
+    problem(foreign, "precondition-failed").await;
+    assert_eq!(shop.levels("LAMP").await, (4, 0, 4));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn buyers_see_no_error_while_a_row_of_another_product_is_locked_on_postgres() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::from_world(World::over(database.url(), Options::default()).await).await;
+    shop.receive("LAMP", 10).await;
+    shop.receive("VASE", 100).await;
+    // Another client changes the stock of the lamp and does not commit.
+    let mut tx = open(database.url()).await.begin().await.unwrap();
+    let change = Adjust {
+        sku: "LAMP".to_owned(),
+        delta: 1,
+        ..Adjust::default()
+    };
+    let changed = shop.world.stock.adjust(change, Some(&mut tx)).await;
+    changed.unwrap();
+    let line = |sku: &str| json!([{"sku": sku, "quantity": 1}]);
+    let lamps = join_all((0..10).map(|_| shop.reserve(None, line("LAMP"))));
+    let vases = async {
+        for _ in 0..100 {
+            shop.held("VASE", 1).await;
+        }
+    };
+    let (lamps, ()) = tokio::join!(lamps, vases);
+    for refused in lamps {
+        assert_eq!(refused.status(), StatusCode::SERVICE_UNAVAILABLE);
+        assert!(refused.headers().contains_key("retry-after"));
+    }
+    tx.rollback().await.unwrap();
+    shop.held("LAMP", 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_low_stock_threshold_is_set() {
+    let shop = Shop::from_world(World::start().await).await;
+    shop.receive("LAMP", 3).await;
+    let request = shop.world.request(Method::PUT, "/v1/stock/LAMP/low-stock");
+    let answer = request
+        .bearer_auth(&shop.key)
+        .json(&json!({"threshold": 5}));
+    let answer: Value = answer.read_json().await;
+    assert_eq!(
+        (&answer["low_stock"], &answer["version"]),
+        (&json!(5), &json!(2))
+    );
+}

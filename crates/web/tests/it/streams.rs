@@ -1,0 +1,158 @@
+//! Import and export.
+
+use std::io::Read as _;
+
+use futures_util::stream;
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_testkit::data::{RETAIL_PRODUCTS, retail_products};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, World, problem, product};
+
+async fn import(world: &World, key: &str, body: Vec<u8>) -> Vec<Value> {
+    import_to(world, key, "", body).await
+}
+
+async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<Value> {
+    // The pieces do not end at line breaks, as on a real network.
+    let pieces: Vec<_> = body
+        .chunks(7_001)
+        .map(|piece| Ok::<_, std::io::Error>(piece.to_vec()))
+        .collect();
+    let request = world
+        .request(Method::POST, &format!("/v1/products/import{query}"))
+        .bearer_auth(key);
+    let request = request.header("content-type", "application/x-ndjson");
+    let request = request.timeout(std::time::Duration::from_secs(60));
+    let response = request
+        .body(reqwest::Body::wrap_stream(stream::iter(pieces)))
+        .fetch()
+        .await;
+    assert_eq!(response.status(), StatusCode::OK);
+    let text = response.text().await.unwrap();
+    text.lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
+}
+
+async fn export(world: &World, key: &str) -> String {
+    let response = world
+        .get("/v1/products/export")
+        .bearer_auth(key)
+        .fetch()
+        .await;
+    assert_eq!(response.headers()["content-type"], "application/x-ndjson");
+    response.text().await.unwrap()
+}
+
+on_both_databases! { an_import_can_be_exported }
+
+async fn an_import_can_be_exported(world: World) {
+    let (_, products) = retail_products();
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let first = import(&world, &key, products.clone()).await;
+    let summary = &first.last().unwrap()["summary"];
+    assert_eq!(summary["lines"], RETAIL_PRODUCTS, "{summary}");
+    let failed = summary["failed"].as_u64().unwrap();
+    assert_eq!(first.len() as u64, failed + 1, "a line for each bad line");
+    let exported = export(&world, &key).await;
+    let again = import(&world, &key, exported.clone().into_bytes()).await;
+    let unchanged = again.last().unwrap()["summary"]["unchanged"]
+        .as_u64()
+        .unwrap();
+    assert_eq!(unchanged, exported.lines().count() as u64);
+    assert_eq!(export(&world, &key).await, exported);
+}
+
+#[tokio::test]
+async fn invalid_lines_are_reported_and_the_others_are_imported() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let body = format!(
+        "{}\nnot JSON\n\n{{\"sku\":\"B\"}}\n{}",
+        product("A", "active"),
+        product("C", "draft")
+    );
+    let mut bytes = body.into_bytes();
+    bytes.extend_from_slice(b"\n\xff\xff\n");
+    let lines = import(&world, &key, bytes).await;
+    let mut numbers: Vec<_> = lines
+        .iter()
+        .filter_map(|line| line["line"].as_u64())
+        .collect();
+    numbers.sort_unstable();
+    assert_eq!(numbers, [2, 4, 6], "{lines:?}");
+    assert!(lines[..3].iter().all(|line| !line["reason"].is_null()));
+    assert_eq!(
+        lines[3],
+        json!({"summary": {"lines": 5, "created": 2, "updated": 0, "unchanged": 0, "failed": 3}})
+    );
+    let reader = world.key(&[Scope::CatalogRead]).await;
+    assert_eq!(export(&world, &key).await.lines().count(), 2);
+    assert_eq!(
+        export(&world, &reader).await.lines().count(),
+        1,
+        "drafts are not shown"
+    );
+}
+
+#[tokio::test]
+async fn an_import_can_replace_products_and_accept_duplicates() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    world.product(&key, "A", "active").await;
+    let line = |name: &str| {
+        let price = json!({"amount": 1, "currency": "EUR"});
+        json!({"sku": "A", "name": name, "category": "lamps", "price": price}).to_string()
+    };
+    let both = format!("{}\n{}", line("First"), line("Second")).into_bytes();
+    let lines = import_to(&world, &key, "", both.clone()).await;
+    let duplicate = json!({"line": 2, "reason": {"duplicate_sku": {"first_line": 1}}});
+    assert_eq!(lines[0], duplicate);
+    let stored = || async { serde_json::from_str::<Value>(&export(&world, &key).await).unwrap() };
+    let merged = stored().await;
+    assert_eq!(
+        (&merged["name"], &merged["description"]),
+        (&json!("First"), &json!("A lamp."))
+    );
+    let lines = import_to(&world, &key, "?replace=true&allow_duplicates=true", both).await;
+    assert_eq!(lines[0]["summary"]["updated"], 2, "{lines:?}");
+    let replaced = stored().await;
+    assert_eq!(
+        (&replaced["name"], &replaced["description"]),
+        (&json!("Second"), &json!(""))
+    );
+    for query in ["?replace=1", "?replace=true&replace=true", "?merge=true"] {
+        let path = format!("/v1/products/import{query}");
+        let request = world.request(Method::POST, &path).bearer_auth(&key);
+        problem(request.fetch().await, "bad-request").await;
+    }
+}
+
+#[tokio::test]
+async fn an_empty_import_has_an_empty_summary() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let lines = import(&world, &key, Vec::new()).await;
+    assert_eq!(lines.len(), 1);
+    assert_eq!(lines[0]["summary"]["lines"], 0);
+    assert_eq!(export(&world, &key).await, "");
+}
+
+#[tokio::test]
+async fn an_export_can_be_compressed() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    for n in 0..20 {
+        world.product(&key, &format!("A-{n}"), "active").await;
+    }
+    let request = world.get("/v1/products/export").bearer_auth(&key);
+    let response = request.header("accept-encoding", "gzip").fetch().await;
+    assert_eq!(response.headers()["content-encoding"], "gzip");
+    let compressed = response.bytes().await.unwrap();
+    let mut plain = String::new();
+    let mut decoder = flate2::read::GzDecoder::new(&*compressed);
+    decoder.read_to_string(&mut plain).unwrap();
+    assert_eq!(plain, export(&world, &key).await);
+}

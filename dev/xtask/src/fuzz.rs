@@ -1,0 +1,61 @@
+//! `cargo xtask fuzz`: runs one fuzz target for a limited time.
+
+use std::ffi::OsStr;
+
+use anyhow::{Context as _, bail};
+
+use crate::shell;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Name of a file in dev/fuzz/fuzz_targets, without its extension
+    target: String,
+    /// Duration of the run
+    #[arg(long, default_value_t = 60)]
+    seconds: u32,
+}
+
+pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
+    let targets = targets()?;
+    if !targets.contains(&options.target) {
+        bail!(
+            "unknown fuzz target {}; available: {targets:?}",
+            options.target
+        );
+    }
+    if !shell::succeeds(shell::cargo().args(["fuzz", "--version"])) {
+        bail!("cargo-fuzz is missing; run: cargo install cargo-fuzz");
+    }
+    let mut command = shell::cargo();
+    command
+        .args([
+            "fuzz",
+            "run",
+            "--fuzz-dir",
+            "dev/fuzz",
+            &options.target,
+            "--",
+        ])
+        .arg(format!("-max_total_time={}", options.seconds))
+        // The shared release profile is tuned for a short build.
+        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "3")
+        // Sanitizer flags are unstable, but the installed toolchain is a stable one.
+        .env("RUSTC_BOOTSTRAP", "1");
+    shell::run(&mut command)
+}
+
+fn targets() -> anyhow::Result<Vec<String>> {
+    let mut targets = Vec::new();
+    let folder = shell::root().join("dev/fuzz/fuzz_targets");
+    for entry in std::fs::read_dir(&folder).with_context(|| folder.display().to_string())? {
+        let path = entry?.path();
+        if path.extension() == Some(OsStr::new("rs")) {
+            targets.extend(
+                path.file_stem()
+                    .map(|stem| stem.to_string_lossy().into_owned()),
+            );
+        }
+    }
+    targets.sort();
+    Ok(targets)
+}

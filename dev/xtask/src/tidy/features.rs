@@ -1,0 +1,57 @@
+//! The tests use the features of the default build, and share one build of third-party crates.
+
+use std::collections::BTreeSet;
+
+use crate::metadata::Metadata;
+use crate::shell;
+use crate::violation::Violation;
+
+pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
+    let is_ours =
+        |package: &&String| package.starts_with("stanchion") || package.starts_with("xtask");
+    let tested = packages(&["--workspace"])?;
+    let released = packages(&["--package", "stanchion", "--edges", "no-dev"])?;
+    let is_released = |package: &&String| {
+        released
+            .iter()
+            .any(|other| other.split(' ').next() == package.split(' ').next())
+    };
+    let optional = tested
+        .difference(&released)
+        .filter(is_ours)
+        .filter(is_released);
+    let mut violations: Vec<_> = optional
+        .map(|package| {
+            Violation::new(
+                package,
+                "a dev-dependency enables a feature that the default build lacks",
+            )
+        })
+        .collect();
+    for member in metadata.members() {
+        let alone = packages(&["--package", &member.name])?;
+        if let Some(package) = alone.difference(&tested).find(|package| !is_ours(package)) {
+            let what = format!("its tests rebuild {package}; see dev/workspace-hack/README.md");
+            violations.push(Violation::new(&member.name, what));
+        }
+    }
+    Ok(violations)
+}
+
+/// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests.
+fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
+    let mut tree = shell::cargo();
+    tree.args([
+        "tree", "--locked", "--prefix", "none", "--format", "{p} {f}",
+    ]);
+    let text = shell::output(tree.args(selection))?;
+    let text = text
+        .replace(" (*)", "")
+        .replace("conformance,", "")
+        .replace("conformance", "");
+    Ok(text
+        .lines()
+        .filter(|line| !line.is_empty())
+        .map(str::to_owned)
+        .collect())
+}
