@@ -5,7 +5,7 @@ WORKDIR /build
 # Build tools of libjpeg-turbo.
 RUN apt-get update && apt-get install --yes --no-install-recommends cmake nasm && rm -rf /var/lib/apt/lists/*
 COPY . .
-# The cache mounts are not part of the image, so the binary is copied to another folder.
+# The cache mounts are not part of the image, so the binary is copied to another directory.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/build/target \
     cargo build --profile dist --locked --package stanchion --features full \

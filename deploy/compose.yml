@@ -35,7 +35,7 @@ services:
       STANCHION_TELEMETRY__LOG: json
       STANCHION_SERVER__METRICS_LISTEN: 0.0.0.0:9464
       # `/tmp` is in memory, so temporary files of uploads and renditions go to the volume.
-      STANCHION_MEDIA__FOLDER: /var/lib/stanchion/work
+      STANCHION_MEDIA__DIRECTORY: /var/lib/stanchion/work
     ports:
       - "127.0.0.1:8080:8080"
       - "127.0.0.1:9464:9464"
@@ -44,7 +44,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     tmpfs: [/tmp]
-    # More than `jobs.memory_mb`, because the server also renders pictures.
+    # More than `jobs.memory_mb`, because the server also renders images.
     mem_limit: 2g
     # Threads count as processes.
     pids_limit: 1024

@@ -10,7 +10,7 @@ metadata:
   labels: {app.kubernetes.io/name: stanchion}
 data:
   AWS_REGION: eu-central-1
-  STANCHION_MEDIA__STORE: s3://shop-pictures/media
+  STANCHION_MEDIA__STORE: s3://shop-images/media
   STANCHION_TELEMETRY__LOG: json
 ---
 apiVersion: apps/v1

@@ -85,7 +85,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="mail", seen_by="rescuer"}', values: '0+1x30'}
-      - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="pictures", seen_by="holder"}', values: '0+1x30'}
+      - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="renditions", seen_by="holder"}', values: '0+1x30'}
     alert_rule_test:
       - eval_time: 20m
         alertname: JobsLeasesLost
@@ -100,7 +100,7 @@ tests:
     input_series:
       - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="mail", seen_by="rescuer"}', values: '_x5 100x30'}
       - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="letters", seen_by="rescuer"}', values: '_x5 5x30'}
-      - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="pictures", seen_by="holder"}', values: '_x5 100x30'}
+      - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="renditions", seen_by="holder"}', values: '_x5 100x30'}
     alert_rule_test:
       - {eval_time: 5m, alertname: JobsLeasesLost}
       - eval_time: 7m
@@ -161,7 +161,7 @@ tests:
     interval: 4m
     input_series:
       - {series: 'stanchion_jobs_retrying{instance="a", queue="mail", priority="4"}', values: '2x360'}
-      - {series: 'stanchion_jobs_retrying{instance="a", queue="pictures", priority="4"}', values: '0x360'}
+      - {series: 'stanchion_jobs_retrying{instance="a", queue="renditions", priority="4"}', values: '0x360'}
     alert_rule_test:
       - {eval_time: 29m, alertname: JobsRetrying}
       - eval_time: 30m
@@ -176,7 +176,7 @@ tests:
     interval: 4m
     input_series:
       - {series: 'stanchion_jobs_dead_letters{instance="a", queue="mail", priority="4"}', values: '2x360'}
-      - {series: 'stanchion_jobs_dead_letters{instance="a", queue="pictures", priority="4"}', values: '0x360'}
+      - {series: 'stanchion_jobs_dead_letters{instance="a", queue="renditions", priority="4"}', values: '0x360'}
     alert_rule_test:
       - {eval_time: 23h, alertname: JobsDeadLettersRemain}
       - eval_time: 1d

@@ -79,11 +79,11 @@ groups:
           runbook_url: https://stanchion.example/handbook/operations.html#cached-products-are-outdated
 
       - alert: DiskAlmostFull
-        expr: min by (instance, folder) (stanchion_disk_available_bytes / stanchion_disk_size_bytes) < 0.1
+        expr: min by (instance, directory) (stanchion_disk_available_bytes / stanchion_disk_size_bytes) < 0.1
         for: 5m
         labels: {severity: page, owner: backend}
         annotations:
-          summary: The disk of {{ $labels.instance }} with the folder `{{ $labels.folder }}` has {{ $value | humanizePercentage }} left
+          summary: The disk of {{ $labels.instance }} with the directory `{{ $labels.directory }}` has {{ $value | humanizePercentage }} left
           runbook_url: https://stanchion.example/handbook/operations.html#the-disk-is-full
 
       - alert: StorageFull

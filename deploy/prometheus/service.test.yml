@@ -24,8 +24,8 @@ tests:
       - {series: 'stanchion_db_pool_wait_seconds_bucket{instance="a", lane="postgres", le="0.1"}', values: '0+6000x90'}
       - {series: 'stanchion_db_pool_wait_seconds_bucket{instance="a", lane="postgres", le="+Inf"}', values: '0+6000x90'}
       - {series: 'stanchion_feed_lag_seconds{instance="a", consumer="keys"}', values: '0.3x90'}
-      - {series: 'stanchion_disk_available_bytes{instance="a", folder="database"}', values: '2e9x90'}
-      - {series: 'stanchion_disk_size_bytes{instance="a", folder="database"}', values: '1e10x90'}
+      - {series: 'stanchion_disk_available_bytes{instance="a", directory="database"}', values: '2e9x90'}
+      - {series: 'stanchion_disk_size_bytes{instance="a", directory="database"}', values: '1e10x90'}
       - {series: 'stanchion_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: '2592000x90'}
       - {series: 'stanchion_panics_total{instance="a"}', values: '2x90'}
       # A failover of PostgreSQL.
@@ -186,17 +186,17 @@ tests:
   - name: a disk raises an alert before it is full, and again for the first write that fails
     interval: 1m
     input_series:
-      - {series: 'stanchion_disk_available_bytes{instance="a", folder="database"}', values: '5e8x30'}
-      - {series: 'stanchion_disk_size_bytes{instance="a", folder="database"}', values: '1e10x30'}
+      - {series: 'stanchion_disk_available_bytes{instance="a", directory="database"}', values: '5e8x30'}
+      - {series: 'stanchion_disk_size_bytes{instance="a", directory="database"}', values: '1e10x30'}
       - {series: 'stanchion_http_requests_total{instance="a", route="/v1/products", status="507"}', values: '_x20 1x10'}
     alert_rule_test:
       - {eval_time: 4m, alertname: DiskAlmostFull}
       - eval_time: 6m
         alertname: DiskAlmostFull
         exp_alerts:
-          - exp_labels: {severity: page, owner: backend, instance: a, folder: database}
+          - exp_labels: {severity: page, owner: backend, instance: a, directory: database}
             exp_annotations:
-              summary: The disk of a with the folder `database` has 5% left
+              summary: The disk of a with the directory `database` has 5% left
               runbook_url: https://stanchion.example/handbook/operations.html#the-disk-is-full
       - {eval_time: 19m, alertname: StorageFull}
       - eval_time: 22m

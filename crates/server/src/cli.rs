@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use stanchion_kernel::settings::redact;
-use stanchion_shop::pictures::sandbox;
+use stanchion_shop::images::sandbox;
 
 use crate::commands::signals::until_signal;
 use crate::commands::{self, Session};
@@ -19,7 +19,7 @@ use crate::telemetry::Telemetry;
 /// Timeout for blocked threads at the end of the process.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A product-catalogue backend that stays up.
+/// A product-catalog backend that stays up.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -50,7 +50,7 @@ enum Command {
     Media(commands::media::Arguments),
     Migrate(commands::migrate::Arguments),
     Mitigate(commands::mitigate::Arguments),
-    /// Render a picture for a worker process, which sends the request on standard input
+    /// Render an image for a worker process, which sends the request on standard input
     #[command(hide = true)]
     Render,
     Restore(commands::restore::Arguments),

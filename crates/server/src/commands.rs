@@ -65,7 +65,7 @@ impl Session {
         }
     }
 
-    /// Opens the catalogue with the configured language.
+    /// Opens the catalog with the configured language.
     pub(crate) fn catalog(&self, store: &Store) -> Catalog {
         Catalog::with_language(store, self.ids.clone(), self.config.catalog.language)
     }

@@ -76,7 +76,7 @@ pub struct Config {
     pub stock: StockSection,
     /// Jobs and workers.
     pub jobs: JobsSection,
-    /// Pictures.
+    /// Images.
     pub media: MediaSection,
     /// Brokers whose messages become jobs, by name.
     pub sources: BTreeMap<String, SourceSection>,

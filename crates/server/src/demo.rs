@@ -33,7 +33,7 @@ fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Pro
     let properties = Properties {
         quality: dice.word(&words.traits),
         material: dice.word(&words.materials),
-        colour: dice.word(&words.colours),
+        color: dice.word(&words.colors),
         size: dice.word(&words.sizes),
     };
     Product {
@@ -54,7 +54,7 @@ fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Pro
 struct Properties {
     quality: &'static str,
     material: &'static str,
-    colour: &'static str,
+    color: &'static str,
     size: &'static str,
 }
 
@@ -62,16 +62,16 @@ fn name(dice: &Dice, noun: &Noun<'_>, properties: &Properties) -> String {
     let maker = dice.word(&VOCABULARY.makers);
     let Properties {
         quality,
-        colour,
+        color,
         size,
         ..
     } = properties;
     let thing = noun.name;
     match dice.below(4) {
-        0 => format!("{maker} {thing}, {colour}, {size}"),
+        0 => format!("{maker} {thing}, {color}, {size}"),
         1 => format!("{maker} {quality} {thing}"),
         2 => format!("{maker} {quality} {thing}, {size}"),
-        _ => format!("{maker} {quality} {thing}, {colour}"),
+        _ => format!("{maker} {quality} {thing}, {color}"),
     }
 }
 
@@ -84,7 +84,7 @@ fn description(
     let Properties {
         quality,
         material,
-        colour,
+        color,
         ..
     } = properties;
     let article = if quality.starts_with(['a', 'e', 'i', 'o', 'u']) {
@@ -94,7 +94,7 @@ fn description(
     };
     let article = if is_plural(noun.name) { "Our" } else { article };
     let (thing, purpose) = (noun.name, dice.word(&words.uses));
-    let mut text = format!("{article} {quality} {thing} of {material}, in {colour}, {purpose}.");
+    let mut text = format!("{article} {quality} {thing} of {material}, in {color}, {purpose}.");
     if dice.chance(70) {
         text.push(' ');
         text.push_str(dice.word(&words.features));
@@ -129,7 +129,7 @@ fn attributes(
     let (light, heavy) = noun.grams;
     let step = if heavy > 1000 { 50 } else { 1 };
     let mut list = vec![
-        ("colour", Attribute::Text(properties.colour)),
+        ("color", Attribute::Text(properties.color)),
         ("material", Attribute::Text(properties.material)),
         ("size", Attribute::Text(properties.size)),
         (

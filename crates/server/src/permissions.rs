@@ -9,7 +9,7 @@ use rustix::process::umask;
 const READ_BY_OTHERS: u32 = 0o004;
 const ENTER_BY_OTHERS: u32 = 0o001;
 
-/// Makes new files and folders of this process accessible to its user only. A default ACL of a folder has priority.
+/// Makes new files and directories of this process accessible to its user only. A default ACL of a directory has priority.
 pub(crate) fn restrict_new_files() {
     umask(Mode::RWXG | Mode::RWXO);
 }
@@ -21,7 +21,8 @@ pub(crate) fn is_public(path: &Path) -> bool {
         found.is_ok_and(|found| found.permissions().mode() & wanted != 0)
     };
     path.canonicalize().is_ok_and(|path| {
-        let mut folders = path.ancestors().skip(1);
-        allows(&path, READ_BY_OTHERS) && folders.all(|folder| allows(folder, ENTER_BY_OTHERS))
+        let mut directories = path.ancestors().skip(1);
+        allows(&path, READ_BY_OTHERS)
+            && directories.all(|directory| allows(directory, ENTER_BY_OTHERS))
     })
 }

@@ -8,7 +8,7 @@ use stanchion_testkit::{Program, Running, TempDir, free_port};
 const DEADLINE: Duration = Duration::from_mins(4);
 
 struct Demo {
-    folder: TempDir,
+    directory: TempDir,
     listen: String,
     key: String,
 }
@@ -16,7 +16,7 @@ struct Demo {
 impl Demo {
     async fn start(variables: &[(&str, &str)]) -> (Self, Running) {
         let mut demo = Self {
-            folder: TempDir::new().expect("a folder"),
+            directory: TempDir::new().expect("a directory"),
             listen: format!("127.0.0.1:{}", free_port()),
             key: String::new(),
         };
@@ -42,14 +42,14 @@ impl Demo {
                 &line.replacen("stanchion", "exec \"$0\"", 1),
                 env!("CARGO_BIN_EXE_stanchion"),
             ])
-            .cwd(self.folder.path())
+            .cwd(self.directory.path())
             .envs([
                 ("STANCHION_SERVER__LISTEN", &self.listen),
                 ("STANCHION_KEY", &self.key),
             ])
-            // The server rejects the demo pictures, because their rendering would disturb the baseline.
+            // The server rejects the demo images, because their rendering would disturb the baseline.
             .env("STANCHION_MEDIA__MAX_PIXELS", "1")
-            // The program is not optimised, and shares the machine.
+            // The program is not optimized, and shares the machine.
             .envs([
                 ("STANCHION_INCIDENT__MIN_SHIFT_MS", "100"),
                 ("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0"),
@@ -86,7 +86,7 @@ impl Demo {
             .await;
         assert_eq!(self.run(&wait).await["status"], "recovered");
         let report =
-            std::fs::read_to_string(self.folder.path().join("report.html")).expect("a report");
+            std::fs::read_to_string(self.directory.path().join("report.html")).expect("a report");
         for part in [
             "<polyline",
             "class=\"waterfall\"",

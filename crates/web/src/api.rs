@@ -94,7 +94,7 @@ impl Api {
         self.add(access, RouteKind::Upload, routes)
     }
 
-    /// Adds a route that sends a file. It is not compressed, because pictures already are.
+    /// Adds a route that sends a file. It is not compressed, because images already are.
     pub(crate) fn download(self, access: Access, routes: UtoipaMethodRouter<App>) -> Self {
         self.add(access, RouteKind::Download, routes)
     }

@@ -70,7 +70,7 @@ impl Authenticator {
         &self.keys
     }
 
-    /// Whether the catalogue can be read without credentials.
+    /// Whether the catalog can be read without credentials.
     #[must_use]
     pub fn anonymous_read(&self) -> bool {
         self.anonymous_read

@@ -43,11 +43,11 @@ section! {
         max_in_flight: usize = 1_024, Integer(1..=100_000);
         /// Maximum number of concurrent imports and exports. They count towards `max_in_flight` too.
         max_streams: usize = 16, Integer(1..=10_000);
-        /// Maximum number of concurrent picture uploads. They count towards `max_in_flight` too.
+        /// Maximum number of concurrent image uploads. They count towards `max_in_flight` too.
         max_uploads: usize = 16, Integer(1..=10_000);
         /// Maximum number of concurrent imports, exports and uploads of one API key or token.
         max_streams_per_key: usize = 8, Integer(1..=10_000);
-        /// Maximum number of concurrent picture downloads. Further downloads get 503 with `Retry-After`.
+        /// Maximum number of concurrent image downloads. Further downloads get 503 with `Retry-After`.
         max_downloads: usize = 256, Integer(1..=10_000);
         /// Maximum size of a request body. Imports are limited by line instead.
         max_body_bytes: usize = 1 << 20, Integer(1_024..=1 << 30);

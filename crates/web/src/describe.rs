@@ -19,14 +19,14 @@ pub(crate) use generators::adapt_to_generators;
 pub(crate) use headers::{IdempotencyKey, IfMatch};
 pub(crate) use problems::{
     CancelProblems, ChangeFeedProblems, ChangeProblems, CheckProblems, ClaimProblems,
-    ContentProblems, CreateProblems, DeleteProblems, EnqueueProblems, HeldProblems, ImportProblems,
-    JobProblems, LimitProblems, MediaProblems, MitigationProblems, PageProblems,
-    PictureNameProblems, PictureProblems, ReserveProblems, RetryProblems, SettleProblems,
+    ContentProblems, CreateProblems, DeleteProblems, EnqueueProblems, HeldProblems,
+    ImageNameProblems, ImageProblems, ImportProblems, JobProblems, LimitProblems, MediaProblems,
+    MitigationProblems, PageProblems, ReserveProblems, RetryProblems, SettleProblems,
     StockProblems, SubscriptionProblems, ViewProblems,
 };
 
 const SCHEME: &str = "bearer";
-const DESCRIPTION: &str = "A product catalogue. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
+const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
      an explanation. All responses have the header `X-Request-Id`.";
 
 #[derive(utoipa::OpenApi)]

@@ -178,7 +178,7 @@ pub(crate) struct Route {
     access: Access,
     kind: RouteKind,
     class: Class,
-    /// Whether the route changes the catalogue or the stock.
+    /// Whether the route changes the catalog or the stock.
     changes_shop: bool,
     /// `None` if mitigations cannot limit the route.
     traffic: Option<Arc<stanchion_guard::Route>>,
@@ -512,7 +512,7 @@ impl Envelope {
             return Err(Problem::new(ProblemKind::Overloaded).detail(why));
         }
         let (shedder, class) = (&shared.guard.shedder, self.route.class);
-        // Cached products and pictures stay available while the reads of the database are overloaded.
+        // Cached products and images stay available while the reads of the database are overloaded.
         if class > Class::Reads {
             shedder.check(class, client)?;
         }
@@ -555,9 +555,9 @@ mod tests {
 
     /// Calls a handler through the middleware, and returns the status and the body.
     async fn call<T: 'static>(handler: impl Handler<T, ()>) -> (StatusCode, String) {
-        let folder = stanchion_testkit::TempDir::new().unwrap();
+        let directory = stanchion_testkit::TempDir::new().unwrap();
         let (clock, entropy) = (Clock::system(), Entropy::system());
-        let url = format!("sqlite:{}", folder.path().join("test.db").display());
+        let url = format!("sqlite:{}", directory.path().join("test.db").display());
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
         store

@@ -76,7 +76,7 @@ mod tests {
                 "/boxes/0/weight",
             ),
             (r#"{"name":"a","labels":{"a/b~":1}}"#, "/labels/a~1b~0"),
-            (r#"{"name":"a","colour":"red"}"#, "/colour"),
+            (r#"{"name":"a","color":"red"}"#, "/color"),
             (r#"{"boxes":[]}"#, "/name"),
             ("[]", ""),
         ] {

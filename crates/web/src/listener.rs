@@ -114,7 +114,7 @@ impl Listener {
     /// Serves `router` until `stop`, then waits for requests in flight until the drain timeout.
     #[inline(never)]
     pub fn serve(self, router: Router, stop: CancellationToken) -> BoxFuture<'static, Drained> {
-        // Boxed, so that the code of connections is compiled once, with the optimisation level of this crate.
+        // Boxed, so that the code of connections is compiled once, with the optimization level of this crate.
         Box::pin(self.run(router, stop))
     }
 

@@ -16,7 +16,7 @@ use crate::endpoints::{
     stock, switches,
 };
 
-/// Access to the public part of the catalogue.
+/// Access to the public part of the catalog.
 const READ: Access = AnonymousRead(CatalogRead);
 
 pub(crate) fn public(api: Api) -> Api {

@@ -16,7 +16,7 @@ use stanchion_jobs::remote::RemoteWorkers;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::registry::Registry;
 use stanchion_limiter::tower::{POLICY, STATE};
-use stanchion_shop::{CatalogCache, Incidents, Pictures, Sales};
+use stanchion_shop::{CatalogCache, Images, Incidents, Sales};
 use stanchion_stock::Stock;
 use stanchion_store::Store;
 use tokio::sync::watch;
@@ -38,9 +38,9 @@ use crate::router;
 pub struct Services {
     /// Database.
     pub store: Store,
-    /// Product catalogue.
+    /// Product catalog.
     pub catalog: Catalog,
-    /// Cached reads of the catalogue.
+    /// Cached reads of the catalog.
     pub cache: CatalogCache,
     /// Stock and reservations.
     pub stock: Stock,
@@ -48,10 +48,10 @@ pub struct Services {
     pub jobs: Jobs,
     /// Claims of workers over HTTP.
     pub remote_workers: RemoteWorkers,
-    /// Stock operations that depend on the catalogue.
+    /// Stock operations that depend on the catalog.
     pub sales: Sales,
-    /// Pictures of products.
-    pub pictures: Pictures,
+    /// Images of products.
+    pub images: Images,
     /// Authentication of callers.
     pub auth: Authenticator,
     /// Rate limits for `POST /v1/limits/check`.

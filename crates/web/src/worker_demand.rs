@@ -189,12 +189,12 @@ mod tests {
 
     #[test]
     fn a_backlog_requires_the_workers_that_process_it_in_the_drain_time() {
-        let queues = [("mail", backlog(100)), ("pictures", backlog(0))];
+        let queues = [("mail", backlog(100)), ("renditions", backlog(0))];
         let mut averages = Averages::new(loads(SECOND, &queues));
         // 100 jobs of about 2 s each, within 10 s.
         let mail = averages.concurrent_jobs(target(Some("mail")));
         assert!((18.0..=20.0).contains(&mail), "{mail}");
-        assert_eq!(averages.concurrent_jobs(target(Some("pictures"))), 0.0);
+        assert_eq!(averages.concurrent_jobs(target(Some("renditions"))), 0.0);
         let all = averages.concurrent_jobs(target(None));
         assert!((18.0..=20.0).contains(&all), "{all}");
     }

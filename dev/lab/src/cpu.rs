@@ -1,11 +1,11 @@
-//! Processor time of processes.
+//! CPU time of processes.
 
 use std::path::Path;
 
-/// Unit of processor time in `/proc`, which is the same on all Linux machines.
+/// Unit of CPU time in `/proc`, which is the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// Processor time of a process, in seconds.
+/// CPU time of a process, in seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Used {
     /// Time of the process itself.
@@ -19,7 +19,7 @@ struct Process {
     used: Used,
 }
 
-/// Returns the processor time of a process; zero if it has ended.
+/// Returns the CPU time of a process; zero if it has ended.
 pub(crate) fn of(pid: u32) -> Used {
     read(&pid.to_string()).map_or_else(Used::default, |process| process.used)
 }

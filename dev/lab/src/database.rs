@@ -30,8 +30,8 @@ impl Database {
         }
     }
 
-    /// Creates an empty database, in the PostgreSQL server or in a new folder within `folder`.
-    pub(crate) async fn empty(self, postgres: &Postgres, folder: &Path) -> anyhow::Result<Empty> {
+    /// Creates an empty database, in the PostgreSQL server or in a new directory within `directory`.
+    pub(crate) async fn empty(self, postgres: &Postgres, directory: &Path) -> anyhow::Result<Empty> {
         Ok(match self {
             Self::Postgresql => {
                 let database = postgres.empty_database().await;
@@ -41,9 +41,9 @@ impl Database {
                 }
             }
             Self::Sqlite => {
-                let folder = tempfile::tempdir_in(folder)?.keep();
+                let directory = tempfile::tempdir_in(directory)?.keep();
                 Empty {
-                    url: format!("sqlite:{}", folder.join("study.db").display()),
+                    url: format!("sqlite:{}", directory.join("study.db").display()),
                     database: None,
                 }
             }

@@ -19,7 +19,7 @@ pub(crate) struct Panel {
 /// A line with its name in the legend. A line without points is omitted.
 pub(crate) struct Line {
     pub name: &'static str,
-    pub colour: RGBColor,
+    pub color: RGBColor,
     /// Points; values outside of the vertical range are drawn at its end.
     pub points: Vec<(f64, f64)>,
 }
@@ -63,7 +63,7 @@ fn draw_panel<'a>(
         .draw()?;
     for line in panel.lines.iter().filter(|line| !line.points.is_empty()) {
         let points = line.points.iter().map(|(x, y)| (*x, y.clamp(low, high)));
-        let style = line.colour.stroke_width(2);
+        let style = line.color.stroke_width(2);
         chart
             .draw_series(LineSeries::new(points, style).point_size(3))?
             .label(line.name)

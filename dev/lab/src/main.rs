@@ -30,7 +30,7 @@ struct Lab {
 
 #[derive(Subcommand)]
 enum Study {
-    /// Measure reads, lists, searches, writes, import and export of the catalogue on both databases.
+    /// Measure reads, lists, searches, writes, import and export of the catalog on both databases.
     Catalog(studies::catalog::Options),
     /// Compare the locking strategies of the stock with a single SQL statement.
     Stock(studies::stock::Options),

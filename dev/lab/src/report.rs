@@ -95,9 +95,9 @@ impl Report {
         text + &self.sections
     }
 
-    /// Writes `NAME.md` and `NAME.json` to `folder`, with the command line of this run.
-    pub(crate) fn write(&self, folder: &Path, name: &str) -> anyhow::Result<()> {
-        std::fs::create_dir_all(folder)?;
+    /// Writes `NAME.md` and `NAME.json` to `directory`, with the command line of this run.
+    pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
+        std::fs::create_dir_all(directory)?;
         let words = ["cargo".to_owned(), "lab".to_owned()].into_iter();
         let command = words
             .chain(std::env::args().skip(1))
@@ -105,8 +105,8 @@ impl Report {
             .join(" ");
         let markdown = format!("{}\nCreated by `{command}`.\n", self.markdown());
         let json = serde_json::to_string_pretty(self)? + "\n";
-        AtomicFile::write(&folder.join(name).with_extension("md"), markdown)
-            .and_then(|()| AtomicFile::write(&folder.join(name).with_extension("json"), json))
-            .with_context(|| format!("cannot write to {}", folder.display()))
+        AtomicFile::write(&directory.join(name).with_extension("md"), markdown)
+            .and_then(|()| AtomicFile::write(&directory.join(name).with_extension("json"), json))
+            .with_context(|| format!("cannot write to {}", directory.display()))
     }
 }

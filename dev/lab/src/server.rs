@@ -10,16 +10,16 @@ use tempfile::TempDir;
 /// The released program.
 pub(crate) struct Binary {
     path: PathBuf,
-    /// Temporary folder with a picture store for each database.
-    pictures: Arc<TempDir>,
+    /// Temporary directory with an image store for each database.
+    images: Arc<TempDir>,
 }
 
 /// A running server. It ends when this value is dropped.
 pub(crate) struct Server {
     running: Running,
     pub base: String,
-    /// Keeps the folder until the server has ended.
-    _pictures: Arc<TempDir>,
+    /// Keeps the directory until the server has ended.
+    _images: Arc<TempDir>,
 }
 
 const START: Duration = Duration::from_secs(30);
@@ -64,23 +64,23 @@ impl Binary {
         });
         Ok(Self {
             path: path.context("the output of cargo contains no executable")?,
-            pictures: Arc::new(TempDir::new()?),
+            images: Arc::new(TempDir::new()?),
         })
     }
 
-    /// Creates a command that uses `database` and a temporary folder for its pictures. All other settings that affect the speed have their
+    /// Creates a command that uses `database` and a temporary directory for its images. All other settings that affect the speed have their
     /// defaults.
     pub(crate) fn command(&self, database: &str, arguments: &[&str]) -> Program {
-        // A picture store belongs to one database.
-        let folder = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        let pictures = self.pictures.path().join(folder);
+        // An image store belongs to one database.
+        let directory = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        let images = self.images.path().join(directory);
         Program::new(&self.path)
             .args(arguments)
             .env("STANCHION_DATABASE__URL", database)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
             .env(
                 "STANCHION_MEDIA__STORE",
-                format!("file:{}", pictures.display()),
+                format!("file:{}", images.display()),
             )
     }
 
@@ -105,7 +105,7 @@ impl Binary {
         Ok(Server {
             running,
             base,
-            _pictures: Arc::clone(&self.pictures),
+            _images: Arc::clone(&self.images),
         })
     }
 
@@ -243,10 +243,10 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_database_has_its_own_temporary_folder_for_pictures() {
+    async fn each_database_has_its_own_temporary_directory_for_images() {
         let binary = Binary {
             path: "printenv".into(),
-            pictures: Arc::new(TempDir::new().unwrap()),
+            images: Arc::new(TempDir::new().unwrap()),
         };
         let mut stores = Vec::new();
         for database in ["sqlite:a.db", "sqlite:b.db", "sqlite:a.db"] {
@@ -256,8 +256,8 @@ mod tests {
             running.wait(MINUTE).await;
             stores.push(running.stdout());
         }
-        let folder = format!("file:{}/", binary.pictures.path().display());
-        assert!(stores.iter().all(|store| store.starts_with(&folder)));
+        let directory = format!("file:{}/", binary.images.path().display());
+        assert!(stores.iter().all(|store| store.starts_with(&directory)));
         assert_ne!(stores[0], stores[1]);
         assert_eq!(stores[0], stores[2]);
     }

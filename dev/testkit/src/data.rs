@@ -1,4 +1,4 @@
-//! Realistic product data: a real data set from the folder `STANCHION_DATA`, or generated products.
+//! Realistic product data: a real data set from the directory `STANCHION_DATA`, or generated products.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ pub const RETAIL_PRODUCTS: usize = 2_465;
 /// Source of the products.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Source {
-    /// The data set in the folder `STANCHION_DATA`.
+    /// The data set in the directory `STANCHION_DATA`.
     Real,
     /// Generated products. They are the same in each run.
     Generated,
@@ -26,11 +26,11 @@ pub enum Source {
 /// If `STANCHION_DATA` is set and the file cannot be read.
 #[must_use]
 pub fn retail_products() -> (Source, Vec<u8>) {
-    let Some(folder) = std::env::var_os("STANCHION_DATA") else {
+    let Some(directory) = std::env::var_os("STANCHION_DATA") else {
         eprintln!("retail products: generated, because STANCHION_DATA is not set");
         return (Source::Generated, generated_products());
     };
-    let path = Path::new(&folder).join("products/retail-demo.ndjson");
+    let path = Path::new(&directory).join("products/retail-demo.ndjson");
     match std::fs::read(&path) {
         Ok(lines) => {
             eprintln!("retail products: {}", path.display());
@@ -156,7 +156,7 @@ const OPENINGS: &[&str] = &[
 ];
 const SENTENCES: &[&str] = &[
     "It is made to be used daily and repaired when worn.",
-    "The colours stay as they are, in sun and in rain.",
+    "The colors stay as they are, in sun and in rain.",
     "Two people can put it together in ten minutes — no tools needed.",
     "It fits in a drawer, on a shelf or under a bed.",
     "Every piece is checked by hand before it is packed.",

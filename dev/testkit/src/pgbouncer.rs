@@ -16,7 +16,7 @@ pub struct PgBouncer {
     running: Running,
     port: u16,
     server_port: u16,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl PgBouncer {
@@ -25,8 +25,8 @@ impl PgBouncer {
     /// # Panics
     /// If `PgBouncer` is not installed (the message contains the install command) or does not start.
     pub async fn start(server: &Postgres, connections: u32) -> Self {
-        let folder = TempDir::new().expect("a temporary folder can be made");
-        let file = folder.path().join("pgbouncer.ini");
+        let directory = TempDir::new().expect("a temporary directory can be made");
+        let file = directory.path().join("pgbouncer.ini");
         let (port, server_port) = (free_port(), server.port());
         let settings = format!(
             "[databases]\n* = host=127.0.0.1 port={server_port} user=postgres\n[pgbouncer]\n\
@@ -45,7 +45,7 @@ impl PgBouncer {
             running,
             port,
             server_port,
-            _folder: folder,
+            _directory: directory,
         };
         eventually("PgBouncer accepts connections", START, || async {
             let (ended, log) = (pooler.running.has_ended(), pooler.running.stderr());

@@ -61,9 +61,9 @@ impl PostgresOptions {
     }
 }
 
-/// A private PostgreSQL server on a free loopback port, with its own folder.
+/// A private PostgreSQL server on a free loopback port, with its own directory.
 ///
-/// It ends when this value is dropped. If the test process is killed, a supervisor stops this server and deletes its folder.
+/// It ends when this value is dropped. If the test process is killed, a supervisor stops this server and deletes its directory.
 #[derive(Debug)]
 pub struct Postgres {
     server: Arc<Server>,
@@ -80,8 +80,8 @@ impl Postgres {
     pub async fn shared() -> &'static Self {
         static SHARED: OnceCell<Postgres> = OnceCell::const_new();
         let open = async || match std::env::var_os("STANCHION_TEST_POSTGRES") {
-            Some(folder) => Self {
-                server: Arc::new(Server::attach(folder.into())),
+            Some(directory) => Self {
+                server: Arc::new(Server::attach(directory.into())),
             },
             None => Self::start(PostgresOptions::default()).await,
         };
@@ -142,10 +142,10 @@ impl Postgres {
         self.server.pid()
     }
 
-    /// Folder with the data, logs and certificates. It is deleted with the server.
+    /// Directory with the data, logs and certificates. It is deleted with the server.
     #[must_use]
-    pub fn folder(&self) -> &Path {
-        self.server.folder()
+    pub fn directory(&self) -> &Path {
+        self.server.directory()
     }
 
     /// File with the certificate of the authority, with [`PostgresOptions::tls`]. URLs contain its path.
@@ -178,7 +178,7 @@ impl Postgres {
         self.command("stop").await;
     }
 
-    /// Starts the server again with the same folder and port, and waits until it has recovered.
+    /// Starts the server again with the same directory and port, and waits until it has recovered.
     ///
     /// # Panics
     /// If it does not start.

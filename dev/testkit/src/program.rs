@@ -27,20 +27,20 @@ read -r _
 #[derive(Debug)]
 pub struct Program {
     command: Command,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Program {
     /// Creates a program for the executable at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its input is empty.
     ///
     /// # Panics
-    /// If the temporary folder cannot be created.
+    /// If the temporary directory cannot be created.
     #[must_use]
     pub fn new(path: impl AsRef<OsStr>) -> Self {
         let mut command = Command::new(path);
         command.stdin(Stdio::null());
-        let folder = TempDir::new().expect("a temporary folder can be made");
-        Self { command, folder }
+        let directory = TempDir::new().expect("a temporary directory can be made");
+        Self { command, directory }
     }
 
     /// Creates a program with the same executable, environment and working directory, but without arguments.
@@ -48,10 +48,10 @@ impl Program {
     pub fn without_args(&self) -> Self {
         let variables = self.command.get_envs();
         let variables = variables.filter_map(|(name, value)| Some((name, value?)));
-        let folder = self.command.get_current_dir().unwrap_or(Path::new("."));
+        let directory = self.command.get_current_dir().unwrap_or(Path::new("."));
         Self::new(self.command.get_program())
             .envs(variables)
-            .cwd(folder)
+            .cwd(directory)
     }
 
     /// Adds one argument.
@@ -85,10 +85,10 @@ impl Program {
         self
     }
 
-    /// Sets the working folder.
+    /// Sets the working directory.
     #[must_use]
-    pub fn cwd(mut self, folder: impl AsRef<Path>) -> Self {
-        self.command.current_dir(folder);
+    pub fn cwd(mut self, directory: impl AsRef<Path>) -> Self {
+        self.command.current_dir(directory);
         self
     }
 
@@ -98,7 +98,7 @@ impl Program {
     /// If the disk is full.
     #[must_use]
     pub fn input(mut self, bytes: &[u8]) -> Self {
-        let path = self.folder.path().join("stdin");
+        let path = self.directory.path().join("stdin");
         fs::write(&path, bytes).expect("the input can be written");
         let file = File::open(&path).expect("the input was just written");
         self.command.stdin(file);
@@ -111,8 +111,9 @@ impl Program {
     /// If it cannot be started.
     #[must_use]
     pub fn start(mut self) -> Running {
-        let capture =
-            |name| File::create(self.folder.path().join(name)).expect("the output can be captured");
+        let capture = |name| {
+            File::create(self.directory.path().join(name)).expect("the output can be captured")
+        };
         self.command
             .stdout(capture("stdout"))
             .stderr(capture("stderr"));
@@ -125,7 +126,7 @@ impl Program {
             pid: child.id(),
             child: Mutex::new(child),
             watchdog,
-            folder: self.folder,
+            directory: self.directory,
         }
     }
 }
@@ -147,7 +148,7 @@ pub struct Running {
     pid: u32,
     child: Mutex<Child>,
     watchdog: Child,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Running {
@@ -297,7 +298,7 @@ impl Running {
     }
 
     fn captured(&self, name: &str) -> String {
-        let bytes = fs::read(self.folder.path().join(name)).unwrap_or_default();
+        let bytes = fs::read(self.directory.path().join(name)).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     }
 }

@@ -101,19 +101,20 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
     }
 }
 
-/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products`, if this folder exists.
+/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products`, if this directory exists.
 ///
 /// A sample of the products has two queries each: its name, and its name with a final `s` added or removed.
 ///
 /// # Errors
 /// If a file cannot be read or parsed.
 pub fn real_shops() -> std::io::Result<Vec<Shop>> {
-    let folder = std::env::var_os("STANCHION_DATA").map(|data| Path::new(&data).join("products"));
-    let Some(folder) = folder.filter(|folder| folder.is_dir()) else {
+    let directory =
+        std::env::var_os("STANCHION_DATA").map(|data| Path::new(&data).join("products"));
+    let Some(directory) = directory.filter(|directory| directory.is_dir()) else {
         return Ok(Vec::new());
     };
     let mut shops = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if !name.ends_with(".ndjson") {

@@ -51,8 +51,8 @@ mod tests {
             checks: &[&str],
             variables: &[(&str, &str)],
         ) -> (bool, String) {
-            let folder = tempfile::tempdir().unwrap();
-            let rules = folder.path().join(RULES);
+            let directory = tempfile::tempdir().unwrap();
+            let rules = directory.path().join(RULES);
             let text = fs::read_to_string(shell::root().join(RULES)).unwrap();
             fs::write(&rules, change(&text)).unwrap();
             let mut command = check(Path::new("cargo-deny"), &rules, checks);
@@ -64,7 +64,7 @@ mod tests {
 
         #[test]
         #[ignore = "needs cargo-deny"]
-        fn a_licence_outside_of_the_list_is_an_error() {
+        fn a_license_outside_of_the_list_is_an_error() {
             let (passed, text) = checked(str::to_owned, OFFLINE, &[]);
             assert!(passed, "{text}");
             let without = |rules: &str| rules.replace("\"Unicode-3.0\",", "");
@@ -73,11 +73,15 @@ mod tests {
         }
 
         /// Creates a copy of the advisory database with one advisory for `serde`.
-        fn database(folder: &Path) {
+        fn database(directory: &Path) {
             let advisory = "```toml\n[advisory]\nid = \"RUSTSEC-2020-0001\"\npackage = \"serde\"\ndate = \"2020-01-01\"\n\
                 [versions]\npatched = [\">= 99.0.0\"]\n```\n\n# A test\n\nText.\n";
-            fs::create_dir_all(folder.join("crates/serde")).unwrap();
-            fs::write(folder.join("crates/serde/RUSTSEC-2020-0001.md"), advisory).unwrap();
+            fs::create_dir_all(directory.join("crates/serde")).unwrap();
+            fs::write(
+                directory.join("crates/serde/RUSTSEC-2020-0001.md"),
+                advisory,
+            )
+            .unwrap();
             for arguments in [
                 &["init", "--quiet", "--initial-branch=main"][..],
                 &["add", "."],
@@ -92,15 +96,18 @@ mod tests {
                 ],
             ] {
                 let mut git = Command::new("git");
-                assert!(shell::succeeds(git.args(arguments).current_dir(folder)));
+                assert!(shell::succeeds(git.args(arguments).current_dir(directory)));
             }
         }
 
         #[test]
         #[ignore = "needs cargo-deny"]
         fn an_advisory_for_a_dependency_is_an_error() {
-            let folder = tempfile::tempdir().unwrap();
-            let (origin, copy) = (folder.path().join("origin"), folder.path().join("copy"));
+            let directory = tempfile::tempdir().unwrap();
+            let (origin, copy) = (
+                directory.path().join("origin"),
+                directory.path().join("copy"),
+            );
             database(&origin);
             // The address of the database stays the same, and git reads the local one instead.
             let name = format!("url.file://{}.insteadOf", origin.display());

@@ -2,7 +2,7 @@
 
 mod archive;
 mod closure;
-mod licences;
+mod licenses;
 mod sbom;
 
 use std::fs;
@@ -17,14 +17,14 @@ use crate::metadata::Metadata;
 use crate::shell;
 
 const PACKAGE: &str = "stanchion";
-/// Profile of the archive, and name of its folder with programs.
+/// Profile of the archive, and name of its directory with programs.
 pub(crate) const PROFILE: &str = "dist";
 
 /// Location of the release archive for this version and this machine.
 pub(crate) struct Release {
-    /// `stanchion-VERSION-TARGET`: name of the archive without its extension, and of its top-level folder.
+    /// `stanchion-VERSION-TARGET`: name of the archive without its extension, and of its top-level directory.
     pub(crate) name: String,
-    folder: PathBuf,
+    directory: PathBuf,
     host: String,
 }
 
@@ -34,13 +34,13 @@ impl Release {
         let host = host()?;
         Ok(Self {
             name: format!("{PACKAGE}-{version}-{host}"),
-            folder: metadata.target_directory.join(PROFILE),
+            directory: metadata.target_directory.join(PROFILE),
             host,
         })
     }
 
     pub(crate) fn archive(&self) -> PathBuf {
-        self.folder.join(format!("{}.tar.gz", self.name))
+        self.directory.join(format!("{}.tar.gz", self.name))
     }
 }
 
@@ -63,17 +63,17 @@ pub(crate) fn run() -> anyhow::Result<()> {
     let sbom =
         serde_json::to_vec_pretty(&sbom::document(&metadata, PACKAGE, &packages, &checksums)?)?;
     let entries = [
-        Entry::program("stanchion", &release.folder.join(PACKAGE))?,
+        Entry::program("stanchion", &release.directory.join(PACKAGE))?,
         Entry::file("LICENSE", &shell::root().join("LICENSE"))?,
         Entry::file("README.md", &shell::root().join("README.md"))?,
-        Entry::text("THIRD-PARTY.txt", licences::list(&packages)?),
+        Entry::text("THIRD-PARTY.txt", licenses::list(&packages)?),
         Entry::text("sbom.cdx.json", sbom.clone()),
     ];
-    fs::create_dir_all(&release.folder)?;
+    fs::create_dir_all(&release.directory)?;
     fs::write(release.archive(), archive::pack(&release.name, &entries)?)?;
-    let bill = release.folder.join(format!("{}.cdx.json", release.name));
+    let bill = release.directory.join(format!("{}.cdx.json", release.name));
     fs::write(&bill, sbom)?;
-    let sums = write_checksums(&release.folder, &[release.archive(), bill])?;
+    let sums = write_checksums(&release.directory, &[release.archive(), bill])?;
     eprintln!(
         "{}: {} third-party packages\n{sums}",
         release.archive().display(),
@@ -89,15 +89,15 @@ pub(crate) struct NoticesOptions {
     features: String,
 }
 
-/// Prints the licences of all packages in the binary.
+/// Prints the licenses of all packages in the binary.
 pub(crate) fn print_notices(options: &NoticesOptions) -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let packages = closure::of(&metadata, PACKAGE, &options.features, &host()?)?;
-    Ok(std::io::stdout().write_all(&licences::list(&packages)?)?)
+    Ok(std::io::stdout().write_all(&licenses::list(&packages)?)?)
 }
 
 /// Formats the checksum for `sha256sum --check`.
-fn write_checksums(folder: &Path, files: &[PathBuf]) -> anyhow::Result<String> {
+fn write_checksums(directory: &Path, files: &[PathBuf]) -> anyhow::Result<String> {
     let mut sums = String::new();
     for path in files {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -106,7 +106,7 @@ fn write_checksums(folder: &Path, files: &[PathBuf]) -> anyhow::Result<String> {
             hex(&Sha256::digest(fs::read(path)?))
         ));
     }
-    fs::write(folder.join("SHA256SUMS"), &sums)?;
+    fs::write(directory.join("SHA256SUMS"), &sums)?;
     Ok(sums)
 }
 
@@ -129,10 +129,10 @@ mod tests {
 
     #[test]
     fn checksums_have_the_form_that_sha256sum_reads() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("abc");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("abc");
         fs::write(&path, "abc").unwrap();
-        let sums = write_checksums(folder.path(), &[path]).unwrap();
+        let sums = write_checksums(directory.path(), &[path]).unwrap();
         assert_eq!(
             sums,
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad  abc\n"
@@ -140,7 +140,7 @@ mod tests {
         let mut check = std::process::Command::new("sha256sum");
         check
             .args(["--check", "--strict", "SHA256SUMS"])
-            .current_dir(folder.path());
+            .current_dir(directory.path());
         assert!(shell::succeeds(&mut check));
     }
 }

@@ -46,8 +46,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
 
 fn targets() -> anyhow::Result<Vec<String>> {
     let mut targets = Vec::new();
-    let folder = shell::root().join("dev/fuzz/fuzz_targets");
-    for entry in std::fs::read_dir(&folder).with_context(|| folder.display().to_string())? {
+    let directory = shell::root().join("dev/fuzz/fuzz_targets");
+    for entry in std::fs::read_dir(&directory).with_context(|| directory.display().to_string())? {
         let path = entry?.path();
         if path.extension() == Some(OsStr::new("rs")) {
             targets.extend(

@@ -34,13 +34,13 @@ enum Task {
     Test(test::Options),
     /// Check the project rules that no lint can check
     Tidy,
-    /// Check the licences and sources of the dependencies
+    /// Check the licenses and sources of the dependencies
     Deny,
     /// Check the dependencies for known vulnerabilities, before a release; needs internet access
     Advisories,
-    /// Build the release archive with licences, checksums and a bill of materials
+    /// Build the release archive with licenses, checksums and a bill of materials
     Dist,
-    /// Print the licences of all packages in the binary, for a container image
+    /// Print the licenses of all packages in the binary, for a container image
     Notices(dist::NoticesOptions),
     /// Start the demo and run the example commands twice
     Walk(walk::Options),

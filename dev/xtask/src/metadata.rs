@@ -102,8 +102,8 @@ impl Metadata {
 }
 
 impl Package {
-    /// The folder of the package's manifest.
-    pub(crate) fn folder(&self) -> &Path {
+    /// The directory of the package's manifest.
+    pub(crate) fn directory(&self) -> &Path {
         self.manifest_path.parent().unwrap_or(&self.manifest_path)
     }
 }

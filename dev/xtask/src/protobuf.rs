@@ -17,27 +17,27 @@ pub(crate) fn run() -> anyhow::Result<()> {
     install.args(["install", "--locked", "--version", PLUGIN_VERSION, "--root"]);
     shell::run(install.arg(&tools).arg(PLUGIN))?;
 
-    let (folder, output) = (folder(), tempfile::tempdir()?);
+    let (directory, output) = (directory(), tempfile::tempdir()?);
     let mut protoc = Command::new("protoc");
     protoc
         .arg(format!(
             "--plugin={}",
             tools.join("bin").join(PLUGIN).display()
         ))
-        .arg(format!("--proto_path={}", folder.display()))
+        .arg(format!("--proto_path={}", directory.display()))
         .arg(format!("--prost_out={}", output.path().display()))
         .arg("--prost_opt=flat_output_dir")
         .arg("--include_imports")
         .arg(format!(
             "--descriptor_set_out={}",
-            folder.join("messages.bin").display()
+            directory.join("messages.bin").display()
         ));
     shell::run(protoc.arg("messages.proto"))?;
 
     let generated = output.path().join("envoy.service.ratelimit.v3.rs");
     let generated = std::fs::read_to_string(generated)?;
-    let messages = folder.join("messages.rs");
-    let header = header(&folder)?;
+    let messages = directory.join("messages.rs");
+    let header = header(&directory)?;
     std::fs::write(&messages, format!("{header}\n\n{generated}"))?;
     shell::run(
         Command::new("rustfmt")
@@ -46,13 +46,13 @@ pub(crate) fn run() -> anyhow::Result<()> {
     )
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     shell::root().join("crates/web/src/grpc")
 }
 
 /// First line of the generated file, with the hash of the definition.
-fn header(folder: &Path) -> anyhow::Result<String> {
-    let definition = std::fs::read(folder.join("messages.proto"))?;
+fn header(directory: &Path) -> anyhow::Result<String> {
+    let definition = std::fs::read(directory.join("messages.proto"))?;
     let hash = Sha256::digest(definition);
     let hash: String = hash.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(format!(
@@ -66,8 +66,8 @@ mod tests {
 
     #[test]
     fn the_generated_messages_are_current() {
-        let messages = std::fs::read_to_string(folder().join("messages.rs")).unwrap();
-        let current = header(&folder()).unwrap();
+        let messages = std::fs::read_to_string(directory().join("messages.rs")).unwrap();
+        let current = header(&directory()).unwrap();
         assert_eq!(
             messages.lines().next(),
             Some(&*current),

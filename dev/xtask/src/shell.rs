@@ -5,13 +5,13 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, bail};
 
-/// Root folder of the workspace.
+/// Root directory of the workspace.
 pub(crate) fn root() -> &'static Path {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
     manifest.ancestors().nth(2).unwrap_or(manifest)
 }
 
-/// A `cargo` command in the root folder, with the environment of a user's shell.
+/// A `cargo` command in the root directory, with the environment of a user's shell.
 ///
 /// The variables that cargo sets for this program are removed, because build scripts would run again for each change of them.
 pub(crate) fn cargo() -> Command {

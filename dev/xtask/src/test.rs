@@ -92,7 +92,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let nextest = |action: &str, build: &[&str]| {
         let mut command = shell::cargo();
         command.args(["nextest", action, "--locked"]).args(build);
-        needs::add_to(&mut command, &tools).env("STANCHION_TEST_POSTGRES", &postgres.folder);
+        needs::add_to(&mut command, &tools).env("STANCHION_TEST_POSTGRES", &postgres.directory);
         command
     };
     let list = |build: &[&str], ignored: &str| -> anyhow::Result<BTreeSet<String>> {
@@ -141,7 +141,7 @@ fn package_of(test: &str) -> &str {
 /// The server of `testkit::Postgres::shared`. It stops when its input is closed, so also if this process is killed.
 struct SharedPostgres {
     process: Child,
-    folder: String,
+    directory: String,
 }
 
 impl SharedPostgres {
@@ -160,11 +160,11 @@ impl SharedPostgres {
             .stdout(Stdio::piped())
             .spawn()?;
         let output = BufReader::new(process.stdout.take().context("no output")?);
-        let folder = output
+        let directory = output
             .lines()
             .nth(2)
             .context("PostgreSQL has not started")??;
-        Ok(Self { process, folder })
+        Ok(Self { process, directory })
     }
 }
 

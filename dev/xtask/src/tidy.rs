@@ -23,7 +23,7 @@ use crate::violation::Violation;
 /// A text file of the repository.
 #[derive(Debug)]
 struct File {
-    /// Path relative to the root folder, with `/`.
+    /// Path relative to the root directory, with `/`.
     path: String,
     text: String,
 }
@@ -76,7 +76,7 @@ fn files() -> anyhow::Result<Vec<File>> {
     let mut files = Vec::new();
     for path in shell::output(&mut list)?.split_terminator('\0') {
         let full = shell::root().join(path);
-        // The file was deleted and the deletion is not committed yet, or it is a link to a folder.
+        // The file was deleted and the deletion is not committed yet, or it is a link to a directory.
         if !full.is_file() {
             continue;
         }

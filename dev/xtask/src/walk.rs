@@ -21,8 +21,8 @@ use crate::shell;
 const README_ADDRESS: &str = "127.0.0.1:8080";
 /// Port of the webhook receiver in the README. The walk replaces it too.
 const README_WEBHOOK_PORT: &str = "8099";
-/// Picture that an example of the README uploads.
-const PICTURE: &str = "docs/images/demo-product.jpg";
+/// Image that an example of the README uploads.
+const IMAGE: &str = "docs/images/demo-product.jpg";
 /// Commands against the demo server.
 const SERVICE: &str = include_str!("../walk/service.sh");
 /// Commands that start servers and workers themselves.
@@ -35,9 +35,9 @@ pub(crate) struct Options {
     archive: bool,
 }
 
-/// A copy of the binary, and a working directory that contains only [`PICTURE`].
+/// A copy of the binary, and a working directory that contains only [`IMAGE`].
 struct Walk {
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
     program: PathBuf,
     empty: PathBuf,
     path: OsString,
@@ -72,20 +72,20 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
 
 impl Walk {
     fn prepare(options: &Options) -> anyhow::Result<Self> {
-        let (metadata, folder) = (Metadata::load()?, tempfile::tempdir()?);
+        let (metadata, directory) = (Metadata::load()?, tempfile::tempdir()?);
         let unpacked = match options.archive {
-            true => unpack(&Release::of(&metadata)?, folder.path())?,
-            false => copy_debug_binary(&metadata, folder.path())?,
+            true => unpack(&Release::of(&metadata)?, directory.path())?,
+            false => copy_debug_binary(&metadata, directory.path())?,
         };
-        let empty = folder.path().join("empty");
-        let picture = empty.join(PICTURE);
-        fs::create_dir_all(picture.with_file_name(""))?;
-        fs::copy(shell::root().join(PICTURE), picture)?;
+        let empty = directory.path().join("empty");
+        let image = empty.join(IMAGE);
+        fs::create_dir_all(image.with_file_name(""))?;
+        fs::copy(shell::root().join(IMAGE), image)?;
         Ok(Self {
             program: unpacked.join("stanchion"),
             path: path_with(unpacked)?,
             empty,
-            _folder: folder,
+            _directory: directory,
         })
     }
 
@@ -121,25 +121,25 @@ impl Walk {
     }
 }
 
-/// Unpacks the archive into `folder`, and returns the directory of its binary.
-fn unpack(release: &Release, folder: &Path) -> anyhow::Result<PathBuf> {
+/// Unpacks the archive into `directory`, and returns the directory of its binary.
+fn unpack(release: &Release, directory: &Path) -> anyhow::Result<PathBuf> {
     let path = release.archive();
     let archive = fs::File::open(&path)
         .with_context(|| format!("{}: run cargo xtask dist first", path.display()))?;
-    tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(folder)?;
-    let unpacked = folder.join(&release.name);
+    tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(directory)?;
+    let unpacked = directory.join(&release.name);
     check_cargo_run(&unpacked.join("stanchion"))?;
     Ok(unpacked)
 }
 
-/// Copies the binary that `cargo test --workspace` builds into `folder`. `cargo build` would compile all crates again.
-fn copy_debug_binary(metadata: &Metadata, folder: &Path) -> anyhow::Result<PathBuf> {
+/// Copies the binary that `cargo test --workspace` builds into `directory`. `cargo build` would compile all crates again.
+fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<PathBuf> {
     shell::run(shell::cargo().args(["test", "--workspace", "--locked", "--quiet", "--no-run"]))?;
     fs::copy(
         metadata.target_directory.join("debug/stanchion"),
-        folder.join("stanchion"),
+        directory.join("stanchion"),
     )?;
-    Ok(folder.to_owned())
+    Ok(directory.to_owned())
 }
 
 /// Checks that `cargo run`, the first command of the README, starts the same version as the archive.
@@ -157,9 +157,9 @@ fn check_cargo_run(program: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds the folder of the program to `PATH`, because the example commands call `stanchion` by its name.
-fn path_with(folder: PathBuf) -> anyhow::Result<OsString> {
+/// Adds the directory of the program to `PATH`, because the example commands call `stanchion` by its name.
+fn path_with(directory: PathBuf) -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = iter::once(folder).chain(std::env::split_paths(&path));
-    Ok(std::env::join_paths(folders)?)
+    let directories = iter::once(directory).chain(std::env::split_paths(&path));
+    Ok(std::env::join_paths(directories)?)
 }

@@ -1,5 +1,5 @@
 # Starts several processes on one database: two servers share a limit, and a killed worker loses no job. `cargo xtask walk` runs it
-# twice in one folder, with FIRST and SECOND (free addresses), RUN (different for each run), and the pictures from service.sh.
+# twice in one directory, with FIRST and SECOND (free addresses), RUN (different for each run), and the images from service.sh.
 
 call() { curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
 field() { sed -E "s/.*\"$1\":\"([^\"]+)\".*/\1/"; }
@@ -26,7 +26,7 @@ check "$FIRST" | grep -q '"allowed":false'
 echo "== a killed worker loses no job"
 PRODUCT=$(call -X POST -d "{\"sku\":\"CHAIR-$RUN\",\"name\":\"Chair\",\"category\":\"seats\",\"price\":{\"amount\":9900,\"currency\":\"EUR\"}}" \
   "http://$FIRST/v1/products" | field id)
-{ cat picture.jpg; echo "run $RUN"; } > chair.jpg
+{ cat image.jpg; echo "run $RUN"; } > chair.jpg
 JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@chair.jpg "http://$FIRST/v1/products/$PRODUCT/images" | field job_id)
 started() { call "http://$FIRST/v1/jobs/$JOB" | grep -E '"state":"(running|completed)"'; }
 completed() { call "http://$FIRST/v1/jobs/$JOB" | grep '"state":"completed"'; }
@@ -36,11 +36,11 @@ kill -9 "$KILLED"
 stanchion work --min 1 --max 2 > workers.log 2>&1 & STARTED+=($!)
 wait_for completed
 
-echo "== without the decoding of uploads, a damaged picture becomes a dead letter, which can be requeued"
+echo "== without the decoding of uploads, a damaged image becomes a dead letter, which can be requeued"
 JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@damaged.png "http://$FIRST/v1/products/$PRODUCT/images" | field job_id)
 dead() { call "http://$FIRST/v1/jobs/$JOB" | grep '"reason":"permanent"'; }
 again() { call "http://$FIRST/v1/jobs/$JOB" | grep '"attempt":2'; }
 wait_for dead
-stanchion jobs requeue --queue pictures --reason permanent --dry-run
-stanchion jobs requeue --queue pictures --reason permanent
+stanchion jobs requeue --queue renditions --reason permanent --dry-run
+stanchion jobs requeue --queue renditions --reason permanent
 wait_for again

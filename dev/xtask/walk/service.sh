@@ -1,4 +1,4 @@
-# Uses the service as a client does: products, stock, limits, pictures, jobs. `cargo xtask walk` runs it twice against one demo
+# Uses the service as a client does: products, stock, limits, images, jobs. `cargo xtask walk` runs it twice against one demo
 # server, with BASE (its URL), KEY (an admin key) and RUN (different for each run). The first failing command ends it.
 
 call() { curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
@@ -59,18 +59,18 @@ limited() {
 wait_for limited
 grep -qi "^ratelimit: \"mails-$RUN\";r=0;t=" limited.txt && grep -qi '^retry-after: ' limited.txt && grep -q quota-exceeded limited.txt
 
-echo "== upload a picture and wait for its renditions"
+echo "== upload an image and wait for its renditions"
 rendition() { curl -sf "$BASE/v1/products?limit=50" | grep -o '/media/r-[a-z0-9.]*' | head -n 1 | grep . > rendition.txt; }
 wait_for rendition
-curl -sf "$BASE$(cat rendition.txt)" > picture.jpg
-IMAGE=$(curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: image/jpeg' --data-binary @picture.jpg "$BASE/v1/products/$PRODUCT/images" | field image_id)
+curl -sf "$BASE$(cat rendition.txt)" > image.jpg
+IMAGE=$(curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: image/jpeg' --data-binary @image.jpg "$BASE/v1/products/$PRODUCT/images" | field image_id)
 ready() { curl -sf "$BASE/v1/images/$IMAGE" | grep '"ready"'; }
 wait_for ready
-call "$BASE/v1/queues" | has '"pictures"'
+call "$BASE/v1/queues" | has '"renditions"'
 
-echo "== the upload rejects a damaged picture"
+echo "== the upload rejects a damaged image"
 {
   echo iVBORw0KGgoAAAANSUhEUgAAAEAAAABACAIAAAAlC+aJAAAAPUlEQVR42u3PQQkAAAgEsItjHGMbyww+hcEKLNP1WgQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQELhZqTYC1wm2LDgAAAABJRU5ErkJggg== | base64 -d
   echo "run $RUN"
 } > damaged.png
-curl -s -H "Authorization: Bearer $KEY" -F file=@damaged.png "$BASE/v1/products/$PRODUCT/images" | has bad-picture
+curl -s -H "Authorization: Bearer $KEY" -F file=@damaged.png "$BASE/v1/products/$PRODUCT/images" | has bad-image

@@ -2,7 +2,7 @@ import java.util.List;
 import java.util.Map;
 import org.openapitools.client.ApiClient;
 import org.openapitools.client.ApiException;
-import org.openapitools.client.api.CatalogueApi;
+import org.openapitools.client.api.CatalogApi;
 import org.openapitools.client.api.StockApi;
 import org.openapitools.client.model.*;
 
@@ -11,23 +11,23 @@ public class Shop {
     public static void main(String[] arguments) throws ApiException {
         var client = new ApiClient().setBasePath(System.getenv("BASE"));
         client.setBearerToken(System.getenv("KEY"));
-        var catalogue = new CatalogueApi(client);
+        var catalog = new CatalogApi(client);
         var stock = new StockApi(client);
 
         var tent = new ProductInput().sku("TENT-1").name("Tent").category("camping").status(Status.STATUS_ACTIVE)
                 .price(new PriceInput().amount(14900L).currency("EUR"))
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
-        var created = catalogue.createProductWithHttpInfo(tent, null);
+        var created = catalog.createProductWithHttpInfo(tent, null);
         var product = created.getData();
         System.out.println("created " + product.getSku());
-        System.out.println("listed " + list(catalogue, null).size());
+        System.out.println("listed " + list(catalog, null).size());
 
-        var patch = new ProductPatch().price(new PricePatch().amount(12900L)).putAttributesItem("colour", "moss");
-        var price = catalogue.updateProduct(product.getId(), created.getHeaders().get("etag").get(0), patch).getPrice();
+        var patch = new ProductPatch().price(new PricePatch().amount(12900L)).putAttributesItem("color", "moss");
+        var price = catalog.updateProduct(product.getId(), created.getHeaders().get("etag").get(0), patch).getPrice();
         System.out.println("patched " + price.getAmount() + " " + price.getCurrency());
 
-        for (var colour : List.of("moss", "red")) {
-            System.out.println("filtered " + list(catalogue, List.of("sleeping places:2", "colour:" + colour)).size());
+        for (var color : List.of("moss", "red")) {
+            System.out.println("filtered " + list(catalog, List.of("sleeping places:2", "color:" + color)).size());
         }
 
         stock.adjustStock(product.getSku(), new Adjustment().delta(5L), null, null);
@@ -37,7 +37,7 @@ public class Shop {
         System.out.println("sold " + stock.commitReservation(held.getId(), null, null).getState());
     }
 
-    private static List<Product> list(CatalogueApi catalogue, List<String> attributes) throws ApiException {
-        return catalogue.listProducts(null, null, null, null, null, null, attributes, null).getItems();
+    private static List<Product> list(CatalogApi catalog, List<String> attributes) throws ApiException {
+        return catalog.listProducts(null, null, null, null, null, null, attributes, null).getItems();
     }
 }

@@ -27,13 +27,13 @@ console.log(`listed ${body(await client.GET("/v1/products")).items.length}`);
 
 const patched = await client.PATCH("/v1/products/{id}", {
   params: { path: { id }, header: { "If-Match": created.response.headers.get("ETag")! } },
-  body: { price: { amount: 12900 }, attributes: { colour: "moss", new: null } },
+  body: { price: { amount: 12900 }, attributes: { color: "moss", new: null } },
 });
 const { price } = body(patched);
 console.log(`patched ${price.amount} ${price.currency}`);
 
-for (const colour of ["moss", "red"]) {
-  const query = { attribute: ["sleeping places:2", `colour:${colour}`] };
+for (const color of ["moss", "red"]) {
+  const query = { attribute: ["sleeping places:2", `color:${color}`] };
   console.log(`filtered ${body(await client.GET("/v1/products", { params: { query } })).items.length}`);
 }
 

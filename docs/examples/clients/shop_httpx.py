@@ -3,7 +3,7 @@
 import os
 
 from stanchion_client import AuthenticatedClient
-from stanchion_client.api.catalogue import create_product, list_products, update_product
+from stanchion_client.api.catalog import create_product, list_products, update_product
 from stanchion_client.api.stock import adjust_stock, commit_reservation, create_reservation
 from stanchion_client.models import Adjustment, Line, ProductInput, ProductPatch, ReservationInput
 
@@ -22,12 +22,12 @@ product = created.parsed
 print("created", product.sku)
 print("listed", len(list_products.sync(client=client).items))
 
-patch = ProductPatch.from_dict({"price": {"amount": 12900}, "attributes": {"colour": "moss", "new": None}})
+patch = ProductPatch.from_dict({"price": {"amount": 12900}, "attributes": {"color": "moss", "new": None}})
 price = update_product.sync(product.id, client=client, body=patch, if_match=created.headers["etag"]).price
 print("patched", price.amount, price.currency)
 
-for colour in ["moss", "red"]:
-    page = list_products.sync(client=client, attribute=["sleeping places:2", f"colour:{colour}"])
+for color in ["moss", "red"]:
+    page = list_products.sync(client=client, attribute=["sleeping places:2", f"color:{color}"])
     print("filtered", len(page.items))
 
 adjust_stock.sync(product.sku, client=client, body=Adjustment(delta=5))

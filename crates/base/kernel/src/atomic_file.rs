@@ -8,7 +8,7 @@ use crate::temporary;
 
 /// A file that appears at its path when it is complete. An interrupted write keeps the previous file.
 ///
-/// Until [`AtomicFile::commit`], the content is in a temporary file in the same folder. It is deleted if this value is dropped.
+/// Until [`AtomicFile::commit`], the content is in a temporary file in the same directory. It is deleted if this value is dropped.
 /// A new file is readable by its owner only; a replaced file keeps its permissions. Devices, pipes and `/dev/stdout` cannot be
 /// replaced, so they are written directly.
 #[derive(Debug)]
@@ -28,15 +28,15 @@ impl AtomicFile {
     /// Creates the temporary file, and deletes those of killed processes. If `path` is a symbolic link, its target is replaced.
     ///
     /// # Errors
-    /// The folder is missing or read-only, or `path` is a folder.
+    /// The directory is missing or read-only, or `path` is a directory.
     pub fn create(path: &Path) -> io::Result<Self> {
         if is_descriptor(path) || path.metadata().is_ok_and(|existing| !existing.is_file()) {
             let file = File::options().append(true).open(path)?;
             return Ok(Self(Output::Direct(file)));
         }
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
-        temporary::remove_unused(folder(&path));
-        let content = NamedTempFile::with_prefix_in(temporary::PREFIX, folder(&path))?;
+        temporary::remove_unused(directory(&path));
+        let content = NamedTempFile::with_prefix_in(temporary::PREFIX, directory(&path))?;
         let _lock = temporary::lock(content.path()).ok();
         Ok(Self(Output::Replaced {
             content,
@@ -48,7 +48,7 @@ impl AtomicFile {
     /// Writes all bytes to disk and replaces the file at the path.
     ///
     /// # Errors
-    /// Errors of the disk. The previous file is unchanged, unless only the folder cannot be written to disk.
+    /// Errors of the disk. The previous file is unchanged, unless only the directory cannot be written to disk.
     pub fn commit(self) -> io::Result<()> {
         let Output::Replaced { content, path, .. } = self.0 else {
             return Ok(());
@@ -58,7 +58,7 @@ impl AtomicFile {
         }
         content.as_file().sync_all()?;
         content.persist(&path)?;
-        File::open(folder(&path))?.sync_all()
+        File::open(directory(&path))?.sync_all()
     }
 
     /// Writes a file with this content.
@@ -94,8 +94,8 @@ fn is_descriptor(path: &Path) -> bool {
     is_open(path) || path.read_link().is_ok_and(|target| is_open(&target))
 }
 
-/// The folder of an absolute path.
-fn folder(path: &Path) -> &Path {
+/// The directory of an absolute path.
+fn directory(path: &Path) -> &Path {
     path.parent().unwrap_or(path)
 }
 
@@ -108,8 +108,8 @@ mod tests {
 
     #[test]
     fn an_incomplete_file_keeps_the_previous_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("export.ndjson");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("export.ndjson");
         AtomicFile::write(&path, "old").unwrap();
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
         let mut file = AtomicFile::create(&path).unwrap();
@@ -117,13 +117,13 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), b"old");
         drop(file);
         assert_eq!(fs::read(&path).unwrap(), b"old");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 
     #[test]
     fn a_replaced_file_keeps_its_permissions_and_its_links() {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name| directory.path().join(name);
         fs::write(at("file"), "old").unwrap();
         fs::set_permissions(at("file"), fs::Permissions::from_mode(0o640)).unwrap();
         symlink("file", at("link")).unwrap();
@@ -146,9 +146,9 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_cannot_be_written() {
-        let folder = tempfile::tempdir().unwrap();
-        let error = AtomicFile::write(folder.path(), "new").unwrap_err();
+    fn a_directory_cannot_be_written() {
+        let directory = tempfile::tempdir().unwrap();
+        let error = AtomicFile::write(directory.path(), "new").unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::IsADirectory);
     }
 }

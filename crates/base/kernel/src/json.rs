@@ -232,8 +232,8 @@ mod tests {
         (r#"{"weight":1,"labels":1}"#, "/labels", "must be an object"),
         ("{}", "/weight", "is required"),
         (
-            r#"{"weight":1,"colour":7}"#,
-            "/colour",
+            r#"{"weight":1,"color":7}"#,
+            "/color",
             "is unknown, expected one of `weight`, `size`, `labels`, `inner`",
         ),
         ("[1]", "", "must be an object"),

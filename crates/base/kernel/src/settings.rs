@@ -52,7 +52,7 @@ pub enum Kind {
     Strings,
     /// `true` or `false`.
     Boolean,
-    /// A whole number in this range.
+    /// An integer in this range.
     Integer(RangeInclusive<u64>),
     /// One of these words.
     Choice(&'static [&'static str]),
@@ -68,7 +68,7 @@ pub enum Kind {
     Tables(&'static str),
 }
 
-/// Describes the valid values, for example `a whole number from 1 to 10`.
+/// Describes the valid values, for example `an integer from 1 to 10`.
 impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -88,12 +88,7 @@ impl fmt::Display for Kind {
             Self::Strings => "a list of strings",
             Self::Boolean => "true or false",
             Self::Integer(range) => {
-                return write!(
-                    f,
-                    "a whole number from {} to {}",
-                    range.start(),
-                    range.end()
-                );
+                return write!(f, "an integer from {} to {}", range.start(), range.end());
             }
             Self::Choice(words) => return write!(f, "one of {}", words.join(", ")),
             Self::Networks => "a list of IP networks, as in [\"10.0.0.0/8\"]",

@@ -1,4 +1,4 @@
-//! Temporary files and folders beside their final path.
+//! Temporary files and directories beside their final path.
 
 use std::fs::{self, DirEntry, File, TryLockError};
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 /// Prefix of their names.
 pub const PREFIX: &str = ".stanchion-";
 
-/// Locks a temporary file or folder, so that other processes do not delete it. The lock ends with the returned file.
+/// Locks a temporary file or directory, so that other processes do not delete it. The lock ends with the returned file.
 ///
 /// # Errors
 /// Another process has locked it, or the file system has no locks. The latter is safe, because nothing is deleted then.
@@ -16,9 +16,9 @@ pub fn lock(path: &Path) -> Result<File, TryLockError> {
     Ok(file)
 }
 
-/// Deletes the temporary files and folders of killed processes from `folder`. Entries that cannot be deleted are skipped.
-pub fn remove_unused(folder: &Path) {
-    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+/// Deletes the temporary files and directories of killed processes from `directory`. Entries that cannot be deleted are skipped.
+pub fn remove_unused(directory: &Path) {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
         if is_ours(&entry)
             && let Ok(_unused) = lock(&path)
@@ -44,19 +44,19 @@ mod tests {
 
     #[test]
     fn only_temporary_files_without_a_process_are_deleted() {
-        let folder = tempfile::tempdir().unwrap();
-        let at = |name: &str| folder.path().join(name);
-        for name in [".stanchion-killed", ".stanchion-running", "folder"] {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
+        for name in [".stanchion-killed", ".stanchion-running", "directory"] {
             fs::create_dir(at(name)).unwrap();
             fs::write(at(name).join("content"), "x").unwrap();
         }
         fs::write(at(".stanchion-file"), "x").unwrap();
         let running = lock(&at(".stanchion-running")).unwrap();
-        remove_unused(folder.path());
+        remove_unused(directory.path());
         assert!(!at(".stanchion-killed").exists() && !at(".stanchion-file").exists());
         assert!(at(".stanchion-running").join("content").exists());
         drop(running);
-        remove_unused(folder.path());
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        remove_unused(directory.path());
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 }

@@ -1,11 +1,11 @@
 //! Backups of a database and its objects.
 //!
-//! A backup is a folder, or a prefix in S3 or Azure. It contains:
+//! A backup is a directory, or a prefix in S3 or Azure. It contains:
 //!
 //! * `objects/KEY`: each object that the database refers to.
 //! * `database.sqlite`: all tables, and size and checksum of each object. It is a SQLite file also for a PostgreSQL database.
 //!   Therefore both databases can be restored from it, and the usual migrations upgrade old backups.
-//! * `manifest.json`: size and checksum of `database.sqlite`. It is written last, so that an interrupted backup has none. A folder has
+//! * `manifest.json`: size and checksum of `database.sqlite`. It is written last, so that an interrupted backup has none. A directory has
 //!   another name until then.
 //!
 //! [`Schema`] describes the differences between the tables of SQLite and PostgreSQL.
@@ -118,21 +118,21 @@ pub struct Manifest {
 pub struct Archive(place::Place);
 
 impl Archive {
-    /// Opens a backup: a folder, `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The settings are those of
+    /// Opens a backup: a directory, `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The settings are those of
     /// [`Objects::open`].
     ///
     /// # Errors
-    /// [`ArchiveError::Objects`] if the URL is invalid, or [`ArchiveError::NoManifest`] if the folder does not exist.
+    /// [`ArchiveError::Objects`] if the URL is invalid, or [`ArchiveError::NoManifest`] if the directory does not exist.
     pub fn open(url: &str, settings: &[(String, String)]) -> Result<Self, ArchiveError> {
         match local_path(url) {
-            Some(folder) if folder.is_dir() => Self::open_folder(folder),
+            Some(directory) if directory.is_dir() => Self::open_directory(directory),
             Some(_) => Err(ArchiveError::NoManifest),
             None => Ok(Self(place::open(url, settings)?)),
         }
     }
 
-    fn open_folder(folder: &FilePath) -> Result<Self, ArchiveError> {
-        Ok(Self(place::local(&folder.display().to_string())?))
+    fn open_directory(directory: &FilePath) -> Result<Self, ArchiveError> {
+        Ok(Self(place::local(&directory.display().to_string())?))
     }
 
     fn at(&self, key: &str) -> place::Place {
@@ -145,37 +145,37 @@ impl Archive {
 pub struct NewArchive {
     archive: Archive,
     /// Contains the whole backup if there is a `path`, otherwise only the database.
-    folder: WorkingFolder,
+    directory: WorkingDirectory,
     /// Final path of a local backup.
     path: Option<PathBuf>,
 }
 
 impl NewArchive {
-    /// Opens a location, like [`Archive::open`]. A folder appears there when the backup is complete, and only its owner can read it.
-    /// `folder` is used for temporary files of other locations.
+    /// Opens a location, like [`Archive::open`]. A directory appears there when the backup is complete, and only its owner can read it.
+    /// `directory` is used for temporary files of other locations.
     ///
     /// # Errors
-    /// [`ArchiveError::NotEmpty`] if the folder exists, or [`ArchiveError::Objects`] if the URL is invalid or a folder cannot be
+    /// [`ArchiveError::NotEmpty`] if the directory exists, or [`ArchiveError::Objects`] if the URL is invalid or a directory cannot be
     /// written.
     pub fn open(
         url: &str,
         settings: &[(String, String)],
-        folder: &FilePath,
+        directory: &FilePath,
     ) -> Result<Self, ArchiveError> {
         let Some(path) = local_path(url) else {
             return Ok(Self {
                 archive: Archive::open(url, settings)?,
-                folder: WorkingFolder::create(folder)?,
+                directory: WorkingDirectory::create(directory)?,
                 path: None,
             });
         };
         if path.symlink_metadata().is_ok() {
             return Err(ArchiveError::NotEmpty(path.display().to_string()));
         }
-        let folder = WorkingFolder::create(parent(path)?)?;
+        let directory = WorkingDirectory::create(parent(path)?)?;
         Ok(Self {
-            archive: Archive::open_folder(folder.path())?,
-            folder,
+            archive: Archive::open_directory(directory.path())?,
+            directory,
             path: Some(path.to_owned()),
         })
     }
@@ -194,11 +194,11 @@ impl NewArchive {
         if let Some(found) = place.list(Some(prefix)).next().await {
             return Err(ArchiveError::NotEmpty(found?.location.to_string()));
         }
-        let disk = parent(self.folder.path())?.to_owned();
+        let disk = parent(self.directory.path())?.to_owned();
         let manifest = self.write_paused((store, objects), schema, on_event).await;
-        let manifest = manifest.map_err(|error| error.in_folder(&disk))?;
+        let manifest = manifest.map_err(|error| error.in_directory(&disk))?;
         let finished = self.finish(&manifest).await;
-        finished.map_err(|error| error.in_folder(&disk))?;
+        finished.map_err(|error| error.in_directory(&disk))?;
         Ok(manifest)
     }
 
@@ -238,7 +238,7 @@ impl NewArchive {
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
         let created_at = store.clock().now();
-        let path = self.folder.path().join(DATABASE);
+        let path = self.directory.path().join(DATABASE);
         let database = snapshot(store, schema, &path).await?;
         let backup = &self.archive.0;
         let mut counts = objects::back_up(&database, &objects.place(), backup, on_event).await?;
@@ -261,8 +261,8 @@ impl NewArchive {
         let (store, at) = self.archive.at(MANIFEST);
         store.put(&at, PutPayload::from(text)).await?;
         if let Some(path) = self.path {
-            std::fs::rename(self.folder.path(), &path)?;
-            let _moved = self.folder.folder.keep();
+            std::fs::rename(self.directory.path(), &path)?;
+            let _moved = self.directory.directory.keep();
             File::open(parent(&path)?)?.sync_all()?;
         }
         Ok(())
@@ -271,11 +271,11 @@ impl NewArchive {
 
 /// Path of a local backup.
 fn local_path(url: &str) -> Option<&FilePath> {
-    let path = place::folder(url).or_else(|| (!url.contains("://")).then_some(url));
+    let path = place::directory(url).or_else(|| (!url.contains("://")).then_some(url));
     path.map(FilePath::new)
 }
 
-/// Folder of a file, which is created if it does not exist.
+/// Directory of a file, which is created if it does not exist.
 fn parent(path: &FilePath) -> std::io::Result<&FilePath> {
     let parent = path
         .parent()
@@ -285,26 +285,26 @@ fn parent(path: &FilePath) -> std::io::Result<&FilePath> {
     Ok(parent)
 }
 
-/// A temporary folder that only its owner can read. It is deleted if this value is dropped, or else by the next run.
+/// A temporary directory that only its owner can read. It is deleted if this value is dropped, or else by the next run.
 #[derive(Debug)]
-struct WorkingFolder {
-    folder: TempDir,
+struct WorkingDirectory {
+    directory: TempDir,
     _lock: Option<File>,
 }
 
-impl WorkingFolder {
+impl WorkingDirectory {
     fn create(parent: &FilePath) -> std::io::Result<Self> {
         temporary::remove_unused(parent);
-        let folder = tempfile::Builder::new()
+        let directory = tempfile::Builder::new()
             .prefix(temporary::PREFIX)
             .permissions(Permissions::from_mode(0o700))
             .tempdir_in(parent)?;
-        let _lock = temporary::lock(folder.path()).ok();
-        Ok(Self { folder, _lock })
+        let _lock = temporary::lock(directory.path()).ok();
+        Ok(Self { directory, _lock })
     }
 
     fn path(&self) -> &FilePath {
-        self.folder.path()
+        self.directory.path()
     }
 }
 

@@ -65,7 +65,7 @@ pub struct Objects {
     store: Store,
     objects: Arc<dyn ObjectStore>,
     prefix: Path,
-    folder: Option<PathBuf>,
+    directory: Option<PathBuf>,
     timeout: Duration,
     breaker: Arc<Breaker>,
 }
@@ -133,7 +133,7 @@ pub struct Collected {
 }
 
 impl Objects {
-    /// Checks the arguments of [`Objects::open`], without creating a folder or sending a request.
+    /// Checks the arguments of [`Objects::open`], without creating a directory or sending a request.
     ///
     /// # Errors
     /// [`ObjectsError::Config`].
@@ -141,13 +141,13 @@ impl Objects {
         place::check(url, settings)
     }
 
-    /// Opens `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The references are in `store`.
+    /// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The references are in `store`.
     ///
     /// `settings` contains the credentials, region and endpoint of S3 or Azure. The names are the usual environment variables, for
     /// example `AWS_ACCESS_KEY_ID` or `AZURE_STORAGE_ACCOUNT_NAME`. Other settings are ignored.
     ///
     /// # Errors
-    /// [`ObjectsError::Config`] if the URL is invalid, a folder cannot be created, or this build does not include the feature.
+    /// [`ObjectsError::Config`] if the URL is invalid, a directory cannot be created, or this build does not include the feature.
     pub fn open(
         store: &Store,
         url: &str,
@@ -158,7 +158,7 @@ impl Objects {
             store: store.clone(),
             objects,
             prefix,
-            folder: place::folder(url).map(PathBuf::from),
+            directory: place::directory(url).map(PathBuf::from),
             timeout: TIMEOUT,
             breaker: breaker(store, TIMEOUT),
         })
@@ -352,30 +352,30 @@ impl Objects {
         Ok(collected)
     }
 
-    /// Removes the files of interrupted uploads from a local folder and returns their number. S3 and Azure have their own rules for
+    /// Removes the files of interrupted uploads from a local directory and returns their number. S3 and Azure have their own rules for
     /// incomplete uploads.
     ///
     /// # Errors
-    /// [`ObjectsError::File`] if the folder cannot be read, or [`ObjectsError::NotOwner`].
+    /// [`ObjectsError::File`] if the directory cannot be read, or [`ObjectsError::NotOwner`].
     pub async fn tidy(&self, older_than: Duration) -> Result<u64, ObjectsError> {
-        let Some(folder) = self.folder.clone() else {
+        let Some(directory) = self.directory.clone() else {
             return Ok(0);
         };
         self.claim().await?;
-        let removing = move || unfinished::remove(&folder, older_than);
+        let removing = move || unfinished::remove(&directory, older_than);
         let removed = tokio::task::spawn_blocking(removing).await;
         Ok(removed.map_err(std::io::Error::other).flatten()?)
     }
 
-    /// Checks that the object store answers, or that the folder exists.
+    /// Checks that the object store answers, or that the directory exists.
     ///
     /// # Errors
     /// [`ObjectsError::Unavailable`] or [`ObjectsError::File`].
     pub async fn ping(&self) -> Result<(), ObjectsError> {
         use object_store::Error::{NotFound, PermissionDenied};
 
-        if let Some(folder) = &self.folder {
-            tokio::fs::metadata(folder).await?;
+        if let Some(directory) = &self.directory {
+            tokio::fs::metadata(directory).await?;
             return Ok(());
         }
         match self.call(self.objects.head(&self.at("ping"))).await? {
@@ -391,11 +391,11 @@ impl Objects {
     ) -> Result<object_store::Result<T>, ObjectsError> {
         let permit = self.breaker.acquire();
         let permit = permit.map_err(|open| ObjectsError::Unavailable(open.to_string()))?;
-        let _call = calls::begin(CallKind::Dependency, "picture store");
+        let _call = calls::begin(CallKind::Dependency, "image store");
         let response = tokio::time::timeout(self.timeout, request).await;
         permit.finish(match &response {
-            // Errors of a folder concern one file, or only writes.
-            Ok(Err(object_store::Error::Generic { .. })) => self.folder.is_some(),
+            // Errors of a directory concern one file, or only writes.
+            Ok(Err(object_store::Error::Generic { .. })) => self.directory.is_some(),
             response => response.is_ok(),
         });
         response.map_err(|_elapsed| ObjectsError::Unavailable("timeout".to_owned()))
@@ -431,7 +431,7 @@ impl Objects {
 
 fn breaker(store: &Store, timeout: Duration) -> Arc<Breaker> {
     let config = BreakerConfig::for_timeout(timeout);
-    Arc::new(observe::breaker("picture_store", config, store.clock()))
+    Arc::new(observe::breaker("image_store", config, store.clock()))
 }
 
 /// Reads the next part of a file. The last one is shorter.

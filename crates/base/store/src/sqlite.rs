@@ -91,9 +91,9 @@ impl Sqlite {
         hint: Hint,
     ) -> Result<Self, StoreError> {
         content::check(path, config.create)?;
-        if let Some(folder) = path.parent().filter(|_| config.create) {
-            std::fs::create_dir_all(folder).map_err(|error| {
-                StoreError::Unavailable(format!("cannot create {}: {error}", folder.display()))
+        if let Some(directory) = path.parent().filter(|_| config.create) {
+            std::fs::create_dir_all(directory).map_err(|error| {
+                StoreError::Unavailable(format!("cannot create {}: {error}", directory.display()))
             })?;
         }
         Self::start(path, Source::new(path)?, config, clock, hint)
@@ -350,8 +350,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_read_without_locks_fails_if_another_process_uses_the_file() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().canonicalize().unwrap().join("shop.db");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().canonicalize().unwrap().join("shop.db");
         let server = || Connection::open(&path).unwrap();
         let create = "PRAGMA journal_mode = WAL; CREATE TABLE products (sku)";
         server().execute_batch(create).unwrap();

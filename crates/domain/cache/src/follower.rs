@@ -189,10 +189,10 @@ mod tests {
 
     #[tokio::test]
     async fn values_that_are_loaded_because_of_a_change_contain_it() {
-        let folder = TempDir::new().unwrap();
+        let directory = TempDir::new().unwrap();
         let config = StoreConfig::new(format!(
             "sqlite:{}",
-            folder.path().join("test.db").display()
+            directory.path().join("test.db").display()
         ));
         let store = Store::open(config, Clock::system(), Entropy::system());
         let store = store.await.unwrap();

@@ -20,9 +20,9 @@ use crate::terms::Language;
 /// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
 
-/// The catalogue in a database. Clones are cheap and share their state.
+/// The catalog in a database. Clones are cheap and share their state.
 ///
-/// All methods of [`Port`] can be called on it as well: changes of products, pictures and categories.
+/// All methods of [`Port`] can be called on it as well: changes of products, images and categories.
 #[derive(Clone, Debug)]
 pub struct Catalog {
     port: Arc<dyn Port>,
@@ -45,14 +45,14 @@ impl Deref for Catalog {
 }
 
 impl Catalog {
-    /// Opens the catalogue in `store`, which must be [ready](Store::ready) and have the schema of
+    /// Opens the catalog in `store`, which must be [ready](Store::ready) and have the schema of
     /// [`MIGRATIONS`](crate::MIGRATIONS). Its language is English.
     #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
         Self::with_language(store, ids, Language::default())
     }
 
-    /// Opens the catalogue like [`Catalog::new`], with the stemmer of `language`. Call [`Catalog::reindex`] after a change of the language.
+    /// Opens the catalog like [`Catalog::new`], with the stemmer of `language`. Call [`Catalog::reindex`] after a change of the language.
     #[must_use]
     pub fn with_language(store: &Store, ids: Ids, language: Language) -> Self {
         let port: Arc<dyn Port> = match store.backend() {
@@ -71,7 +71,7 @@ impl Catalog {
         Self::with_port(port, ids, store.clock().clone(), cursor_key)
     }
 
-    /// Creates a catalogue on any backend. `cursor_key` is a secret that all servers of a database share.
+    /// Creates a catalog on any backend. `cursor_key` is a secret that all servers of a database share.
     #[must_use]
     pub fn with_port(port: Arc<dyn Port>, ids: Ids, clock: Clock, cursor_key: [u8; 32]) -> Self {
         Self {

@@ -1,9 +1,9 @@
-//! The conformance suite of the catalogue: one case for each promise that every backend must keep.
+//! The conformance suite of the catalog: one case for each promise that every backend must keep.
 
 mod fields;
+mod images;
 mod imports;
 mod lists;
-mod pictures;
 mod reads;
 mod searches;
 mod views;
@@ -15,12 +15,12 @@ use crate::Catalog;
 use crate::model::{NewProduct, Product, ProductInput, Status};
 use crate::query::ListQuery;
 
-/// The catalogue under test and its store; both are empty.
+/// The catalog under test and its store; both are empty.
 #[derive(Clone, Debug)]
 pub struct Subject {
     /// The store.
     pub store: Store,
-    /// The catalogue.
+    /// The catalog.
     pub catalog: Catalog,
 }
 
@@ -78,11 +78,11 @@ macro_rules! conformance_cases {
             imports::an_upsert_skips_products_that_have_changed_since_they_were_read,
             imports::an_import_keeps_concurrent_edits,
             imports::export_import_export_is_byte_identical,
-            pictures::pictures_are_part_of_their_product,
-            pictures::a_product_has_each_picture_once,
-            pictures::pending_pictures_are_listed_until_they_are_ready,
-            pictures::pictures_of_a_deleted_product_are_listed_until_they_are_removed,
-            pictures::every_change_of_a_picture_appears_once_in_the_feed,
+            images::images_are_part_of_their_product,
+            images::a_product_has_each_image_once,
+            images::pending_images_are_listed_until_they_are_ready,
+            images::images_of_a_deleted_product_are_listed_until_they_are_removed,
+            images::every_change_of_an_image_appears_once_in_the_feed,
             views::the_most_viewed_products_come_first,
             views::concurrent_views_sum_up,
             views::views_are_counted_for_visible_products_only,
@@ -94,10 +94,10 @@ macro_rules! conformance_cases {
 
 macro_rules! define_run {
     ($($module:ident :: $case:ident),* $(,)?) => {
-        /// Runs the case `name` on an empty catalogue.
+        /// Runs the case `name` on an empty catalog.
         ///
         /// # Panics
-        /// If the catalogue breaks the promise that the case is named after, or if there is no such case.
+        /// If the catalog breaks the promise that the case is named after, or if there is no such case.
         pub async fn run(name: &str, subject: Subject) {
             match name {
                 $(stringify!($case) => Box::pin($module::$case(subject)).await,)*

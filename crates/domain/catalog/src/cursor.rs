@@ -83,7 +83,7 @@ mod tests {
         let query = ListQuery {
             search: Some("lamp".to_owned()),
             statuses: vec![crate::Status::Active],
-            attributes: [("colour".to_owned(), "red".to_owned())].into(),
+            attributes: [("color".to_owned(), "red".to_owned())].into(),
             ..ListQuery::default()
         };
         let text =

@@ -4,7 +4,7 @@ use stanchion_store::StoreError;
 
 use crate::model::{FieldError, Product};
 
-/// Errors of the catalogue. A write that fails changes nothing.
+/// Errors of the catalog. A write that fails changes nothing.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CatalogError {
@@ -31,7 +31,7 @@ pub enum CatalogError {
     /// The result of the merge patch is not a product.
     #[error("the result of the patch is not a valid product: {0}")]
     InvalidPatch(String),
-    /// The cursor was not created by this catalogue for this query.
+    /// The cursor was not created by this catalog for this query.
     #[error("invalid cursor: start again with the first page")]
     InvalidCursor,
     /// The query is not supported.

@@ -27,8 +27,8 @@ pub use import::{
 };
 pub use migrations::MIGRATIONS;
 pub use model::{
-    AddedPicture, AttributeValue, Attributes, AttributesJson, Category, FieldError, NewPicture,
-    NewProduct, Picture, PictureState, Price, PriceInput, Product, ProductInput, Rendition,
+    AddedImage, AttributeValue, Attributes, AttributesJson, Category, FieldError, Image,
+    ImageState, NewImage, NewProduct, Price, PriceInput, Product, ProductInput, Rendition,
     Revision, Scalar, Status,
 };
 pub use port::{Edit, Precondition, RowState, TOPIC, Upserted, View};

@@ -1,4 +1,4 @@
-//! Operations that a database provides for the catalogue, with one module for each database.
+//! Operations that a database provides for the catalog, with one module for each database.
 
 #[cfg(test)]
 mod plans;
@@ -16,8 +16,8 @@ use stanchion_store::{StoreError, Tx};
 use crate::CatalogError;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
-    AddedPicture, Category, NewPicture, NewProduct, Picture, PictureState, Product, Rendition,
-    Revision, Status,
+    AddedImage, Category, Image, ImageState, NewImage, NewProduct, Product, Rendition, Revision,
+    Status,
 };
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
@@ -27,8 +27,8 @@ pub use crate::terms::{Condition, Field, Search, Terms};
 
 /// Topic of products in the change feed.
 pub const TOPIC: &str = "product";
-/// Topic of pictures in the change feed. The version of a picture is that of its product after the change.
-pub const PICTURE_TOPIC: &str = "picture";
+/// Topic of images in the change feed. The version of an image is that of its product after the change.
+pub const IMAGE_TOPIC: &str = "image";
 
 /// Condition on a product that is to be changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,11 +110,11 @@ pub struct Listed {
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait Port: IndexPort + PicturePort + ViewPort + Send + Sync + fmt::Debug {
+pub trait Port: IndexPort + ImagePort + ViewPort + Send + Sync + fmt::Debug {
     /// Reads products by id, in any order, without those that are missing or deleted.
     async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError>;
 
-    /// Reads the product with each SKU, without pictures, in the order of `skus`; `None` if there is no such product.
+    /// Reads the product with each SKU, without images, in the order of `skus`; `None` if there is no such product.
     ///
     /// Returns answers for the first SKUs only, at least one, if the products together are larger than `max_bytes`.
     async fn products_by_sku(
@@ -221,66 +221,66 @@ pub trait IndexPort {
     ) -> Result<u64, CatalogError>;
 }
 
-/// Records of pictures in a database. Each belongs to a product, and a change of it increases the product's version.
+/// Records of images in a database. Each belongs to a product, and a change of it increases the product's version.
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait PicturePort {
-    /// Reads the product of a picture; `None` if the picture is missing or the product is deleted.
-    async fn product_of_picture(&self, id: Uuid) -> Result<Option<Product>, CatalogError>;
+pub trait ImagePort {
+    /// Reads the product of an image; `None` if the image is missing or the product is deleted.
+    async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError>;
 
-    /// Lists up to `limit` pending pictures by id, after the id `after`.
-    async fn pending_pictures(
+    /// Lists up to `limit` pending images by id, after the id `after`.
+    async fn pending_images(
         &self,
         after: Option<Uuid>,
         limit: u32,
     ) -> Result<Vec<Uuid>, CatalogError>;
 
-    /// Lists up to `limit` pictures whose product was deleted, by id, after the id `after`. Their records remain until
-    /// [`forget_picture`](PicturePort::forget_picture), so that the stored files can be deleted first.
-    async fn orphaned_pictures(
+    /// Lists up to `limit` images whose product was deleted, by id, after the id `after`. Their records remain until
+    /// [`forget_image`](ImagePort::forget_image), so that the stored files can be deleted first.
+    async fn orphaned_images(
         &self,
         after: Option<Uuid>,
         limit: u32,
     ) -> Result<Vec<Uuid>, CatalogError>;
 
-    /// Adds a picture after the other pictures of its product. If the product has a picture with the same bytes already,
+    /// Adds an image after the other images of its product. If the product has an image with the same bytes already,
     /// nothing changes, and the answer contains that one.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`] if there is no such product.
-    async fn add_picture(
+    async fn add_image(
         &self,
         tx: Option<&mut Tx>,
-        new: NewPicture,
-    ) -> Result<AddedPicture, CatalogError>;
+        new: NewImage,
+    ) -> Result<AddedImage, CatalogError>;
 
-    /// Reads a picture and locks it against changes until the transaction ends.
+    /// Reads an image and locks it against changes until the transaction ends.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] if the picture is missing or its product is deleted.
-    async fn lock_picture(&self, tx: &mut Tx, id: Uuid) -> Result<Picture, CatalogError>;
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn lock_image(&self, tx: &mut Tx, id: Uuid) -> Result<Image, CatalogError>;
 
-    /// Sets the state and the renditions of a picture.
+    /// Sets the state and the renditions of an image.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] if the picture is missing or its product is deleted.
-    async fn settle_picture(
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn settle_image(
         &self,
         tx: Option<&mut Tx>,
         id: Uuid,
-        state: PictureState,
+        state: ImageState,
         renditions: Vec<Rendition>,
     ) -> Result<Product, CatalogError>;
 
-    /// Removes a picture from its product.
+    /// Removes an image from its product.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] if the picture is missing or its product is deleted.
-    async fn remove_picture(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError>;
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError>;
 
-    /// Deletes the record of a picture whose product was deleted. A missing record is not an error.
-    async fn forget_picture(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError>;
+    /// Deletes the record of an image whose product was deleted. A missing record is not an error.
+    async fn forget_image(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError>;
 }
 
 /// View counts of products by day, and the popularity of products. No method gives a product a new version or appends to the change
@@ -304,8 +304,8 @@ pub trait ViewPort {
     -> Result<u64, StoreError>;
 }
 
-/// Finds a picture among those of its product.
-fn picture_of(product: Product, id: Uuid) -> Result<Picture, CatalogError> {
+/// Finds an image among those of its product.
+fn image_of(product: Product, id: Uuid) -> Result<Image, CatalogError> {
     let mut images = product.images.into_iter();
     images
         .find(|image| image.id == id)
@@ -345,35 +345,30 @@ fn written(id: Uuid, version: i64) -> Change {
 #[derive(Clone, Copy)]
 enum ImageChange {
     Added,
-    Settled(PictureState),
+    Settled(ImageState),
     Removed,
 }
 
-/// The entries of the change feed for a changed picture and its product.
-fn picture_written(
-    product: Uuid,
-    version: i64,
-    (picture, how): (Uuid, ImageChange),
-) -> [Change; 2] {
+/// The entries of the change feed for a changed image and its product.
+fn image_written(product: Uuid, version: i64, (image, how): (Uuid, ImageChange)) -> [Change; 2] {
     let (kind, state) = match how {
-        ImageChange::Added => (Kind::Created, Some(PictureState::Pending)),
+        ImageChange::Added => (Kind::Created, Some(ImageState::Pending)),
         ImageChange::Settled(state) => (Kind::Updated, Some(state)),
         ImageChange::Removed => (Kind::Deleted, None),
     };
     let of_image = Change {
         state: state.map(|state| state.as_str().into()),
-        ..change(PICTURE_TOPIC, picture, version, kind)
+        ..change(IMAGE_TOPIC, image, version, kind)
     };
     [written(product, version), of_image]
 }
 
-/// The entries of the change feed for a deleted product and its pictures.
+/// The entries of the change feed for a deleted product and its images.
 fn deleted(product: &Product, version: i64) -> Vec<Change> {
-    let pictures = product.images.iter();
-    let pictures =
-        pictures.map(|picture| change(PICTURE_TOPIC, picture.id, version, Kind::Deleted));
+    let images = product.images.iter();
+    let images = images.map(|image| change(IMAGE_TOPIC, image.id, version, Kind::Deleted));
     let product = change(TOPIC, product.id, version, Kind::Deleted);
-    [product].into_iter().chain(pictures).collect()
+    [product].into_iter().chain(images).collect()
 }
 
 fn change(topic: &'static str, id: Uuid, version: i64, kind: Kind) -> Change {

@@ -133,7 +133,7 @@ impl Collector {
         self.add(word);
     }
 
-    /// Adds the joined form of two neighbours. All pairs of the body would double the size of the index.
+    /// Adds the joined form of two neighbors. All pairs of the body would double the size of the index.
     fn add_pair(&mut self, pair: &[Word]) {
         let (word, next) = (&pair[0], &pair[1]);
         if are_characters(pair) {

@@ -9,7 +9,7 @@ pub struct InvalidOtlp(pub(crate) String);
 #[derive(Debug, thiserror::Error)]
 #[error("cannot read {}: {reason}", path.display())]
 pub struct FileError {
-    /// File or folder.
+    /// File or directory.
     pub path: PathBuf,
     /// Failure reason.
     pub reason: String,

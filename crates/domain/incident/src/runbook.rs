@@ -30,7 +30,7 @@ const UNRELATED: f64 = 0.2;
 pub struct Question {
     /// Slow endpoint; `None` for all requests.
     pub endpoint: Option<Operation>,
-    /// Period with normal behaviour.
+    /// Period with normal behavior.
     pub baseline: Period,
     /// Period from the onset.
     pub incident: Period,

@@ -64,7 +64,7 @@ pub(crate) const SIGNALS: &[Signal] = &[
     signal("memory_stall_share", MemoryPressure, 0.1, Formula::Gauge, "stanchion_memory_stalled_ratio", ""),
     signal("disk_stall_share", IoSaturation, 0.5, Formula::Gauge, "stanchion_io_stalled_ratio", ""),
     signal("open_files_share", IoSaturation, 0.8, Formula::Per("process_max_fds"), "process_open_fds", ""),
-    signal("disk_used_share", IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "folder"),
+    signal("disk_used_share", IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "directory"),
     signal("statement_seconds", SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
     signal("pool_wait_seconds", PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
     signal("write_lock_wait_seconds", LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),

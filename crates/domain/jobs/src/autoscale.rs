@@ -6,7 +6,7 @@
 //!
 //! * **Scaling up** is immediate.
 //! * **Scaling down** waits until the demand plus some headroom was lower for a while. A short lull therefore stops no worker,
-//!   and a demand that varies around a whole number does not start and stop the same worker again and again.
+//!   and a demand that varies around an integer does not start and stop the same worker again and again.
 //! * **Running jobs keep their workers.** Long jobs add nothing to the demand once all of them run, but stopping their workers
 //!   would interrupt them.
 

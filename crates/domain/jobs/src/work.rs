@@ -51,7 +51,7 @@ pub trait Job: Send + Sync + 'static {
 /// Resources that a running job needs, or that a worker has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Weight {
-    /// Processor time in thousandths of a core.
+    /// CPU time in thousandths of a core.
     pub cpu_millis: u32,
     /// Memory in bytes.
     pub memory_bytes: u64,

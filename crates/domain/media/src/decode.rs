@@ -8,18 +8,18 @@ mod turbojpeg;
 mod webp;
 
 use crate::raster::Raster;
-use crate::{Format, MediaError, PictureInfo, Recipe, colour, scale};
+use crate::{Format, ImageInfo, MediaError, Recipe, color, scale};
 
-/// Stored pixels and their colour profile.
+/// Stored pixels and their color profile.
 struct Decoded {
     raster: Raster,
     profile: Option<Vec<u8>>,
 }
 
-/// Decodes a picture at the smallest scale that the recipe allows.
+/// Decodes an image at the smallest scale that the recipe allows.
 pub(crate) fn decode(
     bytes: &[u8],
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     recipe: &Recipe,
 ) -> Result<Raster, MediaError> {
     let divisor = scale::divisor(probed.format, probed.upright(), recipe);
@@ -29,5 +29,5 @@ pub(crate) fn decode(
         Format::Webp => webp::decode(bytes, probed, divisor)?,
         Format::Gif => gif::decode(bytes, probed, divisor)?,
     };
-    Ok(colour::to_srgb(raster, profile.as_deref()).upright(probed.orientation))
+    Ok(color::to_srgb(raster, profile.as_deref()).upright(probed.orientation))
 }

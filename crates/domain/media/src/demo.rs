@@ -1,24 +1,24 @@
-//! Generated pictures for demonstrations. The same seed gives the same picture on every machine.
+//! Generated images for demonstrations. The same seed gives the same image on every machine.
 
 use crate::raster::Raster;
 use crate::{Channels, Encoding, MediaError, Recipe, Size, encode};
 
-/// Size of the pictures.
+/// Size of the images.
 pub const SIZE: Size = Size {
     width: 800,
     height: 600,
 };
 
-/// Returns a JPEG with some shapes on a coloured background. Pictures of one category share their colours.
+/// Returns a JPEG with some shapes on a colored background. Images of one category share their colors.
 ///
 /// # Errors
 /// [`MediaError::Failed`] if the encoder fails.
-pub fn picture(seed: u64, category: &str) -> Result<Vec<u8>, MediaError> {
+pub fn product_image(seed: u64, category: &str) -> Result<Vec<u8>, MediaError> {
     let scene = Scene::new(seed, category);
     let mut pixels = Vec::with_capacity(3 * SIZE.width as usize * SIZE.height as usize);
     for y in 0..SIZE.height {
         for x in 0..SIZE.width {
-            pixels.extend_from_slice(&scene.colour(x as i32, y as i32));
+            pixels.extend_from_slice(&scene.color(x as i32, y as i32));
         }
     }
     let raster = Raster {
@@ -29,11 +29,11 @@ pub fn picture(seed: u64, category: &str) -> Result<Vec<u8>, MediaError> {
     encode::encode(&raster, Encoding::Jpeg, &Recipe::default())
 }
 
-type Colour = [i32; 3];
+type Color = [i32; 3];
 
 struct Scene {
-    top: Colour,
-    bottom: Colour,
+    top: Color,
+    bottom: Color,
     shapes: Vec<Shape>,
 }
 
@@ -43,7 +43,7 @@ struct Shape {
     width: i32,
     height: i32,
     round: bool,
-    colour: Colour,
+    color: Color,
 }
 
 /// Random numbers from a hash, which stay the same with every version of our dependencies.
@@ -65,7 +65,7 @@ impl HashNumbers {
         low + i32::from(u16::from_le_bytes(bytes)) % (high - low + 1)
     }
 
-    fn colour(&mut self, low: i32, high: i32) -> Colour {
+    fn color(&mut self, low: i32, high: i32) -> Color {
         [(); 3].map(|()| self.between(low, high))
     }
 }
@@ -73,8 +73,8 @@ impl HashNumbers {
 impl Scene {
     fn new(seed: u64, category: &str) -> Self {
         let mut shared = HashNumbers::new(&[b"category", category.as_bytes()]);
-        let (ground, main) = (shared.colour(150, 235), shared.colour(40, 200));
-        let mut own = HashNumbers::new(&[b"picture", &seed.to_le_bytes()]);
+        let (ground, main) = (shared.color(150, 235), shared.color(40, 200));
+        let mut own = HashNumbers::new(&[b"image", &seed.to_le_bytes()]);
         let count = own.between(2, 5);
         let mut shape = |_| {
             let tint = own.between(-45, 45);
@@ -84,7 +84,7 @@ impl Scene {
                 width: own.between(50, 180),
                 height: own.between(50, 170),
                 round: own.between(0, 1) == 1,
-                colour: main.map(|value| value + tint),
+                color: main.map(|value| value + tint),
             }
         };
         Self {
@@ -94,13 +94,13 @@ impl Scene {
         }
     }
 
-    /// Returns the colour of a pixel. The background becomes darker towards the bottom, and each shape towards its right.
-    fn colour(&self, x: i32, y: i32) -> [u8; 3] {
+    /// Returns the color of a pixel. The background becomes darker towards the bottom, and each shape towards its right.
+    fn color(&self, x: i32, y: i32) -> [u8; 3] {
         let shape = self.shapes.iter().rev().find(|shape| shape.covers(x, y));
-        let colour = match shape {
+        let color = match shape {
             Some(shape) => {
                 let shade = (shape.x - x) * 50 / shape.width;
-                shape.colour.map(|value| value + shade)
+                shape.color.map(|value| value + shade)
             }
             None => {
                 let mix = |channel: usize| {
@@ -110,7 +110,7 @@ impl Scene {
                 [mix(0), mix(1), mix(2)]
             }
         };
-        colour.map(|value| u8::try_from(value.clamp(0, 255)).unwrap_or_default())
+        color.map(|value| u8::try_from(value.clamp(0, 255)).unwrap_or_default())
     }
 }
 

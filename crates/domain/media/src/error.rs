@@ -1,17 +1,17 @@
 use crate::Format;
 
-/// Reason why a picture was not rendered. The messages are meant for the sender of the picture.
+/// Reason why an image was not rendered. The messages are meant for the sender of the image.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum MediaError {
     /// The file is too large.
-    #[error("the picture is larger than {max_bytes} bytes")]
+    #[error("the image is larger than {max_bytes} bytes")]
     TooManyBytes {
         /// Largest accepted number of bytes.
         max_bytes: u64,
     },
     /// The format is unknown.
-    #[error("the file is not a JPEG, PNG, WebP or GIF picture")]
+    #[error("the file is not a JPEG, PNG, WebP or GIF image")]
     UnknownFormat,
     /// The format is known, but not accepted.
     #[error("{name} is not accepted; send JPEG, PNG, WebP or GIF")]
@@ -19,33 +19,33 @@ pub enum MediaError {
         /// Name of the format.
         name: String,
     },
-    /// The header continues after the end of the prefix. A whole picture never causes this error.
-    #[error("the header of the picture is longer than the checked prefix")]
+    /// The header continues after the end of the prefix. A whole image never causes this error.
+    #[error("the header of the image is longer than the checked prefix")]
     PrefixTooShort,
-    /// The end of the picture is missing.
-    #[error("the {format} picture is incomplete")]
+    /// The end of the image is missing.
+    #[error("the {format} image is incomplete")]
     Truncated {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
     },
-    /// The picture violates the rules of its format.
-    #[error("the {format} picture is damaged: {reason}")]
+    /// The image violates the rules of its format.
+    #[error("the {format} image is damaged: {reason}")]
     Malformed {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
         /// Violated rule.
         reason: String,
     },
-    /// The picture uses a feature of its format that is not supported.
-    #[error("the {format} picture uses an unsupported feature: {reason}")]
+    /// The image uses a feature of its format that is not supported.
+    #[error("the {format} image uses an unsupported feature: {reason}")]
     Unsupported {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
         /// Name of the feature.
         reason: String,
     },
     /// A side is zero or too long.
-    #[error("the picture has {width} × {height} pixels; a side must have 1 to {max}")]
+    #[error("the image has {width} × {height} pixels; a side must have 1 to {max}")]
     SideLength {
         /// Pixels in a row.
         width: u32,
@@ -54,8 +54,8 @@ pub enum MediaError {
         /// Longest accepted side.
         max: u32,
     },
-    /// The picture has too many pixels.
-    #[error("the picture has {width} × {height} pixels, more than {max}")]
+    /// The image has too many pixels.
+    #[error("the image has {width} × {height} pixels, more than {max}")]
     TooManyPixels {
         /// Pixels in a row.
         width: u32,
@@ -71,9 +71,9 @@ pub enum MediaError {
         max: u32,
     },
     /// The file has too many parts: scans of a JPEG, chunks of a PNG or WebP, extensions of a GIF.
-    #[error("the {format} picture has more than {max} {parts}")]
+    #[error("the {format} image has more than {max} {parts}")]
     TooManyParts {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
         /// Name of the parts.
         parts: String,
@@ -81,9 +81,9 @@ pub enum MediaError {
         max: u32,
     },
     /// The file is too small for its number of pixels.
-    #[error("the {format} picture is too small a file for {width} × {height} pixels")]
+    #[error("the {format} image is too small a file for {width} × {height} pixels")]
     TooFewBytes {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
         /// Pixels in a row.
         width: u32,
@@ -92,24 +92,24 @@ pub enum MediaError {
     },
     /// Rendering needs too much memory.
     #[error(
-        "rendering the {format} picture needs {need_bytes} bytes of memory, more than {max_bytes}"
+        "rendering the {format} image needs {need_bytes} bytes of memory, more than {max_bytes}"
     )]
     TooMuchMemory {
-        /// Format of the picture.
+        /// Format of the image.
         format: Format,
         /// Needed bytes.
         need_bytes: u64,
         /// Largest allowed number of bytes.
         max_bytes: u64,
     },
-    /// The recipe is invalid. The picture is not the cause.
+    /// The recipe is invalid. The image is not the cause.
     #[error("the recipe for renditions is invalid: {reason}")]
     InvalidRecipe {
         /// Invalid field and its range.
         reason: String,
     },
-    /// The system or an encoder failed. The picture is not the cause.
-    #[error("cannot render the picture: {reason}")]
+    /// The system or an encoder failed. The image is not the cause.
+    #[error("cannot render the image: {reason}")]
     Failed {
         /// Message of the failed operation.
         reason: String,
@@ -123,9 +123,9 @@ pub enum ErrorClass {
     TooLarge,
     /// 415: the format is not accepted.
     UnsupportedType,
-    /// 422: the picture is damaged or exceeds a limit.
+    /// 422: the image is damaged or exceeds a limit.
     Unprocessable,
-    /// 500: the picture is not the cause.
+    /// 500: the image is not the cause.
     Internal,
 }
 

@@ -144,5 +144,5 @@ impl TryFrom<String> for Key {
 
 /// Error for a text that is not a valid [`Key`] or [`ContentHash`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("invalid key of a picture")]
+#[error("invalid key of an image")]
 pub struct InvalidKey;

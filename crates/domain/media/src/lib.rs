@@ -1,6 +1,6 @@
 #![doc = include_str!("../README.md")]
 
-mod colour;
+mod color;
 mod decode;
 pub mod demo;
 mod encode;
@@ -18,9 +18,9 @@ mod scale;
 
 pub use error::{ErrorClass, MediaError};
 pub use key::{ContentHash, Hasher, InvalidKey, Key};
-pub use limits::PictureLimits;
+pub use limits::ImageLimits;
 pub use model::{
-    Channels, EncodedRendition, Extent, Format, Orientation, PictureInfo, RenderTask, Size,
+    Channels, EncodedRendition, Extent, Format, ImageInfo, Orientation, RenderTask, Size,
 };
 pub use pipeline::Pipeline;
 pub use probe::PREFIX_BYTES;

@@ -1,9 +1,9 @@
 use serde::{Deserialize, Serialize};
 
-/// Limits for originals. A picture beyond a limit is rejected before it is decoded.
+/// Limits for originals. An image beyond a limit is rejected before it is decoded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct PictureLimits {
+pub struct ImageLimits {
     /// Bytes of the file. Default: 25 MB.
     pub bytes: u64,
     /// Pixels. Default: 50 million.
@@ -12,15 +12,15 @@ pub struct PictureLimits {
     pub side: u32,
     /// Frames of an animation. Default: 1,000.
     pub frames: u32,
-    /// Scans of a JPEG. Default: 100. A scan can be a few bytes long, but a decoder processes the whole picture for it.
+    /// Scans of a JPEG. Default: 100. A scan can be a few bytes long, but a decoder processes the whole image for it.
     pub scans: u32,
     /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,
-    /// Memory for one rendering. Default: 1.3 GB, which is enough for every picture within the other defaults and the default recipe.
+    /// Memory for one rendering. Default: 1.3 GB, which is enough for every image within the other defaults and the default recipe.
     pub memory_bytes: u64,
 }
 
-impl Default for PictureLimits {
+impl Default for ImageLimits {
     fn default() -> Self {
         Self {
             bytes: 25_000_000,

@@ -1,4 +1,4 @@
-//! Properties of pictures and of their renditions.
+//! Properties of images and of their renditions.
 
 mod format;
 mod info;
@@ -6,6 +6,6 @@ mod orientation;
 mod task;
 
 pub use format::{Channels, Extent, Format};
-pub use info::{PictureInfo, Size};
+pub use info::{ImageInfo, Size};
 pub use orientation::Orientation;
 pub use task::{EncodedRendition, RenderTask};

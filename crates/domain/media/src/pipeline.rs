@@ -1,38 +1,38 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    EncodedRendition, Encoding, Extent, MediaError, PictureInfo, PictureLimits, Recipe, decode,
-    encode, probe, resize,
+    EncodedRendition, Encoding, Extent, ImageInfo, ImageLimits, MediaError, Recipe, decode, encode,
+    probe, resize,
 };
 
-/// Settings for the check and the rendering of pictures.
+/// Settings for the check and the rendering of images.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Pipeline {
     /// Limits for originals.
-    pub limits: PictureLimits,
+    pub limits: ImageLimits,
     /// Sizes and qualities of renditions.
     pub recipe: Recipe,
 }
 
 impl Pipeline {
-    /// Checks the header of a picture without decoding it. The time is linear in the number of bytes, the memory is constant.
+    /// Checks the header of an image without decoding it. The time is linear in the number of bytes, the memory is constant.
     ///
-    /// A [prefix](Extent::Prefix) is enough for most checks, but the whole picture can still be rejected afterwards.
+    /// A [prefix](Extent::Prefix) is enough for most checks, but the whole image can still be rejected afterwards.
     ///
     /// # Errors
-    /// The reason for rejecting the picture. [`MediaError::PrefixTooShort`] if the header is longer than the prefix, which is rare
+    /// The reason for rejecting the image. [`MediaError::PrefixTooShort`] if the header is longer than the prefix, which is rare
     /// with [`PREFIX_BYTES`](crate::PREFIX_BYTES).
-    pub fn probe(&self, bytes: &[u8], extent: Extent) -> Result<PictureInfo, MediaError> {
+    pub fn probe(&self, bytes: &[u8], extent: Extent) -> Result<ImageInfo, MediaError> {
         probe::probe(bytes, extent, &self.limits, &self.recipe)
     }
 
-    /// Decodes a picture once and returns all renditions in one encoding, the widest first.
+    /// Decodes an image once and returns all renditions in one encoding, the widest first.
     ///
     /// Call it in a separate process with limits for memory and time. The probe bounds both, but a decoder can have errors.
     ///
     /// # Errors
-    /// The reason for rejecting the picture, or [`MediaError::Failed`].
+    /// The reason for rejecting the image, or [`MediaError::Failed`].
     ///
     /// # Panics
     /// If a decoder panics.
@@ -53,7 +53,7 @@ impl Pipeline {
             let raster = resize::resize(&base, rendition.size(), self.recipe.light)?;
             let bytes = encode::encode(&raster, encoding, &self.recipe)?;
             rendered.push(EncodedRendition { rendition, bytes });
-            // The next rendition is made from this one if it is wide enough, because resizing a smaller picture is faster.
+            // The next rendition is made from this one if it is wide enough, because resizing a smaller image is faster.
             let next = renditions.peek().map_or(u32::MAX, |next| next.width);
             if rendition.width >= self.recipe.with_headroom(next) {
                 base = raster;

@@ -1,6 +1,6 @@
-//! Check of a picture by its header, without decoding it.
+//! Check of an image by its header, without decoding it.
 //!
-//! Bytes after the end of the picture are ignored.
+//! Bytes after the end of the image are ignored.
 
 mod cursor;
 mod exif;
@@ -11,12 +11,12 @@ mod png;
 mod unsupported;
 mod webp;
 
-use crate::{Extent, Format, MediaError, Orientation, PictureInfo, PictureLimits, Recipe, Size};
+use crate::{Extent, Format, ImageInfo, ImageLimits, MediaError, Orientation, Recipe, Size};
 use cursor::Cursor;
-pub(crate) use jpeg::colour_transform;
+pub(crate) use jpeg::color_transform;
 use memory::DecoderMemory;
 
-/// Length of a prefix that contains the header of nearly every picture, including a large colour profile.
+/// Length of a prefix that contains the header of nearly every image, including a large color profile.
 pub const PREFIX_BYTES: usize = 1 << 20;
 
 /// Result of the reader for one format.
@@ -34,9 +34,9 @@ struct Header {
 pub(crate) fn probe(
     bytes: &[u8],
     extent: Extent,
-    limits: &PictureLimits,
+    limits: &ImageLimits,
     recipe: &Recipe,
-) -> Result<PictureInfo, MediaError> {
+) -> Result<ImageInfo, MediaError> {
     recipe.check()?;
     if bytes.len() as u64 > limits.bytes {
         return Err(MediaError::TooManyBytes {
@@ -51,7 +51,7 @@ pub(crate) fn probe(
         Format::Webp => webp::read(cursor, limits)?,
         Format::Gif => gif::read(cursor, limits)?,
     };
-    let mut probed = PictureInfo {
+    let mut probed = ImageInfo {
         format,
         width: header.size.width,
         height: header.size.height,
@@ -76,7 +76,7 @@ pub(crate) fn probe(
 }
 
 /// Rejects a size beyond the limits. Call it before any calculation with the size.
-fn check_size(size: Size, limits: &PictureLimits) -> Result<Size, MediaError> {
+fn check_size(size: Size, limits: &ImageLimits) -> Result<Size, MediaError> {
     let Size { width, height } = size;
     let side = 1..=limits.side;
     if !side.contains(&width) || !side.contains(&height) {

@@ -21,7 +21,7 @@ impl Raster {
         })
     }
 
-    /// Turns the picture upright.
+    /// Turns the image upright.
     pub(crate) fn upright(self, orientation: Orientation) -> Self {
         if orientation == Orientation::Upright {
             return self;
@@ -72,7 +72,7 @@ impl Raster {
         Self { pixels, ..self }
     }
 
-    /// Removes opacity by drawing the picture on a background.
+    /// Removes opacity by drawing the image on a background.
     pub(crate) fn flattened(&self, background: [u8; 3]) -> Cow<'_, Self> {
         if self.channels != Channels::Rgba {
             return Cow::Borrowed(self);
@@ -99,9 +99,9 @@ impl Raster {
     }
 }
 
-/// Scales a picture down row by row, so that it is never completely in memory. Each result is the mean of a square of pixels.
+/// Scales an image down row by row, so that it is never completely in memory. Each result is the mean of a square of pixels.
 ///
-/// Colours are weighted with their opacity, so that transparent pixels do not tint their neighbours.
+/// Colors are weighted with their opacity, so that transparent pixels do not tint their neighbors.
 pub(crate) struct Downscaler {
     stored: Size,
     divisor: u32,
@@ -112,7 +112,7 @@ pub(crate) struct Downscaler {
 }
 
 impl Downscaler {
-    /// Scales pictures of the size `stored` down by a divisor of 1 to 32.
+    /// Scales images of the size `stored` down by a divisor of 1 to 32.
     pub(crate) fn new(stored: Size, divisor: u32, channels: Channels) -> Self {
         let size = crate::scale::scaled(stored, divisor);
         // A sum fits into 32 bits: a square has at most 1,024 pixels, and a weighted value is at most 255 × 255.
@@ -190,7 +190,7 @@ impl Downscaler {
         }
     }
 
-    /// Returns the picture, or [`MediaError::Truncated`] if rows are missing.
+    /// Returns the image, or [`MediaError::Truncated`] if rows are missing.
     pub(crate) fn finish(self, format: crate::Format) -> Result<Raster, MediaError> {
         let size = crate::scale::scaled(self.stored, self.divisor);
         Raster::new(size, self.channels, self.pixels).ok_or(MediaError::Truncated { format })

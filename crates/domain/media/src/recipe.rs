@@ -166,10 +166,10 @@ impl Recipe {
         })
     }
 
-    /// Returns the renditions of an upright picture in one encoding, the widest first.
+    /// Returns the renditions of an upright image in one encoding, the widest first.
     ///
-    /// Widths above the width of the picture are replaced by a single rendition in its own width. The renditions of a very tall
-    /// picture are narrower, so that they have at most 16,383 rows.
+    /// Widths above the width of the image are replaced by a single rendition in its own width. The renditions of a very tall
+    /// image are narrower, so that they have at most 16,383 rows.
     #[must_use]
     pub fn renditions(&self, upright: Size, encoding: Encoding) -> Vec<Rendition> {
         let widest = self.widest(upright);
@@ -226,7 +226,7 @@ impl Recipe {
         u32::try_from(wanted).unwrap_or(u32::MAX)
     }
 
-    /// Returns the size of the widest rendition of an upright picture.
+    /// Returns the size of the widest rendition of an upright image.
     pub(crate) fn widest(&self, upright: Size) -> Size {
         let rows = u64::from(upright.height.max(MAX_HEIGHT));
         let fitting = u64::from(upright.width) * u64::from(MAX_HEIGHT) / rows;

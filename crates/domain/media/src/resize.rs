@@ -21,7 +21,7 @@ pub(crate) fn resize(raster: &Raster, size: Size, light: Light) -> Result<Raster
         }
     }
     Raster::new(size, raster.channels, pixels)
-        .ok_or_else(|| MediaError::failed("the resized picture has a wrong size"))
+        .ok_or_else(|| MediaError::failed("the resized image has a wrong size"))
 }
 
 fn bytes(size: Size, channels: Channels) -> usize {

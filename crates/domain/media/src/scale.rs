@@ -1,6 +1,6 @@
-//! Scale at which a picture is decoded.
+//! Scale at which an image is decoded.
 //!
-//! It depends only on the picture and the recipe, so that a rendition has the same bytes on every machine.
+//! It depends only on the image and the recipe, so that a rendition has the same bytes on every machine.
 
 use crate::{Format, Recipe, Size};
 
@@ -26,11 +26,11 @@ pub(crate) fn divisor(format: Format, upright: Size, recipe: &Recipe) -> u32 {
     }
 }
 
-/// Returns the most pixels that are decoded of this picture or of a smaller one with the same proportions.
+/// Returns the most pixels that are decoded of this image or of a smaller one with the same proportions.
 ///
-/// The divisor grows in steps, so a smaller picture can have more decoded pixels.
+/// The divisor grows in steps, so a smaller image can have more decoded pixels.
 pub(crate) fn most_pixels(format: Format, upright: Size, recipe: &Recipe) -> u64 {
-    // A picture of twice the needed width gets the next divisor.
+    // An image of twice the needed width gets the next divisor.
     let below_twice = |needed: u32| {
         let width = upright.width.min(2 * needed);
         u64::from(width) * u64::from(proportional(upright, width))

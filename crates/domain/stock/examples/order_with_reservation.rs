@@ -12,8 +12,8 @@ const ORDERS: &str = "CREATE TABLE orders (id INTEGER PRIMARY KEY, customer TEXT
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let (clock, entropy) = (Clock::system(), Entropy::system());
-    let folder = tempfile::tempdir()?;
-    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let directory = tempfile::tempdir()?;
+    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
     let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone()).await?;
     let tables = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
     store.migrate(&tables).await?;

@@ -37,7 +37,7 @@ pub enum Breach {
     OverdueReservation,
     /// A reservation is committed before its expiry.
     LateCommit,
-    /// Pieces on hand belong to a product. The owner of the catalogue checks this with [`Stock::rows_after`](crate::Stock::rows_after).
+    /// Pieces on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
     MissingProduct,
 }
 

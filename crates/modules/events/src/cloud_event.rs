@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
-use stanchion_catalog::port::{PICTURE_TOPIC, TOPIC as PRODUCT_TOPIC};
+use stanchion_catalog::port::{IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
 use stanchion_incident::port::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
@@ -32,9 +32,9 @@ const TYPES: [(&str, &str, When); 13] = [
     ),
     ("stock.low", stanchion_stock::TOPIC, When::State("low")),
     ("stock.out", stanchion_stock::TOPIC, When::State("out")),
-    ("image.ready", PICTURE_TOPIC, When::State("ready")),
-    ("image.failed", PICTURE_TOPIC, When::State("failed")),
-    ("image.deleted", PICTURE_TOPIC, When::Kind(Kind::Deleted)),
+    ("image.ready", IMAGE_TOPIC, When::State("ready")),
+    ("image.failed", IMAGE_TOPIC, When::State("failed")),
+    ("image.deleted", IMAGE_TOPIC, When::Kind(Kind::Deleted)),
     (
         "reservation.expired",
         stanchion_stock::RESERVATION_TOPIC,

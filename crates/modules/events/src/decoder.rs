@@ -11,8 +11,8 @@ use stanchion_jobs::{
     Job as _, JobId, Kind, NewJob, Priority, QueueName, Traceparent, Unique, UniqueScope,
 };
 use stanchion_kernel::{Ids, Timestamp};
+use stanchion_shop::images::ImportImage;
 use stanchion_shop::job_input::{JobRequest, PolicyInput, check_kind};
-use stanchion_shop::pictures::ImportImage;
 
 use crate::status::clip;
 use crate::{Format, SettingsError, SourceSection};

@@ -16,7 +16,7 @@ section! {
         /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of `kind`, or an S3 notification.
         format: Format = Format::Job, Choice(&["job", "json", "s3"]);
         /// Job queue. The default is that of `image.import`; other kinds need another.
-        queue: String = stanchion_shop::pictures::IMPORT_QUEUE.to_owned(), Text;
+        queue: String = stanchion_shop::images::IMPORT_QUEUE.to_owned(), Text;
         /// Priority of the jobs; 0 is the highest.
         priority: u8 = 4, Integer(0..=9);
         /// Kinds that messages of the format `job` may have.

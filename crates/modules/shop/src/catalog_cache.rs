@@ -118,7 +118,7 @@ pub fn body_hash(body: &[u8]) -> u64 {
     u64::from_le_bytes([a, b, c, d, e, f, g, h])
 }
 
-/// Writes a value of the catalogue as JSON.
+/// Writes a value of the catalog as JSON.
 ///
 /// # Errors
 /// If the value cannot be written.
@@ -140,7 +140,7 @@ pub enum ListKey {
 type Products = Cache<Uuid, Option<Arc<CachedProduct>>, CatalogError>;
 type Lists = Cache<ListKey, Bytes, CatalogError>;
 
-/// Cached reads of the catalogue. Cheap to clone.
+/// Cached reads of the catalog. Cheap to clone.
 ///
 /// Without [`CatalogCache::follow`], all reads use the database.
 #[derive(Clone, Debug)]
@@ -154,7 +154,7 @@ pub struct CatalogCache {
 }
 
 impl CatalogCache {
-    /// Creates an empty cache for the catalogue in `store`. `entropy` is not used for secrets.
+    /// Creates an empty cache for the catalog in `store`. `entropy` is not used for secrets.
     #[must_use]
     pub fn new(
         store: &Store,

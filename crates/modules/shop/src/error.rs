@@ -21,28 +21,28 @@ pub enum AppError {
     /// The first request with the idempotency key is still running.
     #[error("the first request with this idempotency key is still running")]
     KeyInUse,
-    /// The product has the largest number of pictures.
-    #[error("a product can have at most {max} pictures")]
-    TooManyPictures {
-        /// Largest number of pictures of a product.
+    /// The product has the largest number of images.
+    #[error("a product can have at most {max} images")]
+    TooManyImages {
+        /// Largest number of images of a product.
         max: usize,
     },
-    /// The original was deleted before the picture was recorded, because the upload took longer than the grace period.
-    #[error("the upload took too long and its file was deleted; send the picture again")]
+    /// The original was deleted before the image was recorded, because the upload took longer than the grace period.
+    #[error("the upload took too long and its file was deleted; send the image again")]
     OriginalDeleted,
-    /// The file is not an acceptable picture.
+    /// The file is not an acceptable image.
     #[error(transparent)]
     Media(#[from] MediaError),
-    /// The decoder has rejected the picture for this reason.
+    /// The decoder has rejected the image for this reason.
     #[error("{0}")]
     Undecodable(String),
-    /// An uploaded file cannot be written to the working folder.
-    #[error("cannot write to the folder for uploads: {0}")]
+    /// An uploaded file cannot be written to the working directory.
+    #[error("cannot write to the directory for uploads: {0}")]
     File(#[from] std::io::Error),
     /// Error of the object store.
     #[error(transparent)]
     Objects(#[from] ObjectsError),
-    /// Error of the catalogue.
+    /// Error of the catalog.
     #[error(transparent)]
     Catalog(#[from] CatalogError),
     /// Error of the job queue.

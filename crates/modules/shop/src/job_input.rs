@@ -10,7 +10,7 @@ use stanchion_jobs::{
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-use crate::pictures::{IMPORT_QUEUE, ImportArgs, ImportImage, QUEUE, RenderPicture};
+use crate::images::{IMPORT_QUEUE, ImportArgs, ImportImage, QUEUE, RenderImage};
 
 /// Queue of [`DELIVER_EVENT`] and [`INVALID_MESSAGE`].
 pub const EVENTS_QUEUE: &str = "stanchion.events";
@@ -22,7 +22,7 @@ pub const INVALID_MESSAGE: &str = "message.invalid";
 /// Whether only the server creates jobs of this kind. A caller could otherwise have any event signed, for example.
 #[must_use]
 pub fn is_internal(kind: &Kind) -> bool {
-    [RenderPicture::KIND, DELIVER_EVENT, INVALID_MESSAGE].contains(&kind.as_str())
+    [RenderImage::KIND, DELIVER_EVENT, INVALID_MESSAGE].contains(&kind.as_str())
 }
 
 /// Whether only the workers of this binary claim from this queue.
@@ -39,7 +39,7 @@ pub enum Refusal {
     Internal(Kind),
     /// No worker would run the job in this queue.
     #[error(
-        "`image.import` needs the queue `images`, and other kinds need a queue other than `images`, `pictures` and `stanchion.events`"
+        "`image.import` needs the queue `images`, and other kinds need a queue other than `images`, `renditions` and `stanchion.events`"
     )]
     Queue,
     /// The job has two start times.

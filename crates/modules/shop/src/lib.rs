@@ -3,9 +3,9 @@
 mod catalog_cache;
 mod error;
 mod idempotency;
+pub mod images;
 mod incidents;
 pub mod job_input;
-pub mod pictures;
 mod sales;
 
 pub use catalog_cache::{
@@ -13,7 +13,7 @@ pub use catalog_cache::{
 };
 pub use error::AppError;
 pub use idempotency::{KeyedAnswer, run_once};
+pub use images::{ImageSettings, Images};
 pub use incidents::{IncidentList, Incidents};
-pub use pictures::{PictureSettings, Pictures};
 pub use sales::{KeyLookup, Sales};
 pub use stanchion_cache::{Cached, InvalidAddress, Place, Redis, RedisConfig, Source};

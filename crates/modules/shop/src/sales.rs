@@ -21,7 +21,7 @@ use status_cache::StatusCache;
 /// Largest number of attempts at a transaction.
 const ATTEMPTS: u32 = 5;
 
-/// Stock operations that depend on the catalogue, and changes of products that affect their stock. Cheap to clone.
+/// Stock operations that depend on the catalog, and changes of products that affect their stock. Cheap to clone.
 ///
 /// The status of a product is cached for at most 500 ms: an archived product can be sold for this time.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub struct Sales {
 }
 
 impl Sales {
-    /// Joins the catalogue and the stock of one database.
+    /// Joins the catalog and the stock of one database.
     #[must_use]
     pub fn new(store: Store, catalog: Catalog, stock: Stock, clock: Clock) -> Self {
         let statuses = Arc::new(StatusCache::new(clock));
@@ -50,7 +50,7 @@ impl Sales {
     /// Returns whether a product with any status has this SKU.
     ///
     /// # Errors
-    /// Errors of the catalogue.
+    /// Errors of the catalog.
     pub async fn has_product(&self, sku: &str) -> Result<bool, CatalogError> {
         Ok(self.statuses(&[sku]).await? != [None])
     }

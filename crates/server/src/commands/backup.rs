@@ -7,27 +7,27 @@ use stanchion_store::archive::{Event, Manifest, NewArchive};
 use super::progress::Progress;
 use super::{Session, print, print_json};
 use crate::wiring::archive::SCHEMA;
-use crate::wiring::{database, pictures};
+use crate::wiring::{database, images};
 
-/// Back up the database and the pictures, while servers are running
+/// Back up the database and the images, while servers are running
 ///
-/// The backup works with either database: `stanchion restore` can also move a shop from SQLite to PostgreSQL or back. Pictures that are
+/// The backup works with either database: `stanchion restore` can also move a shop from SQLite to PostgreSQL or back. Images that are
 /// missing or damaged in `media.store` are printed; the exit code is then 1.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion backup /backups/monday")]
 pub(crate) struct Arguments {
-    /// New location: a folder, s3://BUCKET/PREFIX or az://CONTAINER/PREFIX
+    /// New location: a directory, s3://BUCKET/PREFIX or az://CONTAINER/PREFIX
     location: String,
-    /// Print JSON: one line for each missing picture, and a summary in the last line
+    /// Print JSON: one line for each missing image, and a summary in the last line
     #[arg(long)]
     json: bool,
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let folder = pictures::working_folder(&session.config.media)?;
-    let archive = NewArchive::open(&arguments.location, &pictures::variables(), &folder)?;
+    let directory = images::working_directory(&session.config.media)?;
+    let archive = NewArchive::open(&arguments.location, &images::variables(), &directory)?;
     let store = database::open(session).await?;
-    let objects = pictures::objects(session, &store)?;
+    let objects = images::objects(session, &store)?;
     let mut report = Report::start(session, arguments.json);
     let mut on_event = |event| report.show(event);
     let created = archive.create((&store, &objects), &SCHEMA, &mut on_event);
@@ -54,7 +54,7 @@ impl Report {
     pub(super) fn show(&mut self, event: Event) {
         match event {
             Event::Objects(counts) => self.progress.show(counts.bytes, || {
-                format!("{} files of pictures", counts.objects)
+                format!("{} files of images", counts.objects)
             }),
             Event::Missing(key) => {
                 self.missing += 1;
@@ -78,7 +78,7 @@ impl Report {
             }))?;
         } else {
             print(format_args!(
-                "{done}: the database of {} and {} files of pictures; {missing} missing",
+                "{done}: the database of {} and {} files of images; {missing} missing",
                 manifest.created_at, counts.objects
             ))?;
         }

@@ -12,7 +12,7 @@ use stanchion_store::{Backend, Store, StoreError};
 use super::{Session, print};
 use crate::config::BackendWord;
 use crate::wiring::database::{self, IfMissing, MIGRATIONS};
-use crate::wiring::{buckets, cache, events, pictures};
+use crate::wiring::{buckets, cache, events, images};
 
 const SETTINGS: &str = include_str!("check/settings.sql");
 
@@ -37,7 +37,7 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         Redis::new(redis.clone()).context("cannot use `cache.redis_urls`")?;
         print(shared_cache(&Redis::check(&redis).await))?;
     }
-    pictures::check(session)?;
+    images::check(session)?;
     check_events(session).await?;
     let store = match database::connect(session, IfMissing::Fail).await {
         Ok(store) => store,

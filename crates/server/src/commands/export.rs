@@ -21,7 +21,7 @@ pub(crate) struct Arguments {
     output: Option<PathBuf>,
 }
 
-/// Statuses of exported products: all, so that an import recreates the whole catalogue.
+/// Statuses of exported products: all, so that an import recreates the whole catalog.
 const STATUSES: [Status; 3] = [Status::Draft, Status::Active, Status::Archived];
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {

@@ -21,13 +21,13 @@ use crate::config::IncidentSection;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion investigate --report incident.html")]
 pub(crate) struct Arguments {
-    /// Files or folders: OTLP as JSON, normal.csv with anomalous.csv, or a case of PetShop or Nezha
+    /// Files or directories: OTLP as JSON, normal.csv with anomalous.csv, or a case of PetShop or Nezha
     #[arg(value_name = "FILE", conflicts_with_all = ["server", "id", "wait"])]
     files: Vec<PathBuf>,
     /// Start of the fault in the files, in RFC 3339 or Unix seconds. Without it, the onset is detected
     #[arg(long, value_name = "TIME", requires = "files", value_parser = parse_time)]
     onset: Option<Micros>,
-    /// File or folder with additional telemetry without a fault; can be repeated
+    /// File or directory with additional telemetry without a fault; can be repeated
     #[arg(long, value_name = "FILE", requires = "files")]
     baseline: Vec<PathBuf>,
     /// Id of an earlier incident

@@ -15,7 +15,7 @@ use crate::wiring::database;
 
 /// List and cancel jobs, and requeue dead letters
 #[derive(Debug, Flags)]
-#[command(after_help = "Example: stanchion jobs list --state dead --queue pictures")]
+#[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     action: Action,
@@ -27,7 +27,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Action {
     /// List jobs, newest first
-    #[command(after_help = "Example: stanchion jobs list --state dead --queue pictures")]
+    #[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
     List {
         /// State: waiting, running, parked, completed, dead or cancelled
         #[arg(long, value_parser = parse_state)]
@@ -56,7 +56,7 @@ enum Action {
     /// Run one job now, or requeue all dead letters that match the filters, oldest first
     #[command(
         aliases = ["replay", "retry"],
-        after_help = "Example: stanchion jobs requeue --queue pictures --reason crash --dry-run",
+        after_help = "Example: stanchion jobs requeue --queue renditions --reason crash --dry-run",
         group = ArgGroup::new("selection").required(true).multiple(true)
             .args(["id", "queue", "kind", "reason", "input", "all"]),
     )]

@@ -4,9 +4,9 @@ use clap::{Args, Subcommand};
 use stanchion_store::objects::IfAlive;
 
 use super::{Session, print};
-use crate::wiring::{database, pictures};
+use crate::wiring::{database, images};
 
-/// Manage the picture store
+/// Manage the image store
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion media adopt")]
 pub(crate) struct Arguments {
@@ -16,9 +16,9 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Let this database delete the unused pictures of `media.store`
+    /// Let this database delete the unused images of `media.store`
     ///
-    /// One database owns the store. Copies of it use the pictures, but delete none. Run this command only if this database has
+    /// One database owns the store. Copies of it use the images, but delete none. Run this command only if this database has
     /// replaced the owner for good, never on a test copy. It refuses if a server or worker of the owner ran in the last two minutes.
     /// Each `ETag` becomes invalid.
     #[command(after_help = "Example: stanchion media adopt --config stanchion.toml")]
@@ -36,7 +36,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         false => IfAlive::Refuse,
     };
     let store = database::open(session).await?;
-    let objects = pictures::objects(session, &store)?;
+    let objects = images::objects(session, &store)?;
     let previous = objects.take_ownership(if_alive).await?;
     // A copy of the SQLite file has the incarnation of the original. Its new versions must not match tags of the original.
     store.renew_incarnation().await?;

@@ -8,12 +8,12 @@ use super::Session;
 use super::backup::Report;
 use crate::wiring::archive::SCHEMA;
 use crate::wiring::database::{self, IfMissing};
-use crate::wiring::pictures;
+use crate::wiring::images;
 
 /// Restore a backup to the configured database and `media.store`
 ///
 /// The database must be new: an SQLite file that does not exist, or a PostgreSQL database that no server has used. It can be of another
-/// kind than the original. Missing and damaged pictures are printed; the exit code is then 1. Sources and subscriptions
+/// kind than the original. Missing and damaged images are printed; the exit code is then 1. Sources and subscriptions
 /// stay paused until `stanchion events resume`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion restore /backups/monday --config new.toml")]
@@ -23,19 +23,19 @@ pub(crate) struct Arguments {
     /// Check the backup completely, and restore nothing
     #[arg(long)]
     check: bool,
-    /// Print JSON: one line for each missing picture, and a summary in the last line
+    /// Print JSON: one line for each missing image, and a summary in the last line
     #[arg(long)]
     json: bool,
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let variables = pictures::variables();
+    let variables = images::variables();
     let archive = Archive::open(&arguments.location, &variables)?;
-    let folder = pictures::working_folder(&session.config.media)?;
+    let directory = images::working_directory(&session.config.media)?;
     let mut report = Report::start(session, arguments.json);
     if arguments.check {
         let mut on_event = |event| report.show(event);
-        let manifest = archive.check(&SCHEMA, &folder, &mut on_event).await?;
+        let manifest = archive.check(&SCHEMA, &directory, &mut on_event).await?;
         return report.finish(&manifest, "checked");
     }
     let target = Target::open(
@@ -45,7 +45,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     );
     let target = target.await?;
     let mut on_event = |event| report.show(event);
-    let restored = archive.restore(&target, &SCHEMA, &folder, &mut on_event);
+    let restored = archive.restore(&target, &SCHEMA, &directory, &mut on_event);
     let manifest = restored.await?;
     let config = session
         .config_file
@@ -56,17 +56,17 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
          replaces the original, run: stanchion events resume{}",
         config.unwrap_or_default()
     );
-    claim_pictures(session).await?;
+    claim_images(session).await?;
     report.finish(&manifest, "restored")
 }
 
-/// Makes the restored database the owner of a new picture store.
-async fn claim_pictures(session: &Session) -> anyhow::Result<()> {
+/// Makes the restored database the owner of a new image store.
+async fn claim_images(session: &Session) -> anyhow::Result<()> {
     let store = database::open(session).await?;
     if session.config.media.collect {
-        let objects = pictures::objects(session, &store)?;
+        let objects = images::objects(session, &store)?;
         let claimed = match objects.claim().await {
-            // All pictures of the backup are missing.
+            // All images of the backup are missing.
             Err(ObjectsError::OtherStore) => {
                 objects.take_ownership(IfAlive::Refuse).await.map(drop)
             }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use stanchion_catalog::Catalog;
-use stanchion_shop::Pictures;
+use stanchion_shop::Images;
 use stanchion_stock::Stock;
 use stanchion_store::keys::Keys;
 use stanchion_web::auth::ApiKey;
@@ -18,7 +18,7 @@ use crate::config::Config;
 use crate::telemetry::Telemetry;
 use crate::wiring::surface::{Listening, authenticator, surface};
 use crate::wiring::{
-    buckets, cache, database, demo_data, demo_pictures, events, guard, incidents, jobs, limits,
+    buckets, cache, database, demo_data, demo_images, events, guard, incidents, jobs, limits,
     stock, upkeep,
 };
 
@@ -28,7 +28,7 @@ use crate::wiring::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion serve --demo")]
 pub(crate) struct Arguments {
-    /// Create demo products in an empty catalogue, print an admin key and allow drills
+    /// Create demo products in an empty catalog, print an admin key and allow drills
     #[arg(long)]
     demo: bool,
     /// Address of the API; port 0 takes a free one
@@ -75,19 +75,19 @@ async fn serve(
     let mitigations = guard::mitigations(&background, session, &store, &role).await?;
     let queues = jobs::open(session, &store, &mitigations, &stop).await?;
     let events = events::open(session, plan, &store, &queues.jobs, &mitigations).await?;
-    let (catalog, pictures) = (session.catalog(&store), queues.pictures.clone());
+    let (catalog, images) = (session.catalog(&store), queues.images.clone());
     let auth = authenticator(session, &store).await?;
     let limits = limits::open(session, &store, buckets).await?;
     let limiter = limits.registry.limiter().clone();
     let key = match is_demo {
-        true => Some(fill_demo(&catalog, &stock, &pictures, (auth.keys(), &stop)).await?),
+        true => Some(fill_demo(&catalog, &stock, &images, (auth.keys(), &stop)).await?),
         false => None,
     };
     let cache = cache::start(&background, session, &store, &catalog).await?;
     upkeep::start(
         &background,
         session,
-        (&store, &stock, &pictures, &limits.registry, &shared_buckets),
+        (&store, &stock, &images, &limits.registry, &shared_buckets),
         &auth,
         telemetry.metrics(),
     );
@@ -117,15 +117,15 @@ async fn serve(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Fills an empty catalogue and creates a key. Pictures are uploaded in the background.
+/// Fills an empty catalog and creates a key. Images are uploaded in the background.
 async fn fill_demo(
     catalog: &Catalog,
     stock: &Stock,
-    pictures: &Pictures,
+    images: &Images,
     (keys, stop): (&Keys, &CancellationToken),
 ) -> anyhow::Result<ApiKey> {
     demo_data::fill(catalog, stock, keys).await?;
-    let filling = demo_pictures::add(catalog.clone(), pictures.clone());
+    let filling = demo_images::add(catalog.clone(), images.clone());
     tokio::spawn(stop.child_token().run_until_cancelled_owned(filling));
     demo_data::new_key(keys).await
 }

@@ -76,7 +76,7 @@ pub(crate) async fn run(
     let role = format!("work-{}", std::process::id());
     let mitigations = guard::mitigations(&background, session, &store, &role).await?;
     let queues = jobs::open(session, &store, &mitigations, &stop).await?;
-    let parts = (&store, &queues.pictures);
+    let parts = (&store, &queues.images);
     upkeep::start_common(&background, session, parts, telemetry.metrics());
     print(greeting(&arguments, listener.as_ref())?)?;
     // Metrics stay readable until the last job has ended.

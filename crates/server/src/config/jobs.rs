@@ -10,7 +10,7 @@ stanchion_kernel::section! {
         poll_ms: u64 = 250, Integer(10..=10_000);
         /// Maximum number of concurrent jobs of a worker.
         concurrency: usize = 100, Integer(1..=10_000);
-        /// Processor time for the concurrent jobs of a worker, in thousandths of a core. A job that needs more runs alone.
+        /// CPU time for the concurrent jobs of a worker, in thousandths of a core. A job that needs more runs alone.
         cpu_millis: u32 = 1_000, Integer(1..=1_000_000);
         /// Memory for the concurrent jobs of a worker, in MiB. A job that needs more runs alone.
         memory_mb: u64 = 1_024, Integer(1..=1_048_576);

@@ -51,7 +51,7 @@ pub struct Attributes(pub(super) Vec<(&'static str, Attribute)>);
 pub enum Attribute {
     /// A short text.
     Text(&'static str),
-    /// A whole number.
+    /// An integer.
     Integer(u64),
     /// A number with one decimal place.
     Decimal(f64),

@@ -25,7 +25,7 @@ pub(super) struct Category<'a> {
     pub(super) nouns: Vec<Noun<'a>>,
     pub(super) traits: Vec<&'a str>,
     pub(super) materials: Vec<&'a str>,
-    pub(super) colours: Vec<&'a str>,
+    pub(super) colors: Vec<&'a str>,
     pub(super) sizes: Vec<&'a str>,
     pub(super) uses: Vec<&'a str>,
     pub(super) features: Vec<&'a str>,
@@ -49,7 +49,7 @@ pub(super) struct Noun<'a> {
 pub(super) enum Extra<'a> {
     /// True or false.
     Flag { flag: &'a str },
-    /// A whole number in a range, in steps.
+    /// An integer in a range, in steps.
     Count {
         count: &'a str,
         range: (u64, u64),

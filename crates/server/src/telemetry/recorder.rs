@@ -85,7 +85,7 @@ fn describe() {
     );
     describe_gauge!(
         "stanchion_dependency_up",
-        "Whether a dependency is reachable: `database`, `redis`, `picture_store` or `issuer`"
+        "Whether a dependency is reachable: `database`, `redis`, `image_store` or `issuer`"
     );
     describe_gauge!("stanchion_db_read_only", "Whether PostgreSQL is read-only");
     describe_gauge!(

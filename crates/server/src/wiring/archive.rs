@@ -28,7 +28,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_jobs_jobs.returned",
     ],
     references: &[Reference {
-        table: "stanchion_catalog_pictures",
+        table: "stanchion_catalog_images",
         number: "product",
         id: "product_id",
         target: "stanchion_catalog_products",

@@ -45,7 +45,7 @@ pub(crate) async fn open(session: &Session) -> anyhow::Result<Store> {
     prepare(session, connect(session, IfMissing::Fail).await?).await
 }
 
-/// Like [`open`], but creates a missing SQLite database. In a wrong folder other commands must fail instead.
+/// Like [`open`], but creates a missing SQLite database. In a wrong directory other commands must fail instead.
 pub(crate) async fn create(session: &Session) -> anyhow::Result<Store> {
     prepare(session, connect(session, IfMissing::Create).await?).await
 }

@@ -1,4 +1,4 @@
-//! Demo data: products with stock in an empty catalogue, and an admin key.
+//! Demo data: products with stock in an empty catalog, and an admin key.
 
 use std::collections::HashSet;
 
@@ -23,7 +23,7 @@ const MOST_VIEWS: usize = 200;
 /// Number of keys in one query.
 const KEYS: u32 = 200;
 
-/// Fills an empty catalogue, or continues an interrupted fill. Other catalogues are not changed.
+/// Fills an empty catalog, or continues an interrupted fill. Other catalogs are not changed.
 ///
 /// The demo key is created last. A database with such a key already had all demo data and is not filled again.
 pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyhow::Result<()> {
@@ -43,7 +43,7 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
         catalog
             .upsert(batch.to_vec())
             .await
-            .context("cannot fill the demo catalogue")?;
+            .context("cannot fill the demo catalog")?;
     }
     let skus: Vec<&str> = products
         .iter()
@@ -52,7 +52,7 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
     stock_up(stock, skus.iter().copied()).await?;
     let viewed: Vec<&str> = skus.into_iter().step_by(VIEWED).collect();
     view(catalog, &viewed).await?;
-    tracing::info!(products = products.len(), "filled the demo catalogue");
+    tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
 }
 
@@ -98,7 +98,7 @@ async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether the catalogue is empty or contains demo products only.
+/// Whether the catalog is empty or contains demo products only.
 async fn may_fill(catalog: &Catalog) -> anyhow::Result<bool> {
     let ours: HashSet<_> = demo::products(demo::SEED, demo::PRODUCTS)
         .map(|product| product.sku)

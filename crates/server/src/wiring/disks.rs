@@ -10,20 +10,20 @@ use crate::config::Config;
 /// Interval at which the free space is measured.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// A folder with its label in the metrics.
-pub(super) type Folder = (&'static str, PathBuf);
+/// A directory with its label in the metrics.
+pub(super) type Directory = (&'static str, PathBuf);
 
-/// Folders of the configuration. Databases and pictures on other machines have none.
-pub(super) fn folders(config: &Config) -> Vec<Folder> {
+/// Directories of the configuration. Databases and images on other machines have none.
+pub(super) fn directories(config: &Config) -> Vec<Directory> {
     let media = &config.media;
     let database = config.database.url.reveal().strip_prefix("sqlite:");
     let database = database.map(|path| path.strip_prefix("//").unwrap_or(path));
     let database = database.and_then(|path| Path::new(path).parent());
-    let pictures = media.store.reveal().strip_prefix("file:").map(Path::new);
-    let temporary = media.folder.clone().unwrap_or_else(std::env::temp_dir);
+    let images = media.store.reveal().strip_prefix("file:").map(Path::new);
+    let temporary = media.directory.clone().unwrap_or_else(std::env::temp_dir);
     [
         ("database", database),
-        ("pictures", pictures),
+        ("images", images),
         ("temporary", Some(&*temporary)),
     ]
     .into_iter()
@@ -32,25 +32,25 @@ pub(super) fn folders(config: &Config) -> Vec<Folder> {
 }
 
 /// Updates the metrics of the free space.
-pub(super) async fn watch(folders: Vec<Folder>) {
+pub(super) async fn watch(directories: Vec<Directory>) {
     let mut ticks = tokio::time::interval(INTERVAL);
     loop {
         ticks.tick().await;
-        let folders = folders.clone();
+        let directories = directories.clone();
         // The call blocks while a network file system does not respond.
-        let measured = tokio::task::spawn_blocking(move || folders.iter().for_each(measure));
+        let measured = tokio::task::spawn_blocking(move || directories.iter().for_each(measure));
         if measured.await.is_err() {
             return;
         }
     }
 }
 
-fn measure((name, path): &Folder) {
-    // The metrics keep their last values if the folder disappears.
+fn measure((name, path): &Directory) {
+    // The metrics keep their last values if the directory disappears.
     let Ok(disk) = rustix::fs::statvfs(path) else {
         return;
     };
     let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize) as f64;
-    gauge!("stanchion_disk_available_bytes", "folder" => *name).set(bytes(disk.f_bavail));
-    gauge!("stanchion_disk_size_bytes", "folder" => *name).set(bytes(disk.f_blocks));
+    gauge!("stanchion_disk_available_bytes", "directory" => *name).set(bytes(disk.f_bavail));
+    gauge!("stanchion_disk_size_bytes", "directory" => *name).set(bytes(disk.f_blocks));
 }

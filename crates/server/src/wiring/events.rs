@@ -8,7 +8,7 @@ use stanchion_kernel::settings::ServerUrl;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Store, StoreError};
 
-use super::{jobs, pictures};
+use super::{images, jobs};
 use crate::commands::Session;
 
 /// The switches that pause everything.
@@ -16,7 +16,7 @@ pub(crate) const ALL: [Switch; 2] = [Switch::Sources, Switch::Subscriptions];
 
 /// Checks the settings without connecting.
 pub(crate) fn plan(session: &Session) -> anyhow::Result<Plan> {
-    let (config, variables) = (&session.config, pictures::variables());
+    let (config, variables) = (&session.config, images::variables());
     let inbox = config.media.inbox.as_ref().map(ServerUrl::reveal);
     Ok(Plan::new(
         &config.sources,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig, Switch};
 use stanchion_jobs::PausedQueues;
-use stanchion_shop::pictures::IMPORT_QUEUE;
+use stanchion_shop::images::IMPORT_QUEUE;
 use stanchion_store::{Store, StoreError};
 use stanchion_web::Guard;
 

@@ -10,14 +10,14 @@ use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
 use stanchion_jobs::{
     Handlers, Jobs, PausedQueues, QueueName, Runner, Weight, Worker, WorkerConfig,
 };
-use stanchion_shop::Pictures;
+use stanchion_shop::Images;
+use stanchion_shop::images::{IMPORT_QUEUE, QUEUE};
 use stanchion_shop::job_input::EVENTS_QUEUE;
-use stanchion_shop::pictures::{IMPORT_QUEUE, QUEUE};
 use stanchion_store::Store;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{guard, pictures};
+use super::{guard, images};
 use crate::commands::Session;
 use crate::config::JobsSection;
 use crate::telemetry::Telemetry;
@@ -31,8 +31,8 @@ pub(crate) struct Queues {
     pub(crate) jobs: Jobs,
     /// Serves workers over HTTP.
     pub(crate) remote_workers: RemoteWorkers,
-    /// Pictures, which are rendered by jobs.
-    pub(crate) pictures: Pictures,
+    /// Images, which are rendered by jobs.
+    pub(crate) images: Images,
     paused: PausedQueues,
 }
 
@@ -50,8 +50,8 @@ pub(crate) enum Duty {
 /// Returns the handlers of this program and their queues.
 ///
 /// A worker parks jobs of an unknown kind, so these queues must contain only jobs of this program.
-fn own_work(pictures: &Pictures) -> anyhow::Result<(Handlers, Vec<QueueName>)> {
-    let handlers = pictures.handlers(Handlers::new())?;
+fn own_work(images: &Images) -> anyhow::Result<(Handlers, Vec<QueueName>)> {
+    let handlers = images.handlers(Handlers::new())?;
     Ok((handlers, own_queues()?))
 }
 
@@ -63,7 +63,7 @@ pub(super) fn own_queues() -> anyhow::Result<Vec<QueueName>> {
 /// Opens the job queue. `stop` ends all waiting claims of remote workers.
 ///
 /// # Errors
-/// The object store or the working folder of the pictures cannot be used.
+/// The object store or the working directory of the images cannot be used.
 pub(crate) async fn open(
     session: &Session,
     store: &Store,
@@ -84,7 +84,7 @@ pub(crate) async fn open(
     let (clock, entropy) = (session.clock.clone(), session.entropy.clone());
     let jobs = Jobs::new(stanchion_jobs::open(store), session.ids.clone());
     Ok(Queues {
-        pictures: pictures::open(session, store, &jobs).await?,
+        images: images::open(session, store, &jobs).await?,
         remote_workers: RemoteWorkers::new(
             jobs.ledger().clone(),
             config,
@@ -129,7 +129,7 @@ impl Queues {
         stop: CancellationToken,
     ) -> anyhow::Result<JoinHandle<()>> {
         let (handlers, queues) = match duty {
-            Duty::Work | Duty::WorkAndMaintenance => own_work(&self.pictures)?,
+            Duty::Work | Duty::WorkAndMaintenance => own_work(&self.images)?,
             Duty::Maintenance => (Handlers::new(), Vec::new()),
         };
         let name = Worker::new(name).context("the name of the worker is invalid")?;

@@ -195,7 +195,7 @@ pub(crate) fn surface(
         jobs: jobs.jobs.clone(),
         remote_workers: jobs.remote_workers.clone(),
         sales,
-        pictures: jobs.pictures.clone(),
+        images: jobs.images.clone(),
         auth: auth.clone(),
         limits: limits.registry,
         route_limits: limits.in_front,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use metrics::gauge;
 use metrics_exporter_prometheus::PrometheusHandle;
 use stanchion_limiter::registry::Registry;
-use stanchion_shop::Pictures;
+use stanchion_shop::Images;
 use stanchion_stock::Stock;
 use stanchion_store::observe::Dependency;
 use stanchion_store::{Backend, Store};
@@ -20,14 +20,14 @@ use crate::commands::Session;
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval at which the metrics of the connection pool are updated.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval at which the picture store is checked, and timeout for a check.
+/// Interval at which the image store is checked, and timeout for a check.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Parts of the server that need background tasks.
 type Parts<'a> = (
     &'a Store,
     &'a Stock,
-    &'a Pictures,
+    &'an Images,
     &'a Registry,
     &'a SharedBuckets,
 );
@@ -36,7 +36,7 @@ type Parts<'a> = (
 pub(crate) fn start(
     background: &Background,
     session: &Session,
-    (store, stock, pictures, limits, shared_buckets): Parts<'_>,
+    (store, stock, images, limits, shared_buckets): Parts<'_>,
     auth: &Authenticator,
     metrics: &PrometheusHandle,
 ) {
@@ -68,37 +68,33 @@ pub(crate) fn start(
     });
     background.run("stock-prune", stock.clone(), stock::prune);
     let interval = Duration::from_millis(session.config.media.sweep_ms);
-    background.run(
-        "picture-sweep",
-        pictures.clone(),
-        move |pictures| async move { pictures.sweep(interval).await },
-    );
-    background.run(
-        "unfinished-objects",
-        pictures.clone(),
-        |pictures| async move { pictures.remove_unfinished_objects().await },
-    );
-    start_common(background, session, (store, pictures), metrics);
+    background.run("image-sweep", images.clone(), move |images| async move {
+        images.sweep(interval).await
+    });
+    background.run("unfinished-objects", images.clone(), |images| async move {
+        images.remove_unfinished_objects().await
+    });
+    start_common(background, session, (store, images), metrics);
 }
 
 /// Starts the background tasks that servers and separate workers have in common.
 pub(crate) fn start_common(
     background: &Background,
     session: &Session,
-    (store, pictures): (&Store, &Pictures),
+    (store, images): (&Store, &Images),
     metrics: &PrometheusHandle,
 ) {
-    background.run("leftovers", pictures.clone(), |pictures| async move {
-        pictures.remove_leftovers().await;
+    background.run("leftovers", images.clone(), |images| async move {
+        images.remove_leftovers().await;
     });
-    background.run("heartbeat", pictures.clone(), |pictures| async move {
-        pictures.heartbeat().await;
+    background.run("heartbeat", images.clone(), |images| async move {
+        images.heartbeat().await;
     });
-    background.run("disks", disks::folders(&session.config), disks::watch);
+    background.run("disks", disks::directories(&session.config), disks::watch);
     background.run("sample", (store.clone(), metrics.clone()), sample);
     background.run(
         "dependencies",
-        (store.clone(), pictures.clone()),
+        (store.clone(), images.clone()),
         check_dependencies,
     );
 }
@@ -134,10 +130,10 @@ async fn sample((store, metrics): (Store, PrometheusHandle)) {
     }
 }
 
-/// Checks the picture store and an SQLite database. The pool checks a PostgreSQL server, and the limiter checks Redis.
-async fn check_dependencies((store, pictures): (Store, Pictures)) {
+/// Checks the image store and an SQLite database. The pool checks a PostgreSQL server, and the limiter checks Redis.
+async fn check_dependencies((store, images): (Store, Images)) {
     let database = Dependency::new("database");
-    let picture_store = Dependency::new("picture_store");
+    let image_store = Dependency::new("image_store");
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     loop {
         ticks.tick().await;
@@ -148,10 +144,10 @@ async fn check_dependencies((store, pictures): (Store, Pictures)) {
                 Err(error) => Err(error),
             });
         }
-        match tokio::time::timeout(CHECK_INTERVAL, pictures.ping()).await {
-            Ok(Ok(())) => picture_store.record(Ok(())),
-            Ok(Err(error)) => picture_store.record(Err(&error)),
-            Err(_) => picture_store.record(Err(&"timeout")),
+        match tokio::time::timeout(CHECK_INTERVAL, images.ping()).await {
+            Ok(Ok(())) => image_store.record(Ok(())),
+            Ok(Err(error)) => image_store.record(Err(&error)),
+            Err(_) => image_store.record(Err(&"timeout")),
         }
     }
 }

@@ -9,7 +9,7 @@ use stanchion_testkit::{TempDir, eventually};
 
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
-use crate::program::{DEADLINE, folder_with_database};
+use crate::program::{DEADLINE, directory_with_database};
 use crate::server::{Server, serve};
 use crate::work::{metrics_at, work};
 
@@ -183,8 +183,8 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
     let mut shown = client.server.text("/metrics").await;
     client.server.stop().await;
 
-    let folder = folder_with_database().await;
-    let supervisor = work(folder.path())
+    let directory = directory_with_database().await;
+    let supervisor = work(directory.path())
         .args(["--min", "0", "--max", "1"])
         .start();
     let line = supervisor.wait_for_line("metrics    http", DEADLINE).await;
@@ -205,10 +205,10 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
 
 #[tokio::test]
 async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::with_key(serve(folder.path())).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::with_key(serve(directory.path())).await;
     let disk =
-        |line: &str| line.starts_with(r#"stanchion_disk_available_bytes{folder="database"}"#);
+        |line: &str| line.starts_with(r#"stanchion_disk_available_bytes{directory="database"}"#);
     eventually("the free space is measured", DEADLINE, || async {
         server.text("/metrics").await.lines().any(disk)
     })

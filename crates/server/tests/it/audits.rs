@@ -52,7 +52,7 @@ fn script(text: &str) -> String {
 }
 
 /// Creates a product for each SKU.
-async fn import_products(program: impl Fn() -> Program, folder: &Path) {
+async fn import_products(program: impl Fn() -> Program, directory: &Path) {
     let product = |n| {
         let price = json!({"amount": 1, "currency": "EUR"});
         json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "price": price})
@@ -60,7 +60,7 @@ async fn import_products(program: impl Fn() -> Program, folder: &Path) {
     };
     let lines: Vec<String> = (1..=movements() / 100).map(product).collect();
     // Each import has to end within the deadline of a command.
-    let file = folder.join("products.jsonl");
+    let file = directory.join("products.jsonl");
     for part in lines.chunks(10_000) {
         std::fs::write(&file, part.join("\n")).expect("written");
         succeed(program().arg("import").arg(&file)).await;
@@ -92,14 +92,14 @@ fn run_on_file(path: &Path, sql: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
-    let folder = TempDir::new().expect("a folder");
-    succeed(stanchion(folder.path()).arg("migrate")).await;
-    let file = folder.path().join("shop.db");
+    let directory = TempDir::new().expect("a directory");
+    succeed(stanchion(directory.path()).arg("migrate")).await;
+    let file = directory.path().join("shop.db");
     run_on_file(&file, &script(include_str!("audits/fill_sqlite.sql")));
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);
-    // Temporary files of SQLite are deleted with the folder.
-    let program = || stanchion(folder.path()).env("SQLITE_TMPDIR", folder.path());
-    import_products(program, folder.path()).await;
+    // Temporary files of SQLite are deleted with the directory.
+    let program = || stanchion(directory.path()).env("SQLITE_TMPDIR", directory.path());
+    import_products(program, directory.path()).await;
     assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
     run_on_file(&file, include_str!("audits/breaches_sqlite.sql"));
     assert_eq!(breaches(program(), &meter).await, expected());
@@ -108,9 +108,9 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
     succeed(program().arg("migrate")).await;
     postgres
         .psql(&script(include_str!("audits/fill_postgres.sql")))
@@ -118,7 +118,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     postgres.psql("ANALYZE").await;
     let meter = Meter::new("PostgreSQL", movements(), PEAK_BYTES);
     let meter = meter.with_postgres(postgres.pid().expect("it runs"), POSTGRES_PEAK_BYTES);
-    import_products(program, folder.path()).await;
+    import_products(program, directory.path()).await;
     assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
     postgres
         .psql(include_str!("audits/breaches_postgres.sql"))

@@ -8,7 +8,7 @@ use reqwest::{Method, RequestBuilder, StatusCode};
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use serde_json::{Value, json};
-use stanchion_media::demo::picture;
+use stanchion_media::demo::product_image;
 use stanchion_testkit::{Postgres, Program, S3, TempDir, eventually};
 
 use crate::program::{DEADLINE, fail, finish, new_key, stanchion, succeed};
@@ -34,36 +34,36 @@ fn name(database: &str) -> String {
     database.replace(['/', ':', '@', '?'], "-")
 }
 
-/// Folder with the pictures of a database.
+/// Directory with the images of a database.
 fn media(database: &str) -> String {
     format!("media-{}", name(database))
 }
 
-/// A command with its own database and picture store in `folder`.
-fn program(folder: &Path, database: &str, arguments: &[&str]) -> Program {
+/// A command with its own database and image store in `directory`.
+fn program(directory: &Path, database: &str, arguments: &[&str]) -> Program {
     let media = format!("file:{}", media(database));
-    stanchion(folder)
+    stanchion(directory)
         .env("STANCHION_DATABASE__URL", database)
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_MEDIA__STORE", media)
-        .env("STANCHION_MEDIA__FOLDER", "work")
+        .env("STANCHION_MEDIA__DIRECTORY", "work")
         .env("STANCHION_MEDIA__SWEEP_MS", "100")
         .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
         .args(arguments)
 }
 
-async fn serve(folder: &Path, database: &str, key: &str) -> Server {
+async fn serve(directory: &Path, database: &str, key: &str) -> Server {
     let arguments = ["serve", "--listen", "127.0.0.1:0"];
-    let mut server = Server::start(program(folder, database, &arguments)).await;
+    let mut server = Server::start(program(directory, database, &arguments)).await;
     key.clone_into(&mut server.key);
     server
 }
 
 /// Creates a database with a key, and starts a server on it.
-async fn start(folder: &Path, database: &str) -> Server {
-    succeed(program(folder, database, &["migrate"])).await;
-    let key = new_key(program(folder, database, &[]), SCOPES).await;
-    serve(folder, database, &key).await
+async fn start(directory: &Path, database: &str) -> Server {
+    succeed(program(directory, database, &["migrate"])).await;
+    let key = new_key(program(directory, database, &[]), SCOPES).await;
+    serve(directory, database, &key).await
 }
 
 async fn send(request: RequestBuilder) -> Value {
@@ -86,7 +86,7 @@ async fn delete(server: &Server, path: &str) {
 
 async fn upload(server: &Server, product: &str, number: u64) -> Value {
     let request = server.with(&server.key, Method::POST, &format!("{product}/images"));
-    let request = request.body(picture(number, "tents").expect("a picture"));
+    let request = request.body(product_image(number, "tents").expect("an image"));
     send(request.header("content-type", "image/jpeg")).await
 }
 
@@ -106,7 +106,7 @@ fn reserve(server: &Server) -> RequestBuilder {
 async fn fill(server: &Server) -> Vec<String> {
     let product = json!({
         "sku": "TENT", "name": "Tent für zwei", "category": "camping", "status": "active",
-        "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"colour": "moss", "people": 2, "weight": 2.35},
+        "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "people": 2, "weight": 2.35},
         "barcode": "4006381333931",
     });
     let tent = post(server, "/v1/products", product).await;
@@ -121,7 +121,7 @@ async fn fill(server: &Server) -> Vec<String> {
     let uploaded = upload(server, &tent, 1).await;
     let image = uploaded["image_id"].as_str().expect("an id");
     let image = format!("/v1/images/{image}");
-    eventually("the picture is rendered", DEADLINE, || async {
+    eventually("the image is rendered", DEADLINE, || async {
         let image = send(server.with(&server.key, Method::GET, &image)).await;
         let renditions = image["renditions"].as_array();
         renditions.is_some_and(|renditions| renditions.len() == 6)
@@ -146,7 +146,7 @@ async fn fill(server: &Server) -> Vec<String> {
         "/v1/limits/mails".to_owned(),
         "/v1/products?q=zwei".to_owned(),
         "/v1/products?category=tests".to_owned(),
-        "/v1/products?attr.colour=moss".to_owned(),
+        "/v1/products?attr.color=moss".to_owned(),
         "/v1/stock/TENT".to_owned(),
         format!(
             "/v1/reservations/{}",
@@ -206,14 +206,14 @@ fn text(value: ValueRef<'_>) -> String {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
-    let folder = TempDir::new().expect("a folder");
-    let folder = folder.path();
+    let directory = TempDir::new().expect("a directory");
+    let directory = directory.path();
     let postgres = Postgres::shared().await.empty_database().await;
     let mut database = "sqlite:shop.db";
-    let mut server = start(folder, database).await;
+    let mut server = start(directory, database).await;
     let key = server.key.clone();
     let paths = fill(&server).await;
-    let rare = Connection::open(folder.join("shop.db")).expect("a database");
+    let rare = Connection::open(directory.join("shop.db")).expect("a database");
     let filled = rare.execute_batch(include_str!("backup/rare_rows.sql"));
     filled.expect("a row in each table");
     drop(rare);
@@ -224,16 +224,16 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
 
     for next in [postgres.url(), "sqlite:moved.db"] {
         let backup = format!("backup-of-{}", name(database));
-        succeed(program(folder, database, &["backup", &backup])).await;
+        succeed(program(directory, database, &["backup", &backup])).await;
         server.stop().await;
-        let printed = succeed(program(folder, next, &["restore", &backup])).await;
+        let printed = succeed(program(directory, next, &["restore", &backup])).await;
         assert!(
-            printed.contains("7 files of pictures; 0 missing"),
+            printed.contains("7 files of images; 0 missing"),
             "{printed}"
         );
-        succeed(program(folder, next, &["audit"])).await;
-        succeed(program(folder, next, &["events", "resume"])).await;
-        server = serve(folder, next, &key).await;
+        succeed(program(directory, next, &["audit"])).await;
+        succeed(program(directory, next, &["events", "resume"])).await;
+        server = serve(directory, next, &key).await;
         assert_eq!(state(&server, &paths).await, before, "{database} to {next}");
         assert_eq!(server.status(rendition).await, 200);
         assert_eq!(send(reserve(&server)).await["id"], reserved["id"]);
@@ -243,9 +243,9 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
         etags.push(etag);
         database = next;
     }
-    succeed(program(folder, database, &["backup", "last"])).await;
-    let first = rows(&folder.join("backup-of-sqlite-shop.db"));
-    let mut last = rows(&folder.join("last"));
+    succeed(program(directory, database, &["backup", "last"])).await;
+    let first = rows(&directory.join("backup-of-sqlite-shop.db"));
+    let mut last = rows(&directory.join("last"));
     // Each hop has paused and resumed two switches.
     let trail = last.get_mut("stanchion_guard_entries").expect("a table");
     assert_eq!(
@@ -262,12 +262,12 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
 
     post(&server, "/v1/stock/TENT/adjustments", json!({"delta": 1})).await;
     assert_eq!(server.create(&server.key, "GONE").await.status(), 201);
-    // The restored database owns its pictures.
+    // The restored database owns its images.
     delete(&server, &paths[1]).await;
-    eventually("the unused pictures are deleted", DEADLINE, || async {
-        let files = std::fs::read_dir(folder.join(media(database)));
+    eventually("the unused images are deleted", DEADLINE, || async {
+        let files = std::fs::read_dir(directory.join(media(database)));
         // `OWNER` and `HEARTBEAT` remain.
-        files.expect("a folder").count() == 2
+        files.expect("a directory").count() == 2
     })
     .await;
 }
@@ -296,32 +296,32 @@ async fn trade(server: &Server, end: &AtomicBool) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
-    let folder = TempDir::new().expect("a folder");
-    let folder = folder.path();
+    let directory = TempDir::new().expect("a directory");
+    let directory = directory.path();
     let postgres = Postgres::shared().await.empty_database().await;
     for database in ["sqlite:shop.db", postgres.url()] {
-        let server = start(folder, database).await;
+        let server = start(directory, database).await;
         fill(&server).await;
         let (end, names) = (AtomicBool::new(false), ["one", "two"]);
         let names = names.map(|name| format!("{name}-{}", media(database)));
         let back_up = async {
             for name in &names {
-                succeed(program(folder, database, &["backup", name])).await;
+                succeed(program(directory, database, &["backup", name])).await;
             }
             end.store(true, Ordering::Relaxed);
         };
         tokio::join!(trade(&server, &end), back_up);
         for name in &names {
             let restored = format!("sqlite:{name}.db");
-            succeed(program(folder, &restored, &["restore", name])).await;
-            succeed(program(folder, &restored, &["audit"])).await;
+            succeed(program(directory, &restored, &["restore", name])).await;
+            succeed(program(directory, &restored, &["audit"])).await;
         }
     }
 }
 
 /// Returns a file whose path contains `name`.
-fn find(folder: &Path, name: &str) -> PathBuf {
-    let entries = std::fs::read_dir(folder).expect("a folder");
+fn find(directory: &Path, name: &str) -> PathBuf {
+    let entries = std::fs::read_dir(directory).expect("a directory");
     let mut paths = entries.map(|entry| entry.expect("an entry").path());
     let found = paths.find(|path| path.display().to_string().contains(name));
     found.expect("a file with this name")
@@ -329,81 +329,81 @@ fn find(folder: &Path, name: &str) -> PathBuf {
 
 #[tokio::test]
 async fn missing_and_damaged_files_are_reported() {
-    let folder = TempDir::new().expect("a folder");
-    let folder = folder.path();
+    let directory = TempDir::new().expect("a directory");
+    let directory = directory.path();
     let (old, new) = ("sqlite:shop.db", "sqlite:new.db");
-    let server = start(folder, old).await;
+    let server = start(directory, old).await;
     fill(&server).await;
-    succeed(program(folder, old, &["backup", "one"])).await;
-    let error = fail(program(folder, old, &["backup", "one"])).await;
+    succeed(program(directory, old, &["backup", "one"])).await;
+    let error = fail(program(directory, old, &["backup", "one"])).await;
     assert!(error.contains("not empty"), "{error}");
-    let error = fail(program(folder, old, &["restore", "one"])).await;
+    let error = fail(program(directory, old, &["restore", "one"])).await;
     assert!(error.contains("in use or contains data"), "{error}");
-    succeed(program(folder, new, &["restore", "--check", "one"])).await;
-    let error = fail(program(folder, new, &["restore", "none"])).await;
+    succeed(program(directory, new, &["restore", "--check", "one"])).await;
+    let error = fail(program(directory, new, &["restore", "none"])).await;
     assert!(error.contains("no complete backup"), "{error}");
 
-    let original = find(&folder.join("one/objects"), "o-");
+    let original = find(&directory.join("one/objects"), "o-");
     std::fs::write(&original, b"damaged").expect("a damaged file");
     for arguments in [&["restore", "--check", "one"][..], &["restore", "one"]] {
-        let error = fail(program(folder, new, arguments)).await;
+        let error = fail(program(directory, new, arguments)).await;
         assert!(error.contains("missing: o-"), "{error}");
     }
-    succeed(program(folder, new, &["audit"])).await;
-    let beside = program(folder, "sqlite:beside.db", &["restore", "one"]);
+    succeed(program(directory, new, &["audit"])).await;
+    let beside = program(directory, "sqlite:beside.db", &["restore", "one"]);
     let (_, beside) =
         finish(beside.env("STANCHION_MEDIA__STORE", format!("file:{}", media(old)))).await;
     let note = beside.stderr();
     assert!(note.contains("stanchion media adopt"), "{note}");
 
-    std::fs::remove_file(find(&folder.join(media(old)), "o-")).expect("a file");
-    let error = fail(program(folder, old, &["backup", "two"])).await;
+    std::fs::remove_file(find(&directory.join(media(old)), "o-")).expect("a file");
+    let error = fail(program(directory, old, &["backup", "two"])).await;
     assert!(error.contains("missing: o-"), "{error}");
-    let database = folder.join("two/database.sqlite");
+    let database = directory.join("two/database.sqlite");
     let mut bytes = std::fs::read(&database).expect("the database");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&database, bytes).expect("a damaged database");
-    let error = fail(program(folder, "sqlite:other.db", &["restore", "two"])).await;
+    let error = fail(program(directory, "sqlite:other.db", &["restore", "two"])).await;
     assert!(error.contains("the backup is damaged"), "{error}");
-    std::fs::remove_file(folder.join("two/manifest.json")).expect("an interrupted backup");
-    let error = fail(program(folder, "sqlite:other.db", &["restore", "two"])).await;
+    std::fs::remove_file(directory.join("two/manifest.json")).expect("an interrupted backup");
+    let error = fail(program(directory, "sqlite:other.db", &["restore", "two"])).await;
     assert!(error.contains("no complete backup"), "{error}");
-    assert!(!folder.join("other.db").exists());
+    assert!(!directory.join("other.db").exists());
 }
 
 #[tokio::test]
 async fn truncated_images_are_not_certified() {
-    let folder = TempDir::new().expect("a directory");
-    let (folder, database) = (folder.path(), "sqlite:shop.db");
-    let server = start(folder, database).await;
+    let directory = TempDir::new().expect("a directory");
+    let (directory, database) = (directory.path(), "sqlite:shop.db");
+    let server = start(directory, database).await;
     fill(&server).await;
-    let files = ["/o-", ".webp"].map(|name| find(&folder.join(media(database)), name));
+    let files = ["/o-", ".webp"].map(|name| find(&directory.join(media(database)), name));
     for file in &files {
         std::fs::write(file, b"").expect("a truncated file");
     }
     for arguments in [&["backup", "one"][..], &["restore", "--check", "one"]] {
-        let (_, ended) = finish(program(folder, database, arguments)).await;
+        let (_, ended) = finish(program(directory, database, arguments)).await;
         let printed = ended.stdout();
-        let summary = "5 files of pictures; 2 missing";
+        let summary = "5 files of images; 2 missing";
         assert!(printed.contains(summary), "{printed}");
     }
 }
 
 #[tokio::test]
 async fn a_restore_repairs_damaged_images_of_the_right_size() {
-    let folder = TempDir::new().expect("a directory");
-    let (folder, database) = (folder.path(), "sqlite:shop.db");
-    let server = start(folder, database).await;
+    let directory = TempDir::new().expect("a directory");
+    let (directory, database) = (directory.path(), "sqlite:shop.db");
+    let server = start(directory, database).await;
     fill(&server).await;
-    succeed(program(folder, database, &["backup", "one"])).await;
-    let files = ["/o-", ".webp"].map(|name| find(&folder.join(media(database)), name));
+    succeed(program(directory, database, &["backup", "one"])).await;
+    let files = ["/o-", ".webp"].map(|name| find(&directory.join(media(database)), name));
     let read = |file| std::fs::read(file).expect("an image");
     let intact = files.each_ref().map(read);
     for file in &files {
         std::fs::write(file, vec![0; read(file).len()]).expect("a damaged file");
     }
-    let restore = program(folder, "sqlite:new.db", &["restore", "one"]);
+    let restore = program(directory, "sqlite:new.db", &["restore", "one"]);
     succeed(restore.env(
         "STANCHION_MEDIA__STORE",
         format!("file:{}", media(database)),
@@ -414,18 +414,18 @@ async fn a_restore_repairs_damaged_images_of_the_right_size() {
 
 #[tokio::test]
 async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
-    let folder = TempDir::new().expect("a directory");
-    let (folder, database) = (folder.path(), "sqlite:shop.db");
-    let server = start(folder, database).await;
+    let directory = TempDir::new().expect("a directory");
+    let (directory, database) = (directory.path(), "sqlite:shop.db");
+    let server = start(directory, database).await;
     fill(&server).await;
-    let store = folder.join(media(database));
+    let store = directory.join(media(database));
     for name in ["/o-"].into_iter().chain(["/r-"; 6]) {
         std::fs::remove_file(find(&store, name)).expect("an image");
     }
-    fail(program(folder, database, &["backup", "one"])).await;
+    fail(program(directory, database, &["backup", "one"])).await;
     let owner = || std::fs::read_to_string(store.join("OWNER")).expect("an owner");
     let before = owner();
-    let restore = program(folder, "sqlite:new.db", &["restore", "one"]);
+    let restore = program(directory, "sqlite:new.db", &["restore", "one"]);
     let note = fail(restore.env(
         "STANCHION_MEDIA__STORE",
         format!("file:{}", media(database)),
@@ -436,16 +436,16 @@ async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
 
 #[tokio::test]
 async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
-    let folder = TempDir::new().expect("a folder");
-    let folder = folder.path();
+    let directory = TempDir::new().expect("a directory");
+    let directory = directory.path();
     let database = "sqlite:shop.db";
-    let server = start(folder, database).await;
+    let server = start(directory, database).await;
     let tent = post(&server, "/v1/products", product("TENT")).await;
     let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
     let before = etag(&server, &tent).await;
     server.stop().await;
-    succeed(program(folder, database, &["media", "adopt"])).await;
-    let server = serve(folder, database, &server.key).await;
+    succeed(program(directory, database, &["media", "adopt"])).await;
+    let server = serve(directory, database, &server.key).await;
     assert_ne!(etag(&server, &tent).await, before);
     server.stop().await;
 }
@@ -453,21 +453,21 @@ async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
 #[tokio::test]
 #[ignore = "needs moto (S3)"]
 async fn a_backup_can_be_stored_on_s3() {
-    let (folder, cloud) = (TempDir::new().expect("a folder"), S3::start().await);
-    let folder = folder.path();
+    let (directory, cloud) = (TempDir::new().expect("a directory"), S3::start().await);
+    let directory = directory.path();
     let with_cloud = |database, arguments: &[&str]| {
-        let program = program(folder, database, arguments);
+        let program = program(directory, database, arguments);
         let settings = cloud.settings().into_iter();
         settings.fold(program, |program, (name, value)| program.env(name, value))
     };
     let old = "sqlite:shop.db";
-    let server = start(folder, old).await;
+    let server = start(directory, old).await;
     let paths = fill(&server).await;
     let before = state(&server, &paths).await;
     let location = cloud.url("backups/monday");
     succeed(with_cloud(old, &["backup", &location])).await;
     succeed(with_cloud("sqlite:new.db", &["restore", &location])).await;
     succeed(with_cloud("sqlite:new.db", &["events", "resume"])).await;
-    let restored = serve(folder, "sqlite:new.db", &server.key).await;
+    let restored = serve(directory, "sqlite:new.db", &server.key).await;
     assert_eq!(state(&restored, &paths).await, before);
 }

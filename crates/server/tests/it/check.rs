@@ -4,8 +4,8 @@ use crate::program::{fail, stanchion, succeed};
 
 #[tokio::test]
 async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
-    let folder = TempDir::new().expect("a folder");
-    let check = stanchion(folder.path())
+    let directory = TempDir::new().expect("a directory");
+    let check = stanchion(directory.path())
         .args(["serve", "--check", "--listen", "127.0.0.1:9"])
         .env(
             "STANCHION_AUTH__SECRET",
@@ -18,17 +18,17 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
         "{printed}"
     );
     assert!(printed.contains("does not exist yet"), "{printed}");
-    assert!(!folder.path().join("shop.db").exists());
+    assert!(!directory.path().join("shop.db").exists());
 
-    succeed(stanchion(folder.path()).arg("migrate")).await;
-    let printed = succeed(stanchion(folder.path()).args(["serve", "--check"])).await;
+    succeed(stanchion(directory.path()).arg("migrate")).await;
+    let printed = succeed(stanchion(directory.path()).args(["serve", "--check"])).await;
     assert!(printed.contains("the schema is up to date"), "{printed}");
 }
 
 #[tokio::test]
 async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
-    let folder = TempDir::new().expect("a directory");
-    let check = stanchion(folder.path()).args(["serve", "--check"]);
+    let directory = TempDir::new().expect("a directory");
+    let check = stanchion(directory.path()).args(["serve", "--check"]);
     let check = check.env("STANCHION_DATABASE__URL", "postgres://127.0.0.1:1/shop");
     let complaint = fail(check.env("PGREQUIRESSL", "1")).await;
     assert!(complaint.contains("PGREQUIRESSL"), "{complaint}");
@@ -37,14 +37,14 @@ async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let options = PostgresOptions {
         fsync: true,
         ..PostgresOptions::default()
     };
     let postgres = Postgres::start(options).await;
     let database = postgres.empty_database().await;
-    let on_postgres = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let on_postgres = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = fail(on_postgres().args(["serve", "--check"])).await;
     assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
     succeed(on_postgres().arg("migrate")).await;
@@ -82,15 +82,15 @@ async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover
 
 #[tokio::test]
 async fn a_check_fails_if_the_object_store_cannot_be_opened() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let with = |url: &str| {
-        let check = stanchion(folder.path()).args(["serve", "--check"]);
+        let check = stanchion(directory.path()).args(["serve", "--check"]);
         check.env("STANCHION_MEDIA__STORE", url)
     };
-    for url in ["s3:///pictures", "az:///pictures"] {
+    for url in ["s3:///images", "az:///images"] {
         let complaint = fail(with(url)).await;
         assert!(complaint.contains("cannot open"), "{complaint}");
     }
     succeed(with("file:media")).await;
-    assert!(!folder.path().join("media").exists());
+    assert!(!directory.path().join("media").exists());
 }

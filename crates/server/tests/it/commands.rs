@@ -6,7 +6,7 @@ use crate::program::{fail, finish, stanchion, succeed};
 
 #[tokio::test]
 async fn exit_codes_distinguish_success_failure_and_usage_errors() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     for (arguments, code) in [
         (&["--version"][..], 0),
         (&["--help"], 0),
@@ -17,7 +17,7 @@ async fn exit_codes_distinguish_success_failure_and_usage_errors() {
         (&["no-such-command"], 2),
         (&["import"], 2),
     ] {
-        let (status, running) = finish(stanchion(folder.path()).args(arguments)).await;
+        let (status, running) = finish(stanchion(directory.path()).args(arguments)).await;
         assert_eq!(
             status.code(),
             Some(code),
@@ -29,13 +29,13 @@ async fn exit_codes_distinguish_success_failure_and_usage_errors() {
 
 #[tokio::test]
 async fn an_invalid_configuration_is_reported_with_file_and_line() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     fs::write(
-        folder.path().join("shop.toml"),
+        directory.path().join("shop.toml"),
         "[server]\nlisten = \"127.0.0.1:0\"\nmax_header = 5\n",
     )
     .expect("written");
-    let program = stanchion(folder.path()).args(["export", "--config", "shop.toml"]);
+    let program = stanchion(directory.path()).args(["export", "--config", "shop.toml"]);
     let complaint = fail(program.env("STANCHION_AUTH__SECRET", "short-and-secret")).await;
     assert!(
         complaint.contains("shop.toml, line 3: unknown key `server.max_header`"),
@@ -46,19 +46,19 @@ async fn an_invalid_configuration_is_reported_with_file_and_line() {
         "{complaint}"
     );
     assert!(!complaint.contains("short-and-secret"), "{complaint}");
-    assert!(!folder.path().join("shop.db").exists());
+    assert!(!directory.path().join("shop.db").exists());
 }
 
 #[tokio::test]
 async fn an_address_in_use_and_a_file_without_a_certificate_are_reported_once() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = taken.local_addr().expect("an address").to_string();
-    let serve = || stanchion(folder.path()).args(["serve", "--listen", &address]);
+    let serve = || stanchion(directory.path()).args(["serve", "--listen", &address]);
     let complaint = fail(serve()).await;
     assert_eq!(complaint.matches("in use").count(), 1, "{complaint}");
 
-    std::fs::write(folder.path().join("empty.pem"), "").expect("written");
+    std::fs::write(directory.path().join("empty.pem"), "").expect("written");
     let program = serve()
         .env("STANCHION_SERVER__TLS_CERTIFICATE", "empty.pem")
         .env("STANCHION_SERVER__TLS_KEY", "empty.pem");
@@ -69,13 +69,13 @@ async fn an_address_in_use_and_a_file_without_a_certificate_are_reported_once() 
 
 #[tokio::test]
 async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     for url in [
         "postgres://u:hunter2@127.0.0.1:1/d",
         "sqlite:/proc/none/shop.db",
     ] {
         let complaint = fail(
-            stanchion(folder.path())
+            stanchion(directory.path())
                 .arg("export")
                 .env("STANCHION_DATABASE__URL", url),
         )
@@ -88,9 +88,9 @@ async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = fail(program().arg("export")).await;
     assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
     let printed = succeed(program().args(["migrate", "--json"])).await;
@@ -108,9 +108,9 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn auto_migrate_lets_every_command_migrate_postgres() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = stanchion(folder.path())
+    let program = stanchion(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     assert_eq!(succeed(program.arg("export")).await, "");

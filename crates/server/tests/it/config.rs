@@ -137,12 +137,12 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
     for (text, expected) in [
         (
             "[server]\nmax_headers = 5",
-            "line 2: `server.max_headers` is 5 but must be a whole number from 10 to 1000",
+            "line 2: `server.max_headers` is 5 but must be an integer from 10 to 1000",
         ),
         ("[server]\nmax_headers = -1", "is -1 but must be"),
         (
             "[jobs]\ncrashes_to_condemn = 1",
-            "is 1 but must be a whole number from 2 to 100",
+            "is 1 but must be an integer from 2 to 100",
         ),
         (
             "[server]\nmax_headers = 99999999999999999999",

@@ -18,8 +18,8 @@ const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
 async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path())
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")

@@ -8,7 +8,7 @@ use stanchion_testkit::{Postgres, PostgresOptions, Proxy, TempDir, eventually};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
 use self::shop::{Shop, Stored, clients_key};
-use crate::program::{DEADLINE, folder_with_database, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, stanchion, succeed};
 use crate::server::Server;
 
 /// Reservations, each with the idempotency key of its request.
@@ -31,14 +31,14 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
     })
     .await;
     let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", postgres.port())));
-    let folder = TempDir::new().expect("a folder");
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    let directory = TempDir::new().expect("a directory");
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
     succeed(program().arg("migrate")).await;
     let key = clients_key(program()).await;
     let serve = |server: usize| {
         let [from, to] = [postgres.port(), proxies[server].addr().port()];
         let through = postgres.url().replace(&from.to_string(), &to.to_string());
-        stanchion(folder.path())
+        stanchion(directory.path())
             .env("STANCHION_DATABASE__URL", through)
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
             .args(["serve", "--listen", "127.0.0.1:0"])
@@ -74,8 +74,8 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
-    let folder = folder_with_database().await;
-    let program = || stanchion(folder.path());
+    let directory = directory_with_database().await;
+    let program = || stanchion(directory.path());
     let key = clients_key(program()).await;
     let serve = || program().args(["serve", "--listen", "127.0.0.1:0"]);
     let shop = Shop::open(serve(), serve(), key).await;
@@ -92,7 +92,7 @@ async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
     for server in &shop.servers {
         server.read().await.stop().await;
     }
-    let database = rusqlite::Connection::open(folder.path().join("shop.db")).expect("the file");
+    let database = rusqlite::Connection::open(directory.path().join("shop.db")).expect("the file");
     let mut stored = database.prepare(STORED_ON_SQLITE).expect("a statement");
     let stored = stored.query_map([], |row| Ok((row.get(0)?, row.get(1)?)));
     let stored: Result<Stored, _> = stored.expect("rows").collect();

@@ -8,7 +8,7 @@ use reqwest::Method;
 use rusqlite::Connection;
 use stanchion_testkit::{Postgres, TempDir, eventually};
 
-use crate::program::{DEADLINE, folder_with_database};
+use crate::program::{DEADLINE, directory_with_database};
 use crate::server::{Server, serve};
 
 /// Overwrites a table and its indexes.
@@ -42,10 +42,10 @@ async fn assert_not_ready(server: &Server) {
 
 #[tokio::test]
 async fn damage_that_a_background_task_finds_ends_readiness() {
-    let folder = folder_with_database().await;
-    let database = folder.path().join("shop.db");
+    let directory = directory_with_database().await;
+    let database = directory.path().join("shop.db");
     damage(&database, "stanchion_stock_reservations");
-    let server = Server::start(serve(folder.path())).await;
+    let server = Server::start(serve(directory.path())).await;
     eventually("the server is not ready", DEADLINE, || async {
         server.status("/readyz").await == 503
     })
@@ -57,9 +57,9 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     let server = Server::with_key(program).await;

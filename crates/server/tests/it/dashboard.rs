@@ -9,8 +9,8 @@ const ALL: [&str; 2] = ["stanchion", "stanchion-jobs"];
 const EVENTS_ROW: &str = "Sources and subscriptions";
 
 fn dashboard(name: &str) -> Value {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/grafana");
-    let text = std::fs::read_to_string(format!("{folder}/{name}.json"));
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/grafana");
+    let text = std::fs::read_to_string(format!("{directory}/{name}.json"));
     serde_json::from_str(&text.expect("a dashboard")).expect("JSON")
 }
 
@@ -150,8 +150,8 @@ fn each_panel_is_complete(dashboard: &Value) {
 
 #[tokio::test]
 async fn a_server_on_sqlite_has_metrics_of_its_writer() {
-    let folder = stanchion_testkit::TempDir::new().expect("a folder");
-    let server = crate::server::Server::with_key(crate::server::serve(folder.path())).await;
+    let directory = stanchion_testkit::TempDir::new().expect("a directory");
+    let server = crate::server::Server::with_key(crate::server::serve(directory.path())).await;
     let exposition = server.text("/metrics").await;
     for name in [
         "stanchion_db_write_queue_depth ",

@@ -10,11 +10,11 @@ use crate::program::{DEADLINE, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 #[tokio::test]
-async fn a_demo_start_creates_a_catalogue_and_a_key_within_seconds() {
-    let folder = TempDir::new().expect("a folder");
+async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
+    let directory = TempDir::new().expect("a directory");
     let clock = Clock::system();
     let began = clock.monotonic();
-    let server = Server::demo(folder.path()).await;
+    let server = Server::demo(directory.path()).await;
     let took = clock.monotonic().saturating_sub(began);
     assert!(
         took < Duration::from_secs(12),
@@ -63,8 +63,8 @@ async fn a_demo_start_creates_a_catalogue_and_a_key_within_seconds() {
 
 #[tokio::test]
 async fn drafts_are_hidden_without_a_key() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
     let path = "/v1/products?status=draft";
     let request = server.with(&server.key, Method::GET, path);
     let drafts = request
@@ -84,9 +84,9 @@ async fn drafts_are_hidden_without_a_key() {
 }
 
 #[tokio::test]
-async fn the_demo_renders_its_pictures_in_the_background() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+async fn the_demo_renders_its_images_in_the_background() {
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
     let products = async || -> Vec<Value> {
         let first = server.json("/v1/products?limit=200").await;
         let cursor = first["next_cursor"].as_str().expect("a second page");
@@ -102,9 +102,9 @@ async fn the_demo_renders_its_pictures_in_the_background() {
         let has = |product: &&Value| product["images"][0]["state"] == state;
         products.iter().filter(has).count()
     };
-    // A debug build needs a long time for so many pictures.
+    // A debug build needs a long time for so many images.
     eventually(
-        "every picture is there and the first are rendered",
+        "every image is there and the first are rendered",
         4 * DEADLINE,
         || async {
             let products = products().await;
@@ -121,14 +121,14 @@ async fn the_demo_renders_its_pictures_in_the_background() {
         .json()
         .await
         .expect("JSON");
-    assert!(queues.to_string().contains("pictures"), "{queues}");
+    assert!(queues.to_string().contains("renditions"), "{queues}");
     server.stop().await;
 }
 
 #[tokio::test]
 async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
-    let folder = TempDir::new().expect("a folder");
-    let first = Server::demo(folder.path()).await;
+    let directory = TempDir::new().expect("a directory");
+    let first = Server::demo(directory.path()).await;
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
     let victim = first.json("/v1/products?sort=name&limit=1").await["items"][0].clone();
     let path = format!("/v1/products/{}", victim["id"].as_str().expect("an id"));
@@ -138,7 +138,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     assert_eq!(status(delete).await, 204);
     first.stop().await;
 
-    let second = Server::demo(folder.path()).await;
+    let second = Server::demo(directory.path()).await;
     assert_ne!(first.key, second.key);
     assert_eq!(
         status(second.with(&first.key, Method::GET, "/v1/keys")).await,
@@ -149,7 +149,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
         200
     );
     second.stop().await;
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
         exported.lines().count(),
         demo::PRODUCTS,
@@ -159,45 +159,45 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
 }
 
 #[tokio::test]
-async fn a_demo_start_does_not_change_a_catalogue_with_other_products() {
-    let folder = TempDir::new().expect("a folder");
+async fn a_demo_start_does_not_change_a_catalog_with_other_products() {
+    let directory = TempDir::new().expect("a directory");
     let line = crate::server::product("MINE-1").to_string();
     succeed(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .args(["import", "--create", "-"])
             .input(line.as_bytes()),
     )
     .await;
-    Server::demo(folder.path()).await.stop().await;
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    Server::demo(directory.path()).await.stop().await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), 1);
 }
 
 #[tokio::test]
 async fn a_demo_start_continues_an_interrupted_fill() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let mut lines = Vec::new();
     for product in demo::products(demo::SEED, 700) {
         serde_json::to_writer(&mut lines, &product).expect("JSON");
         lines.push(b'\n');
     }
     succeed(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .args(["import", "--create", "-"])
             .input(&lines),
     )
     .await;
-    Server::demo(folder.path()).await.stop().await;
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    Server::demo(directory.path()).await.stop().await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), demo::PRODUCTS);
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_demo_runs_on_postgres() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || serve(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let program = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = crate::program::fail(program().arg("--demo")).await;
     assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
     let migrating = program()

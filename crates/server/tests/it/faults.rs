@@ -29,13 +29,13 @@ async fn assert_few_errors_are_logged(server: &Server) {
 
 #[tokio::test]
 async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
-    let folder = TempDir::new().expect("a folder");
-    Server::with_key(serve(folder.path())).await.stop().await;
-    let size = std::fs::metadata(folder.path().join("shop.db"))
+    let directory = TempDir::new().expect("a directory");
+    Server::with_key(serve(directory.path())).await.stop().await;
+    let size = std::fs::metadata(directory.path().join("shop.db"))
         .expect("the file")
         .len();
     let bound = (size + 64 * 1024).to_string();
-    let program = serve(folder.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
+    let program = serve(directory.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
     let server = Server::with_key(program).await;
     let mut made = Vec::new();
     let refused = loop {
@@ -54,7 +54,7 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
     assert_few_errors_are_logged(&server).await;
     server.stop().await;
 
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     for sku in &made {
         assert!(
             exported.contains(&format!("\"{sku}\"")),
@@ -67,13 +67,13 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
         line.to_string() + "\n"
     });
     let lines: String = lines.collect();
-    let import = stanchion(folder.path())
+    let import = stanchion(directory.path())
         .args(["import", "-"])
         .input(lines.as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__MAX_BYTES", &bound)).await;
     assert!(complaint.contains("no space left"), "{complaint}");
     assert_eq!(
-        succeed(stanchion(folder.path()).arg("export")).await,
+        succeed(stanchion(directory.path()).arg("export")).await,
         exported,
         "no part of the batch was imported"
     );
@@ -81,16 +81,16 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
     let server = Server::with_key(program).await;
-    let other = Connection::open(folder.path().join("shop.db")).expect("opened");
+    let other = Connection::open(directory.path().join("shop.db")).expect("opened");
     other.execute_batch("BEGIN IMMEDIATE").expect("locked");
     let refused = server.create(&server.key, "LOCK-1").await;
     assert_eq!(refused.status(), 503);
     assert!(refused.headers().contains_key("retry-after"));
     assert_eq!(server.status("/v1/products").await, 200);
-    let import = stanchion(folder.path())
+    let import = stanchion(directory.path())
         .args(["import", "-"])
         .input(product("LOCK-2").to_string().as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "10")).await;
@@ -105,11 +105,11 @@ async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
 
 #[tokio::test]
 async fn a_file_that_is_not_a_database_is_reported_and_not_changed() {
-    let folder = TempDir::new().expect("a folder");
-    let path = folder.path().join("shop.db");
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path().join("shop.db");
     std::fs::write(&path, "important text, not a database\n".repeat(100)).expect("written");
     let before = std::fs::read(&path).expect("read");
-    let complaint = fail(serve(folder.path())).await;
+    let complaint = fail(serve(directory.path())).await;
     assert!(
         complaint.contains("cannot open sqlite:shop.db"),
         "{complaint}"
@@ -131,9 +131,9 @@ async fn metric(server: &Server, name: &str) -> f64 {
 
 #[tokio::test]
 async fn every_dependency_has_a_gauge() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     // No server listens on port 1.
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_LIMITER__BACKEND", "redis")
         .env("STANCHION_LIMITER__URLS", "redis://127.0.0.1:1")
         .env("STANCHION_AUTH__JWKS", "http://127.0.0.1:1/jwks")
@@ -144,7 +144,7 @@ async fn every_dependency_has_a_gauge() {
         let exposition = server.text("/metrics").await;
         let states = [
             ("database", 1),
-            ("picture_store", 1),
+            ("image_store", 1),
             ("redis", 0),
             ("issuer", 0),
         ];
@@ -160,14 +160,14 @@ async fn every_dependency_has_a_gauge() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let (name, user) = (database.name(), format!("{}_user", database.name()));
     database.psql(&format!("CREATE ROLE {user} LOGIN")).await;
     let owner = format!("ALTER DATABASE {name} OWNER TO {user}");
     database.psql(&owner).await;
     let url = database.url().replace("postgres@", &format!("{user}@"));
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", url)
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         // Cached lists can be read without the database.
@@ -206,10 +206,10 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_gauge_shows_that_postgres_is_read_only() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let program = serve(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let program = serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let server = Server::start(program.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
     for (value, gauge) in [("on", 1), ("off", 0)] {
         let name = database.name();
@@ -237,10 +237,10 @@ async fn wait_for_counted_jobs(server: &Server) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_server_returns_503_without_postgres_and_reconnects() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")

@@ -10,14 +10,16 @@ use stanchion_testkit::{
     Postgres, PostgresOptions, Program, Redis, RedisOptions, TempDir, eventually, hold,
 };
 
-use crate::program::{DEADLINE, fail, folder_with_database, new_key, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
 
-fn mitigate(folder: &Path, key: &str, servers: &[Server], line: &str) -> Program {
+fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Program {
     let servers = servers.iter().flat_map(|server| ["--server", &server.base]);
-    let program = stanchion(folder).env("STANCHION_KEY", key).arg("mitigate");
+    let program = stanchion(directory)
+        .env("STANCHION_KEY", key)
+        .arg("mitigate");
     program.args(servers).args(line.split(' '))
 }
 
@@ -62,23 +64,23 @@ async fn open_breaker(server: &Server, dependency: &str, path: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
-    let home = TempDir::new().expect("a folder");
-    let folder = home.path();
+    let home = TempDir::new().expect("a directory");
+    let directory = home.path();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
     let on_postgres = |program: Program| program.env("STANCHION_DATABASE__URL", database.url());
-    succeed(on_postgres(stanchion(folder)).arg("migrate")).await;
+    succeed(on_postgres(stanchion(directory)).arg("migrate")).await;
     // No server gets a request with this key before the outage.
-    let key = new_key(on_postgres(stanchion(folder)), "ops").await;
+    let key = new_key(on_postgres(stanchion(directory)), "ops").await;
     let servers = [
-        Server::start(on_postgres(serve(folder))).await,
-        Server::start(on_postgres(serve(folder))).await,
+        Server::start(on_postgres(serve(directory))).await,
+        Server::start(on_postgres(serve(directory))).await,
     ];
     for server in &servers {
         let has_key = || async { server.text("/metrics").await.contains("key_find") };
         eventually("the key is loaded", DEADLINE, has_key).await;
     }
-    let on_both = |line: &str| mitigate(folder, &key, &servers, line);
+    let on_both = |line: &str| mitigate(directory, &key, &servers, line);
 
     postgres.stop().await;
     open_breaker(&servers[0], "database", "/v1/products?q=N").await;
@@ -93,7 +95,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     let is_over = || async { !succeed(on_both("list")).await.contains("short") };
     eventually("the timers end the mitigation", DEADLINE, is_over).await;
     let wrong = format!("{}{}", &key[..27], "A".repeat(43));
-    fail(mitigate(folder, &wrong, &servers, "end quiet")).await;
+    fail(mitigate(directory, &wrong, &servers, "end quiet")).await;
 
     postgres.start_again().await;
     let is_stored = || async {
@@ -109,9 +111,9 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
         history.contains("quiet: search disabled for 600 s by Ann (outage)"),
         "{history}"
     );
-    let third = Server::start(on_postgres(serve(folder))).await;
+    let third = Server::start(on_postgres(serve(directory))).await;
     assert!(is_search_off(&third).await);
-    succeed(mitigate(folder, &key, &servers[..1], "end quiet")).await;
+    succeed(mitigate(directory, &key, &servers[..1], "end quiet")).await;
     for server in servers.iter().chain([&third]) {
         let searches = || async { server.status("/v1/products?q=a").await == 200 };
         eventually("the search is back", DEADLINE, searches).await;
@@ -128,18 +130,18 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
-    let folder = folder_with_database().await;
-    let mut first = Server::start(serve(folder.path())).await;
-    first.key = new_key(stanchion(folder.path()), "ops").await;
+    let directory = directory_with_database().await;
+    let mut first = Server::start(serve(directory.path())).await;
+    first.key = new_key(stanchion(directory.path()), "ops").await;
     let set = async |server: &Server, enabled: bool| {
-        for path in ["/v1/switches/queue.mail", "/v1/switches/queue.pictures"] {
+        for path in ["/v1/switches/queue.mail", "/v1/switches/queue.renditions"] {
             send(server, Method::PUT, path, json!({"enabled": enabled})).await;
         }
     };
     set(&first, false).await;
     first.stop().await;
 
-    let server = Server::demo(folder.path()).await;
+    let server = Server::demo(directory.path()).await;
     let claim = async |queue: &str| {
         send(
             &server,
@@ -158,23 +160,23 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
         .await;
         claimed["jobs"].as_array().expect("jobs").len()
     };
-    let pictures = async |filter: &str| {
+    let images = async |filter: &str| {
         let page = send(
             &server,
             Method::GET,
-            &format!("/v1/jobs?queue=pictures{filter}"),
+            &format!("/v1/jobs?queue=renditions{filter}"),
             Value::Null,
         )
         .await;
         page["items"] != json!([])
     };
-    eventually("a picture waits", DEADLINE, || pictures("")).await;
+    eventually("an image waits", DEADLINE, || images("")).await;
     assert_eq!((claim("mail").await, claim("other").await), (0, 1));
-    assert!(!pictures("&state=running").await && !pictures("&state=completed").await);
+    assert!(!images("&state=running").await && !images("&state=completed").await);
     set(&server, true).await;
     assert_eq!(claim("mail").await, 2);
-    eventually("a picture is rendered", DEADLINE, || {
-        pictures("&state=completed")
+    eventually("an image is rendered", DEADLINE, || {
+        images("&state=completed")
     })
     .await;
 }
@@ -182,10 +184,10 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterwards() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
@@ -200,21 +202,21 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
         .env("STANCHION_CACHE__TTL_SECONDS", "1");
     let server = Server::start(program).await;
     // A reader of a named pipe waits like a reader of a lost network file system.
-    let picture = format!("/media/r-{}.jpg", "0".repeat(64));
-    let pipe = folder.path().join(format!("stanchion-data{picture}"));
+    let image = format!("/media/r-{}.jpg", "0".repeat(64));
+    let pipe = directory.path().join(format!("stanchion-data{image}"));
     succeed(Program::new("mkfifo").arg(&pipe)).await;
-    open_breaker(&server, "picture_store", &picture).await;
+    open_breaker(&server, "image_store", &image).await;
     redis.pause().await;
     for dependency in ["redis", "redis-cache"] {
         open_breaker(&server, dependency, "/v1/products?q=N").await;
     }
     redis.resume();
     std::fs::remove_file(pipe).expect("a pipe");
-    for dependency in ["picture_store", "redis", "redis-cache"] {
+    for dependency in ["image_store", "redis", "redis-cache"] {
         let closed =
             format!("stanchion_breakers{{dependency=\"{dependency}\",state=\"closed\"}} 1");
         eventually(&closed, DEADLINE, || async {
-            tokio::join!(server.status(&picture), server.status("/v1/products"));
+            tokio::join!(server.status(&image), server.status("/v1/products"));
             server.text("/metrics").await.contains(&closed)
         })
         .await;

@@ -1,14 +1,14 @@
 use stanchion_testkit::{Postgres, Program, TempDir, data};
 
-use crate::program::{fail, finish, folder_with_database, stanchion, succeed};
+use crate::program::{directory_with_database, fail, finish, stanchion, succeed};
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","price":{"amount":1,"currency":"EUR"},"attributes":{},"status":"active"}"#;
 
 #[tokio::test]
 async fn export_import_export_is_byte_identical_on_sqlite() {
     let (first, second) = (
-        TempDir::new().expect("a folder"),
-        TempDir::new().expect("a folder"),
+        TempDir::new().expect("a directory"),
+        TempDir::new().expect("a directory"),
     );
     round_trip(|| stanchion(first.path()), || stanchion(second.path())).await;
 }
@@ -16,11 +16,11 @@ async fn export_import_export_is_byte_identical_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn export_import_export_is_byte_identical_from_sqlite_to_postgres() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let on_postgres = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let on_postgres = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     succeed(on_postgres().arg("migrate")).await;
-    round_trip(|| stanchion(folder.path()), on_postgres).await;
+    round_trip(|| stanchion(directory.path()), on_postgres).await;
 }
 
 async fn round_trip(first: impl Fn() -> Program, second: impl Fn() -> Program) {
@@ -56,7 +56,7 @@ async fn round_trip(first: impl Fn() -> Program, second: impl Fn() -> Program) {
 
 #[tokio::test]
 async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_imported() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let mut input = format!("{GOOD}\nnot json\n\n").into_bytes();
     input.extend(GOOD.replace("A-1", "A-2").replace("EUR", "XXQ").bytes());
     input.extend(b"\n\xff\xfe\n");
@@ -74,7 +74,7 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
     input.push(b'\n');
     input.extend(GOOD.replace("A-1", "A-6").bytes());
     let (status, running) = finish(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .args(["import", "--create", "-"])
             .input(&input),
     )
@@ -94,14 +94,14 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
         running.stdout(),
         "7 lines: 2 created, 0 updated, 0 unchanged, 5 failed\n"
     );
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), 2, "{exported}");
 }
 
 #[tokio::test]
 async fn invalid_lines_are_reported_as_json_with_the_flag() {
-    let folder = TempDir::new().expect("a folder");
-    let import = stanchion(folder.path())
+    let directory = TempDir::new().expect("a directory");
+    let import = stanchion(directory.path())
         .args(["import", "--create", "-", "--json"])
         .input(b"{}\n");
     let (_, running) = finish(import).await;
@@ -117,15 +117,15 @@ async fn invalid_lines_are_reported_as_json_with_the_flag() {
 /// A price list that is imported by mistake is undone by the last export.
 #[tokio::test]
 async fn a_replacing_import_restores_an_export() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let (_, products) = data::retail_products();
     succeed(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .args(["import", "--create", "-"])
             .input(&products),
     )
     .await;
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     let changed: String = exported
         .lines()
         .map(|line| {
@@ -137,28 +137,28 @@ async fn a_replacing_import_restores_an_export() {
             format!("{change}\n")
         })
         .collect();
-    let prices = stanchion(folder.path()).args(["import", "-"]);
+    let prices = stanchion(directory.path()).args(["import", "-"]);
     assert_eq!(
         succeed(prices.input(changed.as_bytes())).await,
         "2465 lines: 0 created, 2465 updated, 0 unchanged, 0 failed\n"
     );
-    let restore = stanchion(folder.path()).args(["import", "--replace", "-"]);
+    let restore = stanchion(directory.path()).args(["import", "--replace", "-"]);
     succeed(restore.input(exported.as_bytes())).await;
     assert_eq!(
-        succeed(stanchion(folder.path()).arg("export")).await,
+        succeed(stanchion(directory.path()).arg("export")).await,
         exported
     );
 }
 
 #[tokio::test]
 async fn a_failed_export_keeps_the_previous_one() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let (_, lines) = data::retail_products();
     let import = ["import", "--create", "-"];
-    succeed(stanchion(folder.path()).args(import).input(&lines)).await;
+    succeed(stanchion(directory.path()).args(import).input(&lines)).await;
     let export = ["export", "--output", "backup.ndjson"];
-    succeed(stanchion(folder.path()).args(export)).await;
-    let backup = || std::fs::read(folder.path().join("backup.ndjson")).expect("a backup");
+    succeed(stanchion(directory.path()).args(export)).await;
+    let backup = || std::fs::read(directory.path().join("backup.ndjson")).expect("a backup");
     let complete = backup();
     assert!(
         complete.len() > 300_000,
@@ -168,42 +168,47 @@ async fn a_failed_export_keeps_the_previous_one() {
     // Without the signal, a write beyond the limit is an error.
     let script = r#"trap '' XFSZ; ulimit -f 200; exec "$@""#;
     let limited = Program::new("sh").args(["-c", script, "sh", env!("CARGO_BIN_EXE_stanchion")]);
-    let limited = limited.cwd(folder.path()).args(export);
+    let limited = limited.cwd(directory.path()).args(export);
     let complaint = fail(limited.env("STANCHION_DATABASE__URL", "sqlite:shop.db")).await;
     assert!(complaint.contains("cannot write"), "{complaint}");
     assert!(backup() == complete);
-    let files = std::fs::read_dir(folder.path()).expect("a folder");
+    let files = std::fs::read_dir(directory.path()).expect("a directory");
     assert_eq!(files.count(), 2, "the incomplete file is deleted");
 }
 
 #[tokio::test]
 async fn an_export_can_be_written_to_a_pipe() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let import = ["import", "--create", "-"];
-    succeed(stanchion(folder.path()).args(import).input(GOOD.as_bytes())).await;
-    let exported = succeed(stanchion(folder.path()).arg("export")).await;
+    succeed(
+        stanchion(directory.path())
+            .args(import)
+            .input(GOOD.as_bytes()),
+    )
+    .await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
     let export = ["export", "--output", "/dev/stdout"];
     assert_eq!(
-        succeed(stanchion(folder.path()).args(export)).await,
+        succeed(stanchion(directory.path()).args(export)).await,
         exported
     );
 }
 
 #[tokio::test]
 async fn a_compressed_file_is_reported() {
-    let folder = folder_with_database().await;
-    let import = stanchion(folder.path()).args(["import", "-"]);
+    let directory = directory_with_database().await;
+    let import = stanchion(directory.path()).args(["import", "-"]);
     let complaint = fail(import.input(b"\x1f\x8b\x08\0rest")).await;
     assert!(complaint.contains("decompress it first"), "{complaint}");
 }
 
 #[tokio::test]
 async fn a_missing_file_is_reported() {
-    let folder = TempDir::new().expect("a folder");
-    let complaint = fail(stanchion(folder.path()).args(["import", "none.ndjson"])).await;
+    let directory = TempDir::new().expect("a directory");
+    let complaint = fail(stanchion(directory.path()).args(["import", "none.ndjson"])).await;
     assert!(complaint.contains("cannot open none.ndjson"), "{complaint}");
     assert!(
-        !folder.path().join("shop.db").exists(),
+        !directory.path().join("shop.db").exists(),
         "no database is created"
     );
 }

@@ -19,25 +19,25 @@ struct Receiver {
     server: Server,
     url: String,
     key: String,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Receiver {
     async fn start(variables: &[(&str, &str)]) -> Self {
-        let folder = TempDir::new().expect("a folder");
+        let directory = TempDir::new().expect("a directory");
         // The key is older than the server, because the change feed removes a new key from the cache for a moment.
-        let command = || stanchion(folder.path()).envs(variables.iter().copied());
+        let command = || stanchion(directory.path()).envs(variables.iter().copied());
         succeed(command().arg("migrate")).await;
         let key = new_key(command(), "ops,telemetry:write").await;
         let program =
-            serve(folder.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
+            serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
         let server = Server::start(program.envs(variables.iter().copied())).await;
         let line = server.running.wait_for_line("  OTLP ", DEADLINE).await;
         Self {
             server,
             url: line.rsplit(' ').next().expect("a URL").to_owned(),
             key,
-            folder,
+            directory,
         }
     }
 
@@ -63,7 +63,7 @@ impl Receiver {
     }
 
     fn command(&self, arguments: &[&str]) -> stanchion_testkit::Program {
-        stanchion(self.folder.path()).args(arguments).args([
+        stanchion(self.directory.path()).args(arguments).args([
             "--server",
             &self.server.base,
             "--key",
@@ -172,7 +172,7 @@ async fn the_receiver_checks_key_type_size_and_rate() {
         Receiver::start(&[("STANCHION_TELEMETRY__OTLP_BYTES_PER_SECOND", "10000")]).await;
     let (key, other) = (
         &receiver.key,
-        new_key(stanchion(receiver.folder.path()), "ops").await,
+        new_key(stanchion(receiver.directory.path()), "ops").await,
     );
     let without_ids = receiver.export(
         key,
@@ -295,11 +295,11 @@ async fn drills_need_a_demo_server() {
 
 #[tokio::test]
 async fn files_are_investigated_without_a_database() {
-    let folder = TempDir::new().unwrap();
-    let investigate = || stanchion(folder.path()).args(["investigate", "--json", "."]);
+    let directory = TempDir::new().unwrap();
+    let investigate = || stanchion(directory.path()).args(["investigate", "--json", "."]);
     assert!(fail(investigate()).await.contains("no telemetry"));
     std::fs::write(
-        folder.path().join("normal.csv"),
+        directory.path().join("normal.csv"),
         "time,carts_cpu\n1,5\n2,6\n3,5\n",
     )
     .unwrap();
@@ -308,13 +308,13 @@ async fn files_are_investigated_without_a_database() {
         (90, r#""cause":{"kind":"cpu-load","service":"carts""#),
     ] {
         std::fs::write(
-            folder.path().join("anomalous.csv"),
+            directory.path().join("anomalous.csv"),
             format!("time,carts_cpu\n4,{cpu}\n5,{cpu}\n"),
         )
         .unwrap();
         assert!(succeed(investigate()).await.contains(cause));
     }
-    assert!(!folder.path().join("shop.db").exists());
+    assert!(!directory.path().join("shop.db").exists());
 }
 
 #[cfg(feature = "otlp")]

@@ -8,14 +8,14 @@ use serde_json::{Value, json};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{Program, TempDir, eventually, hold};
 
-use crate::program::{DEADLINE, fail, folder_with_database, new_key, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 /// A server that detects expired leases quickly, with a key for jobs.
 pub(crate) struct JobsClient {
     pub(crate) server: Server,
     key: String,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl JobsClient {
@@ -25,13 +25,13 @@ impl JobsClient {
 
     /// Starts the server with a changed configuration.
     pub(crate) async fn open_with(change: impl FnOnce(Program) -> Program) -> Self {
-        let folder = folder_with_database().await;
-        let key = new_key(stanchion(folder.path()), "jobs:work,jobs:admin").await;
-        let program = serve(folder.path()).env("STANCHION_JOBS__SCAN_MS", "100");
+        let directory = directory_with_database().await;
+        let key = new_key(stanchion(directory.path()), "jobs:work,jobs:admin").await;
+        let program = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
         Self {
             server: Server::start(change(program)).await,
             key,
-            folder,
+            directory,
         }
     }
 
@@ -75,7 +75,7 @@ impl JobsClient {
 
     /// A `stanchion jobs` command on the database of the server.
     fn command(&self, arguments: &[&str]) -> Program {
-        stanchion(self.folder.path()).arg("jobs").args(arguments)
+        stanchion(self.directory.path()).arg("jobs").args(arguments)
     }
 
     /// An example worker with leases of one second.

@@ -14,9 +14,9 @@ use crate::server::{Server, serve, status};
 const WITHIN: Duration = Duration::from_secs(8);
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// `serve` in `folder` with these limits.
-fn limited(folder: &Path, limits: &str) -> Program {
-    serve(folder)
+/// `serve` in `directory` with these limits.
+fn limited(directory: &Path, limits: &str) -> Program {
+    serve(directory)
         .env("STANCHION_LIMITER__ENABLED", "true")
         .env("STANCHION_LIMITER__LIMITS", limits)
 }
@@ -28,24 +28,24 @@ async fn get(server: &Server, path: &str) -> Response {
 
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_share_a_changed_limit() {
-    let folder = TempDir::new().expect("a folder");
-    assert_change_is_shared(folder.path(), |program| program).await;
+    let directory = TempDir::new().expect("a directory");
+    assert_change_is_shared(directory.path(), |program| program).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_share_a_changed_limit() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let url = database.url().to_owned();
     let on = |program: Program| program.env("STANCHION_DATABASE__URL", &url);
-    succeed(on(stanchion(folder.path())).arg("migrate")).await;
-    assert_change_is_shared(folder.path(), on).await;
+    succeed(on(stanchion(directory.path())).arg("migrate")).await;
+    assert_change_is_shared(directory.path(), on).await;
 }
 
-async fn assert_change_is_shared(folder: &Path, on: impl Fn(Program) -> Program) {
-    let first = Server::start(on(serve(folder))).await;
-    let second = Server::start(on(serve(folder))).await;
+async fn assert_change_is_shared(directory: &Path, on: impl Fn(Program) -> Program) {
+    let first = Server::start(on(serve(directory))).await;
+    let second = Server::start(on(serve(directory))).await;
     let create = [
         "key",
         "create",
@@ -55,7 +55,7 @@ async fn assert_change_is_shared(folder: &Path, on: impl Fn(Program) -> Program)
         "limits:admin,limits:check",
         "--json",
     ];
-    let made = succeed(on(stanchion(folder)).args(create)).await;
+    let made = succeed(on(stanchion(directory)).args(create)).await;
     let made: Value = serde_json::from_str(&made).expect("JSON");
     let key = made["key"].as_str().expect("a key");
     for burst in [5, 7] {
@@ -82,8 +82,8 @@ async fn assert_change_is_shared(folder: &Path, on: impl Fn(Program) -> Program)
 
 #[tokio::test]
 async fn the_default_limit_applies_only_to_anonymous_callers() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path());
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path());
     let server = Server::with_key(program.env("STANCHION_LIMITER__ENABLED", "true")).await;
     let answer = get(&server, "/v1/products?limit=1").await;
     assert_eq!(answer.status(), 200);
@@ -105,9 +105,9 @@ async fn the_default_limit_applies_only_to_anonymous_callers() {
 
 #[tokio::test]
 async fn configured_limits_replace_the_default_and_reject_with_429() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let limits = "[{ name = 'tiny', rate = '1/s', burst = 1, per = 'client' }]";
-    let server = Server::start(limited(folder.path(), limits)).await;
+    let server = Server::start(limited(directory.path(), limits)).await;
     assert_eq!(server.status("/v1/products").await, 200);
     eventually("a further request is rejected", MINUTE, || async {
         let answer = get(&server, "/v1/products").await;
@@ -126,9 +126,9 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
 
 #[tokio::test]
 async fn limits_can_be_disabled() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let limits = "[{ name = 'never', rate = '1/day', burst = 1, per = 'global' }]";
-    let program = limited(folder.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
+    let program = limited(directory.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
     let server = Server::start(program).await;
     for _ in 0..3 {
         assert_eq!(get(&server, "/v1/products").await.status(), 200);
@@ -153,13 +153,13 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
         (", shared = false", [0, 0]),
         (", initial = 'full'", [1, 1]),
     ] {
-        let folder = TempDir::new().expect("a folder");
+        let directory = TempDir::new().expect("a directory");
         let limits =
             format!("[{{ name = 'daily', rate = '1/day', burst = 1, per = 'route'{more} }}]");
-        let server = Server::start(limited(folder.path(), &limits)).await;
+        let server = Server::start(limited(directory.path(), &limits)).await;
         assert_eq!(admitted(&server, "/v1/products").await, 1, "{more}");
         server.stop().await;
-        let server = Server::start(limited(folder.path(), &limits)).await;
+        let server = Server::start(limited(directory.path(), &limits)).await;
         let found = [
             admitted(&server, "/v1/products").await,
             admitted(&server, "/v1/categories").await,
@@ -172,11 +172,11 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_daily_limit_starts_full_in_a_new_redis() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let limits = "[{ name = 'daily', rate = '1/24h', burst = 1, per = 'route' }]";
     let program = || {
-        limited(folder.path(), limits)
+        limited(directory.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__REPLY_MS", "2000")
             .env("STANCHION_LIMITER__URLS", redis.url())
@@ -193,9 +193,9 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
 
 #[tokio::test]
 async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let limits = "[{ name = 'daily', rate = '1/day', burst = 1, per = 'client', shared = false }]";
-    let program = limited(folder.path(), limits)
+    let program = limited(directory.path(), limits)
         .env("STANCHION_LIMITER__IPV6_PREFIX", "48")
         .env("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32");
     let server = Server::start(program).await;
@@ -216,11 +216,11 @@ async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
 
 #[tokio::test]
 async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
-    let folder = TempDir::new().expect("a folder");
-    let program = || serve(folder.path()).env("STANCHION_LIMITER__BACKEND", "memory");
+    let directory = TempDir::new().expect("a directory");
+    let program = || serve(directory.path()).env("STANCHION_LIMITER__BACKEND", "memory");
     let first = Server::start(program()).await;
     let create = "key create --name t --scopes limits:admin,limits:check --json";
-    let made = succeed(stanchion(folder.path()).args(create.split(' '))).await;
+    let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
     let made: Value = serde_json::from_str(&made).expect("JSON");
     let key = made["key"].as_str().expect("a key");
     let put = async |tokens: u64| {
@@ -247,19 +247,19 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let limits =
         "[{ name = 'mails', rate = '1000/s', burst = 10, per = 'check', fallback = 'share' }]";
     let program = || {
-        limited(folder.path(), limits)
+        limited(directory.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__URLS", redis.url())
     };
     let first = Server::start(program()).await;
     let second = Server::start(program()).await;
     let create = "key create --name t --scopes limits:check --json";
-    let made = succeed(stanchion(folder.path()).args(create.split(' '))).await;
+    let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
     let made: Value = serde_json::from_str(&made).expect("JSON");
     let key = made["key"].as_str().expect("a key");
     redis.kill9();

@@ -21,8 +21,8 @@ pub(crate) async fn request_in_trace(server: &Server, path: &str) {
 
 #[tokio::test]
 async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path())
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path())
         .env("STANCHION_TELEMETRY__LOG", "json")
         .env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");
     let server = Server::start(program).await;
@@ -41,8 +41,8 @@ async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
 
 #[tokio::test]
 async fn metrics_can_have_a_separate_listener() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path()).env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path()).env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
     let server = Server::start(program).await;
     assert_eq!(server.status("/metrics").await, 404);
     let line = server.running.wait_for_line("  metrics ", DEADLINE).await;

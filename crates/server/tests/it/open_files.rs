@@ -8,17 +8,17 @@ use crate::program::{DEADLINE, configured};
 use crate::server::Server;
 
 /// Starts a server after this `ulimit` command.
-async fn start(folder: &Path, ulimit: &str) -> Server {
+async fn start(directory: &Path, ulimit: &str) -> Server {
     let script = format!(r#"{ulimit} && exec "$0" "$@""#);
     let program = Program::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_stanchion")]);
-    let program = configured(program, folder).args(["serve", "--listen", "127.0.0.1:0"]);
+    let program = configured(program, directory).args(["serve", "--listen", "127.0.0.1:0"]);
     Server::start(program).await
 }
 
 #[tokio::test]
 async fn a_server_raises_its_soft_limit_on_open_files() {
-    let folder = TempDir::new().expect("a folder");
-    let server = start(folder.path(), "ulimit -S -n 100").await;
+    let directory = TempDir::new().expect("a directory");
+    let server = start(directory.path(), "ulimit -S -n 100").await;
     let limits = format!("/proc/{}/limits", server.running.pid());
     let limits = std::fs::read_to_string(limits).expect("limits");
     let files = limits.lines().find(|line| line.contains("Max open files"));
@@ -35,8 +35,8 @@ async fn a_server_raises_its_soft_limit_on_open_files() {
 
 #[tokio::test]
 async fn a_hard_limit_below_the_maximum_number_of_connections_is_logged() {
-    let folder = TempDir::new().expect("a folder");
-    let server = start(folder.path(), "ulimit -n 500").await;
+    let directory = TempDir::new().expect("a directory");
+    let server = start(directory.path(), "ulimit -n 500").await;
     let warning = "the limit on open files is too low for `server.max_connections`";
     server.running.wait_for_line(warning, DEADLINE).await;
     server.stop().await;

@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::process::geteuid;
 use stanchion_testkit::{Program, TempDir, eventually};
 
-use crate::program::{DEADLINE, fail, folder_with_database, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, fail, stanchion, succeed};
 use crate::server::Server;
 
 fn set_mode(path: &Path, mode: u32) {
@@ -15,7 +15,7 @@ fn set_mode(path: &Path, mode: u32) {
 }
 
 /// The binary as a user who cannot write a read-only file. The root user loses the capability to do so.
-pub(crate) fn with_permissions(folder: &Path) -> Program {
+pub(crate) fn with_permissions(directory: &Path) -> Program {
     let binary = env!("CARGO_BIN_EXE_stanchion");
     let program = if geteuid().is_root() {
         Program::new("setpriv").args(["--bounding-set=-dac_override", binary])
@@ -23,16 +23,16 @@ pub(crate) fn with_permissions(folder: &Path) -> Program {
         Program::new(binary)
     };
     program
-        .cwd(folder)
+        .cwd(directory)
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
 }
 
 #[tokio::test]
 async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
-    let folder = folder_with_database().await;
-    let path = folder.path().join("shop.db");
+    let directory = directory_with_database().await;
+    let path = directory.path().join("shop.db");
     // Stores the identity of the database.
-    succeed(stanchion(folder.path()).arg("export")).await;
+    succeed(stanchion(directory.path()).arg("export")).await;
     set_mode(&path, 0o444);
     let user = geteuid().as_raw();
     let expected = format!(
@@ -40,18 +40,18 @@ async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
         path.display()
     );
     for command in [&["serve", "--listen", "127.0.0.1:0"][..], &["work"]] {
-        let complaint = fail(with_permissions(folder.path()).args(command)).await;
+        let complaint = fail(with_permissions(directory.path()).args(command)).await;
         assert!(complaint.contains(&expected), "{command:?}: {complaint}");
     }
-    succeed(with_permissions(folder.path()).arg("export")).await;
+    succeed(with_permissions(directory.path()).arg("export")).await;
 }
 
-/// Paths in a folder that other users can access, and the number of all files.
-fn shared_paths(folder: &Path) -> (Vec<String>, usize) {
+/// Paths in a directory that other users can access, and the number of all files.
+fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
     let (mut shared, mut files) = (Vec::new(), 0);
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).expect("a folder").flatten() {
+    let mut directories = vec![directory.to_owned()];
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(directory).expect("a directory").flatten() {
             // Temporary files can disappear.
             let Ok(found) = entry.metadata() else {
                 continue;
@@ -60,7 +60,7 @@ fn shared_paths(folder: &Path) -> (Vec<String>, usize) {
                 shared.push(entry.path().display().to_string());
             }
             match found.is_dir() {
-                true => folders.push(entry.path()),
+                true => directories.push(entry.path()),
                 false => files += 1,
             }
         }
@@ -70,21 +70,21 @@ fn shared_paths(folder: &Path) -> (Vec<String>, usize) {
 
 #[tokio::test]
 async fn new_files_are_readable_by_their_owner_only() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
     // The database, its log with an index, and originals.
-    let has_pictures = || async { shared_paths(folder.path()).1 > 6 };
-    eventually("pictures are stored", DEADLINE, has_pictures).await;
+    let has_images = || async { shared_paths(directory.path()).1 > 6 };
+    eventually("images are stored", DEADLINE, has_images).await;
     server.stop().await;
-    assert_eq!(shared_paths(folder.path()).0, Vec::<String>::new());
+    assert_eq!(shared_paths(directory.path()).0, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn a_public_file_with_secrets_causes_a_warning() {
-    let folder = folder_with_database().await;
-    let config = folder.path().join("stanchion.toml");
+    let directory = directory_with_database().await;
+    let config = directory.path().join("stanchion.toml");
     let secret = "[auth]\nsecret = \"0123456789abcdef0123456789abcdef\"\n";
-    set_mode(folder.path(), 0o755);
+    set_mode(directory.path(), 0o755);
     for (text, mode, is_warned) in [
         (secret, 0o644, true),
         (secret, 0o640, false),
@@ -92,7 +92,8 @@ async fn a_public_file_with_secrets_causes_a_warning() {
     ] {
         std::fs::write(&config, text).expect("written");
         set_mode(&config, mode);
-        let program = stanchion(folder.path()).args(["key", "list", "--config", "stanchion.toml"]);
+        let program =
+            stanchion(directory.path()).args(["key", "list", "--config", "stanchion.toml"]);
         let (status, running) = crate::program::finish(program).await;
         assert!(status.success());
         let log = running.stderr();

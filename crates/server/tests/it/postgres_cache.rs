@@ -9,7 +9,7 @@ use stanchion_testkit::{
     Postgres, PostgresOptions, Program, Redis, RedisOptions, TempDir, eventually, free_port,
 };
 
-use crate::program::{DEADLINE, fail, folder_with_database, new_key, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 async fn cache_status(server: &Server, path: &str) -> String {
@@ -33,19 +33,19 @@ async fn new_product(server: &Server) -> String {
 
 #[tokio::test]
 async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path());
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path());
     let server = Server::with_key(program.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
     let path = new_product(&server).await;
     let id = path.rsplit('/').next().expect("an id");
     for purge in [&["cache", "purge", id][..], &["cache", "purge", "--all"]] {
         wait_for_hit(&server, &path).await;
-        succeed(stanchion(folder.path()).args(purge)).await;
+        succeed(stanchion(directory.path()).args(purge)).await;
         let is_removed = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
         eventually("the product is removed", DEADLINE, is_removed).await;
     }
     let url = format!("{}/metrics", server.base);
-    let stats = || stanchion(folder.path()).args(["cache", "stats", "--url", &url]);
+    let stats = || stanchion(directory.path()).args(["cache", "stats", "--url", &url]);
     let table = succeed(stats()).await;
     assert!(table.contains("products   1 entries"), "{table}");
     let json = succeed(stats().arg("--json")).await;
@@ -76,8 +76,8 @@ async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
 #[tokio::test]
 async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_through() {
     for policy in ["aside", "through"] {
-        let folder = TempDir::new().expect("a folder");
-        let program = serve(folder.path());
+        let directory = TempDir::new().expect("a directory");
+        let program = serve(directory.path());
         let server = Server::with_key(program.env("STANCHION_CACHE__POLICY", policy)).await;
         let path = new_product(&server).await;
         wait_for_hit(&server, &path).await;
@@ -94,13 +94,13 @@ async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_
 
 #[tokio::test]
 async fn popular_products_are_cached_before_the_first_request() {
-    let folder = folder_with_database().await;
-    let key = new_key(stanchion(folder.path()), "catalog:write").await;
-    let mut server = Server::start(serve(folder.path())).await;
+    let directory = directory_with_database().await;
+    let key = new_key(stanchion(directory.path()), "catalog:write").await;
+    let mut server = Server::start(serve(directory.path())).await;
     server.key = key;
     let path = new_product(&server).await;
     server.stop().await;
-    let server = Server::start(serve(folder.path())).await;
+    let server = Server::start(serve(directory.path())).await;
     assert_eq!(cache_status(&server, &path).await, "stanchion; hit");
     server.stop().await;
 }
@@ -108,9 +108,9 @@ async fn popular_products_are_cached_before_the_first_request() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_server_starts_although_it_cannot_load_popular_products() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     succeed(program().arg("migrate")).await;
     let other = PgConnection::connect(database.url()).await;
     let mut other = other.expect("a session");
@@ -125,9 +125,9 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_cached_product_that_differs_from_the_database_is_reported() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     let server = Server::with_key(program).await;
@@ -151,9 +151,9 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
 
 #[tokio::test]
 async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let bytes = (1_u64 << 40).to_string();
-    let program = serve(folder.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
+    let program = serve(directory.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
     let complaint = fail(program).await;
     assert!(
         complaint.contains("`cache.l1_bytes` is 1099511627776"),
@@ -164,7 +164,7 @@ async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn servers_share_products_through_redis() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     // Transactions of other tests would delay the use of shared values.
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let redis = Redis::start(RedisOptions::default()).await;
@@ -175,8 +175,8 @@ async fn servers_share_products_through_redis() {
             .env("STANCHION_CACHE__REDIS_URLS", redis)
             .env("STANCHION_CACHE__REDIS_REPLY_MS", "1000")
     };
-    let first = Server::with_key(with(serve(folder.path()), redis.url())).await;
-    let second = Server::start(with(serve(folder.path()), redis.url())).await;
+    let first = Server::with_key(with(serve(directory.path()), redis.url())).await;
+    let second = Server::start(with(serve(directory.path()), redis.url())).await;
     let number = AtomicU32::new(0);
     let is_shared = || async {
         let sku = format!("MINE-{}", number.fetch_add(1, Ordering::Relaxed));
@@ -190,7 +190,12 @@ async fn servers_share_products_through_redis() {
     let hits = r#"stanchion_cache_redis_reads_total{cache="products",result="hit"}"#;
     assert!(metrics.contains(hits), "{metrics}");
 
-    let check = |redis| with(stanchion(folder.path()).args(["serve", "--check"]), redis);
+    let check = |redis| {
+        with(
+            stanchion(directory.path()).args(["serve", "--check"]),
+            redis,
+        )
+    };
     let printed = succeed(check(redis.url())).await;
     assert!(printed.contains("`maxmemory` is 0"), "{printed}");
     let nowhere = format!("redis://127.0.0.1:{}", free_port());

@@ -22,7 +22,7 @@ async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// Uses the catalogue, stock, jobs and limits. Returns whether the limit allowed the check.
+/// Uses the catalog, stock, jobs and limits. Returns whether the limit allowed the check.
 async fn client(server: &Server, number: usize) -> bool {
     let sku = format!("POOL-{number}");
     let created = send(server, Method::POST, "/v1/products", product(&sku)).await;
@@ -54,7 +54,7 @@ async fn client(server: &Server, number: usize) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn two_connections_of_a_pooler_serve_32_clients() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::shared().await;
     let pooler = PgBouncer::start(postgres, 2).await;
     let database = postgres.empty_database().await;
@@ -67,12 +67,12 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "30000")
     };
     let migrate =
-        on(stanchion(folder.path())).env("STANCHION_DATABASE__DIRECT_URL", database.url());
+        on(stanchion(directory.path())).env("STANCHION_DATABASE__DIRECT_URL", database.url());
     succeed(migrate.arg("migrate")).await;
     let scopes =
         "catalog:write,stock:read,stock:write,jobs:work,jobs:admin,limits:check,limits:admin";
-    let key = new_key(on(stanchion(folder.path())), scopes).await;
-    let mut server = Server::start(on(serve(folder.path()))).await;
+    let key = new_key(on(stanchion(directory.path())), scopes).await;
+    let mut server = Server::start(on(serve(directory.path()))).await;
     server.key = key;
     send(&server, Method::POST, "/v1/products", product("HOT")).await;
     let adjust = json!({"delta": CLIENTS + 7});
@@ -88,7 +88,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let stock: Value = serde_json::from_str(&stock.expect("a body")).expect("JSON");
     assert_eq!(stock["on_hand"], 7, "{stock}");
     server.stop().await;
-    let said = succeed(on(stanchion(folder.path())).arg("audit")).await;
+    let said = succeed(on(stanchion(directory.path())).arg("audit")).await;
     assert!(said.contains("the ledger is consistent"), "{said}");
-    succeed(on(stanchion(folder.path())).args(["backup", "copy"])).await;
+    succeed(on(stanchion(directory.path())).args(["backup", "copy"])).await;
 }

@@ -10,25 +10,25 @@ use stanchion_testkit::{Program, Running, TempDir};
 /// Timeout for each step. It is long enough for a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The binary with the SQLite database `shop.db` in `folder`, without rate limits and without a delay of its shutdown.
-pub(crate) fn stanchion(folder: &Path) -> Program {
-    configured(Program::new(env!("CARGO_BIN_EXE_stanchion")), folder)
+/// The binary with the SQLite database `shop.db` in `directory`, without rate limits and without a delay of its shutdown.
+pub(crate) fn stanchion(directory: &Path) -> Program {
+    configured(Program::new(env!("CARGO_BIN_EXE_stanchion")), directory)
 }
 
 /// Adds the settings of [`stanchion`] to a program that starts the binary.
-pub(crate) fn configured(program: Program, folder: &Path) -> Program {
+pub(crate) fn configured(program: Program, directory: &Path) -> Program {
     program
-        .cwd(folder)
+        .cwd(directory)
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
         .env("STANCHION_LIMITER__ENABLED", "false")
         .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0")
 }
 
-/// Creates a folder with the empty database `shop.db`.
-pub(crate) async fn folder_with_database() -> TempDir {
-    let folder = TempDir::new().expect("a folder");
-    succeed(stanchion(folder.path()).arg("migrate")).await;
-    folder
+/// Creates a directory with the empty database `shop.db`.
+pub(crate) async fn directory_with_database() -> TempDir {
+    let directory = TempDir::new().expect("a directory");
+    succeed(stanchion(directory.path()).arg("migrate")).await;
+    directory
 }
 
 /// Runs a command until it exits.

@@ -7,7 +7,7 @@ use std::path::Path;
 use stanchion_testkit::{Postgres, PostgresOptions, Program, TempDir};
 
 use crate::permissions::with_permissions;
-use crate::program::{fail, folder_with_database, new_key, stanchion, succeed};
+use crate::program::{directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::product;
 
 /// Creates a product and a key.
@@ -17,10 +17,10 @@ async fn fill(program: impl Fn() -> Program) {
     new_key(program(), "catalog:read").await;
 }
 
-/// Runs all commands that read a database. `folder` is for the pictures and the backup.
-async fn assert_readable(program: impl Fn() -> Program, folder: &Path) {
-    let media = format!("file:{}", folder.join("media").display());
-    let backup = folder.join("backup").display().to_string();
+/// Runs all commands that read a database. `directory` is for the images and the backup.
+async fn assert_readable(program: impl Fn() -> Program, directory: &Path) {
+    let media = format!("file:{}", directory.join("media").display());
+    let backup = directory.join("backup").display().to_string();
     for (command, expected) in [
         (&["export"][..], "\"TENT\""),
         (&["audit"], "the ledger is consistent"),
@@ -33,38 +33,38 @@ async fn assert_readable(program: impl Fn() -> Program, folder: &Path) {
         let printed = succeed(program.args(command)).await;
         assert!(printed.contains(expected), "{command:?}: {printed}");
     }
-    let restored = || stanchion(folder).env("STANCHION_MEDIA__STORE", &media);
+    let restored = || stanchion(directory).env("STANCHION_MEDIA__STORE", &media);
     succeed(restored().args(["restore", &backup])).await;
     let exported = succeed(restored().arg("export")).await;
     assert!(exported.contains("\"TENT\""), "{exported}");
 }
 
 #[tokio::test]
-async fn a_sqlite_file_in_a_read_only_folder_can_be_read() {
-    let (folder, other) = (
-        folder_with_database().await,
-        TempDir::new().expect("a folder"),
+async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
+    let (directory, other) = (
+        directory_with_database().await,
+        TempDir::new().expect("a directory"),
     );
-    fill(|| stanchion(folder.path())).await;
-    let set_mode = |mode| set_permissions(folder.path(), Permissions::from_mode(mode));
-    set_mode(0o555).expect("our own folder");
-    let program = || with_permissions(folder.path());
+    fill(|| stanchion(directory.path())).await;
+    let set_mode = |mode| set_permissions(directory.path(), Permissions::from_mode(mode));
+    set_mode(0o555).expect("our own directory");
+    let program = || with_permissions(directory.path());
     assert_readable(program, other.path()).await;
     let check = fail(program().args(["serve", "--check"])).await;
-    set_mode(0o755).expect("our own folder");
+    set_mode(0o755).expect("our own directory");
     assert!(check.contains("the database is read-only"), "{check}");
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_standby_of_postgres_can_be_read() {
-    let other = TempDir::new().expect("a folder");
+    let other = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let url = postgres.url();
     let program = || stanchion(other.path()).env("STANCHION_DATABASE__URL", &url);
     succeed(program().arg("migrate")).await;
     fill(program).await;
-    let signal = postgres.folder().join("data/standby.signal");
+    let signal = postgres.directory().join("data/standby.signal");
     let signal = format!("COPY (SELECT) TO '{}'", signal.display());
     postgres.psql(&signal).await;
     postgres.stop().await;

@@ -76,10 +76,10 @@ fn a_url_in_the_place_of_a_key_does_not_show_its_password() {
 
 #[tokio::test]
 async fn errors_logs_and_the_greeting_contain_no_password() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let with_tokens = || {
         // No server listens on port 1.
-        serve(folder.path())
+        serve(directory.path())
             .env("STANCHION_AUTH__JWKS", "http://u:hunter2x@127.0.0.1:1/jwks")
             .env(
                 "STANCHION_AUTH__ISSUER",
@@ -101,16 +101,16 @@ async fn errors_logs_and_the_greeting_contain_no_password() {
     assert!(!logged.contains(PASSWORD), "{logged}");
 
     let url = "postgres://u:hunter2x@127.0.0.1:1/d";
-    let error = fail(serve(folder.path()).env("STANCHION_DATABASE__URL", url)).await;
+    let error = fail(serve(directory.path()).env("STANCHION_DATABASE__URL", url)).await;
     assert!(error.contains("postgres://u:***@127.0.0.1:1/d"), "{error}");
     assert!(!error.contains(PASSWORD), "{error}");
 }
 
 #[tokio::test]
 async fn a_public_address_without_tls_causes_a_warning() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let warning = "API keys can be read on the network";
-    let public = || stanchion(folder.path()).args(["serve", "--listen", "0.0.0.0:0"]);
+    let public = || stanchion(directory.path()).args(["serve", "--listen", "0.0.0.0:0"]);
     let server = Server::start(public()).await;
     assert_eq!(server.status("/metrics").await, 401);
     server.stop().await;
@@ -125,9 +125,9 @@ async fn a_public_address_without_tls_causes_a_warning() {
 
 #[tokio::test]
 async fn unknown_parameters_of_the_database_url_are_not_logged() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let url = format!("postgres://u@127.0.0.1:1/d?sslpassword={PASSWORD}");
-    let program = stanchion(folder.path()).args(["serve", "--check"]);
+    let program = stanchion(directory.path()).args(["serve", "--check"]);
     let complaint = fail(program.env("STANCHION_DATABASE__URL", url)).await;
     assert!(!complaint.contains(PASSWORD), "{complaint}");
 }

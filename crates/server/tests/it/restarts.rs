@@ -95,9 +95,10 @@ impl Balancer {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request() {
-    let folder = TempDir::new().expect("a folder");
-    let start =
-        || Server::start(serve(folder.path()).env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "1000"));
+    let directory = TempDir::new().expect("a directory");
+    let start = || {
+        Server::start(serve(directory.path()).env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "1000"))
+    };
     let balancer = Arc::new(Balancer::default());
     let mut servers = vec![start().await, start().await];
     for server in &servers {

@@ -12,31 +12,31 @@ const WITHIN: Duration = Duration::from_secs(4);
 
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
-    let folder = TempDir::new().expect("a folder");
-    reject_a_revoked_key(folder.path(), |program| program).await;
+    let directory = TempDir::new().expect("a directory");
+    reject_a_revoked_key(directory.path(), |program| program).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_reject_a_revoked_key() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let url = database.url().to_owned();
     succeed(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .arg("migrate")
             .env("STANCHION_DATABASE__URL", &url),
     )
     .await;
-    reject_a_revoked_key(folder.path(), |program| {
+    reject_a_revoked_key(directory.path(), |program| {
         program.env("STANCHION_DATABASE__URL", &url)
     })
     .await;
 }
 
-async fn reject_a_revoked_key(folder: &Path, on: impl Fn(Program) -> Program) {
-    let first = Server::start(on(serve(folder))).await;
-    let second = Server::start(on(serve(folder))).await;
+async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Program) -> Program) {
+    let first = Server::start(on(serve(directory))).await;
+    let second = Server::start(on(serve(directory))).await;
     let create = [
         "key",
         "create",
@@ -49,7 +49,7 @@ async fn reject_a_revoked_key(folder: &Path, on: impl Fn(Program) -> Program) {
         "--json",
     ];
     for revoke_by_command in [true, false] {
-        let made = succeed(on(stanchion(folder)).args(create)).await;
+        let made = succeed(on(stanchion(directory)).args(create)).await;
         let made: serde_json::Value = serde_json::from_str(&made).expect("JSON");
         let (id, key) = (
             made["id"].as_str().expect("an id"),
@@ -59,7 +59,7 @@ async fn reject_a_revoked_key(folder: &Path, on: impl Fn(Program) -> Program) {
             assert_eq!(status(server.with(key, Method::GET, "/v1/keys")).await, 200);
         }
         if revoke_by_command {
-            succeed(on(stanchion(folder)).args(["key", "revoke", id])).await;
+            succeed(on(stanchion(directory)).args(["key", "revoke", id])).await;
         } else {
             let revoke = first.with(key, Method::DELETE, &format!("/v1/keys/{id}"));
             assert_eq!(status(revoke).await, 204);
@@ -75,10 +75,10 @@ async fn reject_a_revoked_key(folder: &Path, on: impl Fn(Program) -> Program) {
             })
             .await;
         }
-        let complaint = fail(on(stanchion(folder)).args(["key", "revoke", id])).await;
+        let complaint = fail(on(stanchion(directory)).args(["key", "revoke", id])).await;
         assert!(complaint.contains("cannot revoke key"), "{complaint}");
     }
-    let listed = succeed(on(stanchion(folder)).args(["key", "list"])).await;
+    let listed = succeed(on(stanchion(directory)).args(["key", "list"])).await;
     assert_eq!(
         listed
             .lines()

@@ -26,9 +26,9 @@ const COMMANDS: &[&str] = &[
 /// Crates that are not part of the binary.
 const DEVELOPMENT: &[&str] = &["lab", "sim", "testkit"];
 
-/// Adds the source files of the binary in a folder, without tests.
-fn add_sources(folder: &Path, files: &mut Vec<String>) {
-    for entry in std::fs::read_dir(folder).expect("a folder").flatten() {
+/// Adds the source files of the binary in a directory, without tests.
+fn add_sources(directory: &Path, files: &mut Vec<String>) {
+    for entry in std::fs::read_dir(directory).expect("a directory").flatten() {
         let (path, name) = (entry.path(), entry.file_name());
         if path.is_dir() && name != "tests" {
             if !DEVELOPMENT.iter().any(|other| name == *other) {

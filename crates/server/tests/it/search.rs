@@ -2,20 +2,25 @@
 
 use stanchion_testkit::eventually;
 
-use crate::program::{DEADLINE, folder_with_database, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, stanchion, succeed};
 use crate::server::{Server, product, serve};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_reindexes_all_products_for_another_language() {
-    let folder = folder_with_database().await;
+    let directory = directory_with_database().await;
     let lines = (0..250).map(|number| {
         let mut product = product(&format!("S{number}"));
         product["name"] = "Bocaux".into();
         product.to_string() + "\n"
     });
-    std::fs::write(folder.path().join("all.ndjson"), lines.collect::<String>()).expect("a file");
-    succeed(stanchion(folder.path()).args(["import", "all.ndjson"])).await;
-    let server = Server::start(serve(folder.path()).env("STANCHION_CATALOG__LANGUAGE", "fr")).await;
+    std::fs::write(
+        directory.path().join("all.ndjson"),
+        lines.collect::<String>(),
+    )
+    .expect("a file");
+    succeed(stanchion(directory.path()).args(["import", "all.ndjson"])).await;
+    let server =
+        Server::start(serve(directory.path()).env("STANCHION_CATALOG__LANGUAGE", "fr")).await;
     let is_found = || async {
         let page = server.json("/v1/products?q=bocal&sku=S249").await;
         page["items"][0]["version"] == 1

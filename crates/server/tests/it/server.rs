@@ -17,9 +17,9 @@ pub(crate) struct Server {
     client: Client,
 }
 
-/// `serve` in `folder` on a free port.
-pub(crate) fn serve(folder: &Path) -> Program {
-    stanchion(folder).args(["serve", "--listen", "127.0.0.1:0"])
+/// `serve` in `directory` on a free port.
+pub(crate) fn serve(directory: &Path) -> Program {
+    stanchion(directory).args(["serve", "--listen", "127.0.0.1:0"])
 }
 
 impl Server {
@@ -48,9 +48,9 @@ impl Server {
         server
     }
 
-    /// Starts a demo in `folder`.
-    pub(crate) async fn demo(folder: &Path) -> Self {
-        Self::start_demo(serve(folder).arg("--demo")).await
+    /// Starts a demo in `directory`.
+    pub(crate) async fn demo(directory: &Path) -> Self {
+        Self::start_demo(serve(directory).arg("--demo")).await
     }
 
     /// Starts a program that creates an admin key, and waits for the key.

@@ -50,12 +50,12 @@ async fn remaining(server: &Server, key: &str, limit: &str) -> Option<u64> {
 
 /// Starts two servers. `configure` gets the number of the server.
 async fn two_servers(
-    folder: &Path,
+    directory: &Path,
     configure: impl Fn(Program, usize) -> Program,
 ) -> (Server, Server) {
-    let demo = configure(serve(folder), 0);
+    let demo = configure(serve(directory), 0);
     let first = Server::with_key(demo).await;
-    let second = Server::start(configure(serve(folder), 1)).await;
+    let second = Server::start(configure(serve(directory), 1)).await;
     (first, second)
 }
 
@@ -97,10 +97,10 @@ async fn assert_shared(first: &Server, second: &Server) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn two_servers_over_one_redis_share_a_limit() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let on_redis = |program, _| on_redis(program, &redis);
-    let (first, second) = two_servers(folder.path(), on_redis).await;
+    let (first, second) = two_servers(directory.path(), on_redis).await;
     assert_shared(&first, &second).await;
     first.stop().await;
     second.stop().await;
@@ -109,14 +109,14 @@ async fn two_servers_over_one_redis_share_a_limit() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let on_postgres = |program: Program, _| {
         program
             .env("STANCHION_DATABASE__URL", database.url())
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
     };
-    let (first, second) = two_servers(folder.path(), on_postgres).await;
+    let (first, second) = two_servers(directory.path(), on_postgres).await;
     assert_shared(&first, &second).await;
     first.stop().await;
     second.stop().await;
@@ -124,8 +124,8 @@ async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_servers_on_one_file_share_a_limit() {
-    let folder = TempDir::new().expect("a folder");
-    let (first, second) = two_servers(folder.path(), |program, _| program).await;
+    let directory = TempDir::new().expect("a directory");
+    let (first, second) = two_servers(directory.path(), |program, _| program).await;
     assert_shared(&first, &second).await;
     first.stop().await;
     second.stop().await;
@@ -134,8 +134,8 @@ async fn two_servers_on_one_file_share_a_limit() {
 #[cfg(feature = "gossip")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_exchange_admitted_tokens_by_gossip() {
-    let folder = TempDir::new().expect("a folder");
-    let (first, second) = two_servers(folder.path(), with_gossip()).await;
+    let directory = TempDir::new().expect("a directory");
+    let (first, second) = two_servers(directory.path(), with_gossip()).await;
     put_limit(&first, "shared", "deny").await;
     let key = &first.key;
     let full = async |server| remaining(server, key, "shared").await == Some(20);
@@ -155,9 +155,9 @@ async fn servers_exchange_admitted_tokens_by_gossip() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
-    let demo = on_redis(serve(folder.path()), &redis);
+    let demo = on_redis(serve(directory.path()), &redis);
     let server = Server::with_key(demo).await;
     for fallback in ["deny", "share"] {
         put_limit(&server, fallback, fallback).await;
@@ -188,10 +188,13 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_check_reports_the_effect_of_a_redis_failover() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
-    let checked = on_redis(stanchion(folder.path()).args(["serve", "--check"]), &redis)
-        .env("STANCHION_LIMITER__LEASES", "false");
+    let checked = on_redis(
+        stanchion(directory.path()).args(["serve", "--check"]),
+        &redis,
+    )
+    .env("STANCHION_LIMITER__LEASES", "false");
     let printed = succeed(checked).await;
     assert!(
         printed.contains("# a failover of Redis admits nothing beyond"),
@@ -203,7 +206,10 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
     })
     .await;
     redis.wait_for_replicas(1).await;
-    let checked = on_redis(stanchion(folder.path()).args(["serve", "--check"]), &redis);
+    let checked = on_redis(
+        stanchion(directory.path()).args(["serve", "--check"]),
+        &redis,
+    );
     let printed = succeed(checked).await;
     assert!(
         printed.contains("TWICE") && printed.contains("min-replicas-to-write"),
@@ -214,14 +220,14 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_wrong_password_for_redis_is_reported_at_the_start() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions {
         password: Some("right".to_owned()),
         ..RedisOptions::default()
     })
     .await;
     let url = format!("redis://:wrong@127.0.0.1:{}/", redis.port());
-    let wrong = on_redis(serve(folder.path()), &redis).env("STANCHION_LIMITER__URLS", url);
+    let wrong = on_redis(serve(directory.path()), &redis).env("STANCHION_LIMITER__URLS", url);
     let complaint = fail(wrong).await;
     assert!(complaint.contains("Redis refuses"), "{complaint}");
     assert!(!complaint.contains("wrong@"), "{complaint}");
@@ -230,9 +236,9 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
 #[tokio::test]
 #[ignore = "needs Envoy"]
 async fn the_service_for_envoy_listens_on_its_configured_address() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let address = format!("127.0.0.1:{}", free_port());
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env("STANCHION_LIMITER__ENVOY_LISTEN", &address)
         .env(
             "STANCHION_LIMITER__ENVOY_RULES",

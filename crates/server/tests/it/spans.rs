@@ -72,9 +72,9 @@ fn is_complete(request: &[u8]) -> bool {
 
 #[tokio::test]
 async fn exported_spans_continue_the_trace_of_the_client() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let (address, received) = collector().await;
-    let program = serve(folder.path())
+    let program = serve(directory.path())
         .env(
             "STANCHION_TELEMETRY__OTLP_EXPORT",
             format!("http://{address}"),
@@ -108,9 +108,9 @@ async fn exported_spans_continue_the_trace_of_the_client() {
 
 #[tokio::test]
 async fn an_unreachable_collector_does_not_block_the_server() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let program =
-        serve(folder.path()).env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");
+        serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");
     let server = Server::start(program).await;
     request_in_trace(&server, "/v1/categories").await;
     server.stop().await;

@@ -8,13 +8,13 @@ use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Statement, Store, StoreConfig, StoreError};
 use stanchion_testkit::TempDir;
 
-/// Columns of a product for the placeholders of the catalogue.
+/// Columns of a product for the placeholders of the catalog.
 const PLACEHOLDERS: [(&str, &str); 3] = [
     ("{selected}", "p.sku, p.status"),
     ("{columns}", "sku, status"),
     ("{parameters}", "?3, ?4"),
 ];
-/// Folders with statements that run once for each command.
+/// Directories with statements that run once for each command.
 const RUN_ONCE: [&str; 2] = ["store/src/archive/", "store/src/migrate/"];
 
 /// All statements for SQLite, with their paths.
@@ -22,18 +22,18 @@ fn statements() -> Vec<(PathBuf, String)> {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let product = crates.join("domain/catalog/src/port/sqlite/product_columns.sql");
     let product = fs::read_to_string(&product).expect("the columns of a product");
-    let (mut folders, mut statements) = (vec![crates], Vec::new());
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).expect("a folder") {
+    let (mut directories, mut statements) = (vec![crates], Vec::new());
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
             let name = path.to_string_lossy();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if name.contains("/src/")
                 && (name.contains("/sqlite/") || name.ends_with("_sqlite.sql"))
                 && name.ends_with(".sql")
                 && !name.ends_with("/product_columns.sql")
-                && !RUN_ONCE.iter().any(|folder| name.contains(folder))
+                && !RUN_ONCE.iter().any(|directory| name.contains(directory))
             {
                 let text = fs::read_to_string(&path).expect("a statement");
                 let text = text.replace("{product}", &product);
@@ -97,10 +97,10 @@ fn count(connection: &Connection, sql: &str) -> Option<i32> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_prepares_no_statement_again_for_other_values() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let config = StoreConfig::new(format!(
         "sqlite:{}",
-        folder.path().join("shop.db").display()
+        directory.path().join("shop.db").display()
     ));
     let store = Store::open(config, Clock::system(), Entropy::system());
     let store = store.await.expect("a database");

@@ -29,8 +29,8 @@ async fn available(server: &Server, sku: &str) -> i64 {
 }
 
 /// Starts a server with five units of the product `A`.
-async fn server_with_stock(folder: &TempDir) -> Server {
-    let server = Server::with_key(serve(folder.path())).await;
+async fn server_with_stock(directory: &TempDir) -> Server {
+    let server = Server::with_key(serve(directory.path())).await;
     assert_eq!(server.create(&server.key, "A").await.status(), 201);
     post(&server, "/v1/stock/A/adjustments", json!({"delta": 5})).await;
     server
@@ -38,8 +38,8 @@ async fn server_with_stock(folder: &TempDir) -> Server {
 
 #[tokio::test]
 async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::demo(folder.path()).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
     let list = server.json("/v1/products?limit=200").await;
     let items = list["items"].as_array().expect("a list").clone();
     for item in items.iter().step_by(50) {
@@ -49,14 +49,14 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let sku = items[0]["sku"].as_str().expect("a SKU").to_owned();
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);
-    let said = succeed(stanchion(folder.path()).arg("audit")).await;
+    let said = succeed(stanchion(directory.path()).arg("audit")).await;
     assert!(said.contains("the ledger is consistent"), "{said}");
     server.stop().await;
 
-    let database = Connection::open(folder.path().join("shop.db")).expect("the file");
+    let database = Connection::open(directory.path().join("shop.db")).expect("the file");
     let broken = "UPDATE stanchion_stock_stock SET on_hand = on_hand + 1 WHERE sku = ?1";
     database.execute(broken, [&sku]).expect("broken");
-    let audit = stanchion(folder.path()).args(["audit", "--json"]);
+    let audit = stanchion(directory.path()).args(["audit", "--json"]);
     let (status, running) = finish(audit).await;
     assert_eq!(status.code(), Some(1));
     let said = running.stdout();
@@ -66,13 +66,17 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
         (&finding["breach"], &finding["subject"]),
         (&json!("on_hand"), &json!(sku))
     );
-    assert!(fail(stanchion(folder.path()).arg("audit")).await.is_empty());
+    assert!(
+        fail(stanchion(directory.path()).arg("audit"))
+            .await
+            .is_empty()
+    );
 }
 
 #[tokio::test]
 async fn an_expired_reservation_is_released_and_cannot_be_committed() {
-    let folder = TempDir::new().expect("a folder");
-    let server = server_with_stock(&folder).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = server_with_stock(&directory).await;
     let line = json!({"lines": [{"sku": "A", "quantity": 3}], "ttl_seconds": 1});
     let (status, reserved) = post(&server, "/v1/reservations", line).await;
     assert_eq!(status, 201, "{reserved}");
@@ -104,9 +108,9 @@ async fn send(request: reqwest::RequestBuilder) -> (u16, Value) {
 
 #[tokio::test]
 async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
-    let folder = TempDir::new().expect("a folder");
-    let server = server_with_stock(&folder).await;
-    let key = |scopes: &'static str| new_key(stanchion(folder.path()), scopes);
+    let directory = TempDir::new().expect("a directory");
+    let server = server_with_stock(&directory).await;
+    let key = |scopes: &'static str| new_key(stanchion(directory.path()), scopes);
     let (till, other) = (key("stock:write").await, key("stock:write").await);
     let (reader, stranger) = (key("stock:read").await, key("catalog:write").await);
     let line = json!({"lines": [{"sku": "A", "quantity": 1}]});
@@ -158,14 +162,14 @@ async fn change_locked_stock(program: impl Fn() -> Program, lock: impl AsyncFnOn
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let mut other = None;
     let lock = async || {
-        let connection = Connection::open(folder.path().join("shop.db")).expect("the file");
+        let connection = Connection::open(directory.path().join("shop.db")).expect("the file");
         connection.execute_batch("BEGIN IMMEDIATE").expect("a lock");
         other = Some(connection);
     };
-    let server = change_locked_stock(|| stanchion(folder.path()), lock).await;
+    let server = change_locked_stock(|| stanchion(directory.path()), lock).await;
     drop(other);
     server.stop().await;
 }
@@ -173,9 +177,9 @@ async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_table_of_postgres_delays_a_change_of_stock_until_its_deadline() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let other = PgConnection::connect(database.url()).await;
     let mut other = other.expect("a session");
     let lock = async || {

@@ -4,7 +4,7 @@ use stanchion_testkit::{TempDir, eventually};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::program::{DEADLINE, folder_with_database, stanchion};
+use crate::program::{DEADLINE, directory_with_database, stanchion};
 use crate::server::{Server, product, serve};
 
 /// Sends the first part of an import.
@@ -35,8 +35,8 @@ async fn send_chunk(stream: &mut TcpStream, line: &str) {
 
 #[tokio::test]
 async fn open_requests_finish_after_ctrl_c() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::with_key(serve(folder.path())).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::with_key(serve(directory.path())).await;
     let mut import = unfinished_import(&server).await;
     server.running.interrupt();
     server.running.wait_for_line("stopping", DEADLINE).await;
@@ -58,8 +58,8 @@ async fn open_requests_finish_after_ctrl_c() {
 
 #[tokio::test]
 async fn connections_are_closed_after_the_drain_timeout() {
-    let folder = TempDir::new().expect("a folder");
-    let program = serve(folder.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
+    let directory = TempDir::new().expect("a directory");
+    let program = serve(directory.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
     let server = Server::with_key(program).await;
     let _import = unfinished_import(&server).await;
     server.running.terminate();
@@ -74,8 +74,8 @@ async fn connections_are_closed_after_the_drain_timeout() {
 
 #[tokio::test]
 async fn a_second_signal_stops_the_server_immediately() {
-    let folder = TempDir::new().expect("a folder");
-    let server = Server::with_key(serve(folder.path())).await;
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::with_key(serve(directory.path())).await;
     let _import = unfinished_import(&server).await;
     server.running.interrupt();
     server.running.wait_for_line("stopping", DEADLINE).await;
@@ -85,9 +85,9 @@ async fn a_second_signal_stops_the_server_immediately() {
 
 #[tokio::test]
 async fn sighup_ends_neither_a_server_nor_a_worker() {
-    let folder = folder_with_database().await;
-    let server = Server::start(serve(folder.path())).await;
-    let worker = stanchion(folder.path()).arg("work").start();
+    let directory = directory_with_database().await;
+    let server = Server::start(serve(directory.path())).await;
+    let worker = stanchion(directory.path()).arg("work").start();
     worker.wait_for_line("Stanchion worker", DEADLINE).await;
     for process in [&server.running, &worker] {
         process.hang_up();

@@ -8,15 +8,15 @@ use stanchion_testkit::{Certificate, Program, TempDir, eventually, free_port};
 use crate::program::{DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
 
-fn write(folder: &Path, certificate: &Certificate) {
-    let write = |name: &str, text: &str| std::fs::write(folder.join(name), text);
+fn write(directory: &Path, certificate: &Certificate) {
+    let write = |name: &str, text: &str| std::fs::write(directory.join(name), text);
     write("chain.pem", &certificate.certificate).expect("written");
     write("key.pem", &certificate.key).expect("written");
 }
 
 /// The binary with TLS, on a port.
-fn with_tls(folder: &Path, port: u16) -> Program {
-    stanchion(folder)
+fn with_tls(directory: &Path, port: u16) -> Program {
+    stanchion(directory)
         .env("STANCHION_SERVER__LISTEN", format!("127.0.0.1:{port}"))
         .env("STANCHION_SERVER__TLS_CERTIFICATE", "chain.pem")
         .env("STANCHION_SERVER__TLS_KEY", "key.pem")
@@ -37,25 +37,25 @@ async fn is_served(server: &Server, certificate: &Certificate) -> bool {
 
 #[tokio::test]
 async fn a_renewed_certificate_is_used_without_a_restart() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let [first, second, third] = std::array::from_fn(|_| Certificate::for_loopback());
-    write(folder.path(), &first);
-    let program = with_tls(folder.path(), free_port()).arg("serve");
+    write(directory.path(), &first);
+    let program = with_tls(directory.path(), free_port()).arg("serve");
     let server = Server::start(program).await;
     assert!(is_served(&server, &first).await && !is_served(&server, &second).await);
-    write(folder.path(), &second);
+    write(directory.path(), &second);
     server.running.hang_up();
     eventually("the certificate is replaced after SIGHUP", DEADLINE, || {
         is_served(&server, &second)
     })
     .await;
 
-    std::fs::write(folder.path().join("chain.pem"), &third.certificate).expect("written");
+    std::fs::write(directory.path().join("chain.pem"), &third.certificate).expect("written");
     server.running.hang_up();
     let rejected = "cannot load the renewed certificate";
     server.running.wait_for_line(rejected, DEADLINE).await;
     assert!(is_served(&server, &second).await, "the key does not match");
-    write(folder.path(), &third);
+    write(directory.path(), &third);
     eventually("the changed files are noticed", DEADLINE, || {
         is_served(&server, &third)
     })
@@ -68,11 +68,11 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
 
 #[tokio::test]
 async fn the_health_check_uses_the_configuration() {
-    let folder = TempDir::new().expect("a folder");
-    write(folder.path(), &Certificate::for_loopback());
+    let directory = TempDir::new().expect("a directory");
+    write(directory.path(), &Certificate::for_loopback());
     let port = free_port();
-    let server = Server::start(with_tls(folder.path(), port).arg("serve")).await;
-    let health = || with_tls(folder.path(), port).arg("health");
+    let server = Server::start(with_tls(directory.path(), port).arg("serve")).await;
+    let health = || with_tls(directory.path(), port).arg("health");
     assert_eq!(succeed(health()).await, "ok\n");
     server.stop().await;
     let complaint = fail(health()).await;

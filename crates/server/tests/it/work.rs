@@ -4,10 +4,10 @@ use std::path::Path;
 
 use stanchion_testkit::{Program, Running, TempDir, eventually};
 
-use crate::program::{DEADLINE, finish, folder_with_database, stanchion, succeed};
+use crate::program::{DEADLINE, directory_with_database, finish, stanchion, succeed};
 
-pub(crate) fn work(folder: &Path) -> Program {
-    stanchion(folder)
+pub(crate) fn work(directory: &Path) -> Program {
+    stanchion(directory)
         .args(["work", "--metrics-listen", "127.0.0.1:0"])
         .env("STANCHION_JOBS__LOOK_MS", "100")
         .env("STANCHION_JOBS__SCAN_MS", "100")
@@ -45,8 +45,8 @@ fn is_running(pid: u32) -> bool {
     state.is_some_and(|state| state != "Z")
 }
 
-async fn two_workers(folder: &Path) -> (Running, Vec<u32>) {
-    let supervisor = work(folder).args(["--min", "2", "--max", "3"]).start();
+async fn two_workers(directory: &Path) -> (Running, Vec<u32>) {
+    let supervisor = work(directory).args(["--min", "2", "--max", "3"]).start();
     supervisor
         .wait_for_line("runs 2 to 3 workers", DEADLINE)
         .await;
@@ -65,8 +65,8 @@ async fn two_workers(folder: &Path) -> (Running, Vec<u32>) {
 
 #[tokio::test]
 async fn a_worker_has_metrics_and_stops_gracefully() {
-    let folder = folder_with_database().await;
-    let worker = work(folder.path()).start();
+    let directory = directory_with_database().await;
+    let worker = work(directory.path()).start();
     let line = worker.wait_for_line("metrics    http", DEADLINE).await;
     eventually("the worker has metrics", DEADLINE, || async {
         let shown = metrics_at(&line).await;
@@ -85,8 +85,8 @@ async fn a_worker_has_metrics_and_stops_gracefully() {
 
 #[tokio::test]
 async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end() {
-    let folder = folder_with_database().await;
-    let (supervisor, pids) = two_workers(folder.path()).await;
+    let directory = directory_with_database().await;
+    let (supervisor, pids) = two_workers(directory.path()).await;
     let killed = std::process::Command::new("kill")
         .args(["-9", &pids[0].to_string()])
         .status();
@@ -112,8 +112,8 @@ async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end
 
 #[tokio::test]
 async fn workers_end_when_their_supervisor_is_killed() {
-    let folder = folder_with_database().await;
-    let (supervisor, pids) = two_workers(folder.path()).await;
+    let directory = directory_with_database().await;
+    let (supervisor, pids) = two_workers(directory.path()).await;
     assert!(pids.iter().all(|pid| is_running(*pid)));
     supervisor.kill9();
     eventually("both workers have ended", DEADLINE, || async {
@@ -124,10 +124,10 @@ async fn workers_end_when_their_supervisor_is_killed() {
 
 #[tokio::test]
 async fn workers_read_the_configuration_of_their_supervisor() {
-    let folder = folder_with_database().await;
-    let file = folder.path().join("stanchion.toml");
+    let directory = directory_with_database().await;
+    let file = directory.path().join("stanchion.toml");
     std::fs::write(&file, "[telemetry]\nlog = \"json\"\n").expect("written");
-    let program = work(folder.path()).args(["--min", "1", "--max", "1"]);
+    let program = work(directory.path()).args(["--min", "1", "--max", "1"]);
     let supervisor = program.arg("--config").arg(&file).start();
     supervisor.wait_for_line("Stanchion worker", DEADLINE).await;
     supervisor.terminate();
@@ -139,7 +139,7 @@ async fn workers_read_the_configuration_of_their_supervisor() {
 
 #[tokio::test]
 async fn contradictory_arguments_are_rejected() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let cases: [&[&str]; 4] = [
         &["--min", "3", "--max", "2"],
         &["--min", "3"],
@@ -147,11 +147,12 @@ async fn contradictory_arguments_are_rejected() {
         &["--worker-name", "me"],
     ];
     for arguments in cases {
-        let (status, running) = finish(stanchion(folder.path()).arg("work").args(arguments)).await;
+        let (status, running) =
+            finish(stanchion(directory.path()).arg("work").args(arguments)).await;
         assert_eq!(status.code(), Some(2), "{arguments:?} {}", running.stderr());
         assert!(!running.stderr().is_empty());
     }
-    let help = succeed(stanchion(folder.path()).args(["work", "--help"])).await;
+    let help = succeed(stanchion(directory.path()).args(["work", "--help"])).await;
     assert!(
         help.contains("Example: stanchion work --min 1 --max 8"),
         "{help}"

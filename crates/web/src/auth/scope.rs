@@ -9,9 +9,9 @@ use utoipa::{PartialSchema, ToSchema};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
 pub enum Scope {
-    /// Read active products, categories and pictures.
+    /// Read active products, categories and images.
     CatalogRead,
-    /// Change the catalogue, and read drafts and archived products.
+    /// Change the catalog, and read drafts and archived products.
     CatalogWrite,
     /// Read stock levels and reservations.
     StockRead,

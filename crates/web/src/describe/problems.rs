@@ -69,10 +69,10 @@ sets! {
     CancelProblems = [NotFound, JobEnded];
     /// Problems of requeuing a dead letter.
     RetryProblems = [InvalidJson, NotFound, NotADeadLetter, DuplicateJob, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of uploading a picture.
-    PictureProblems = [NotFound, TooManyPictures, PayloadTooLarge, UnsupportedMediaType, BadPicture];
-    /// Problems of getting or deleting a picture.
-    PictureNameProblems = [NotFound];
+    /// Problems of uploading an image.
+    ImageProblems = [NotFound, TooManyImages, PayloadTooLarge, UnsupportedMediaType, BadImage];
+    /// Problems of getting or deleting an image.
+    ImageNameProblems = [NotFound];
     /// Problems of downloading a rendition.
     MediaProblems = [NotFound, RangeNotSatisfiable];
     /// Problems of an import as a whole.

@@ -19,7 +19,7 @@ pub(crate) struct CategoryList {
 }
 
 /// List all categories, sorted by name
-#[utoipa::path(get, path = "/v1/categories", tag = "catalogue", responses(
+#[utoipa::path(get, path = "/v1/categories", tag = "catalog", responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
     )),

@@ -32,8 +32,8 @@ pub(crate) enum Topic {
     Product,
     /// Stock level; the key is the SKU. Reservations are announced only if they change the level between enough, low and sold out.
     Stock,
-    /// Picture; the key is its id.
-    Picture,
+    /// Image; the key is its id.
+    Image,
     /// Job; the key is its id.
     Job,
     /// Reservation; the key is its id.
@@ -44,7 +44,7 @@ impl Topic {
     const ALL: [(&'static str, Self); 5] = [
         (stanchion_catalog::port::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
-        (stanchion_catalog::port::PICTURE_TOPIC, Self::Picture),
+        (stanchion_catalog::port::IMAGE_TOPIC, Self::Image),
         (stanchion_jobs::TOPIC, Self::Job),
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
     ];
@@ -233,7 +233,7 @@ impl Request {
 fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
     let id = |item: &ChangeView| match item.topic {
         Topic::Product => Some(item.key.parse().ok()),
-        Topic::Picture => Some(None),
+        Topic::Image => Some(None),
         Topic::Stock | Topic::Job | Topic::Reservation => None,
     };
     items.iter().filter_map(id).collect()

@@ -1,4 +1,4 @@
-//! Pictures of products: taken, looked at, removed.
+//! Images of products: taken, looked at, removed.
 
 pub(crate) mod add;
 pub(crate) mod delete;

@@ -29,11 +29,11 @@ const PRIVATE: HeaderValue = HeaderValue::from_static("private, max-age=31536000
 )]
 pub(crate) struct RenditionFile(Vec<u8>);
 
-/// Download a rendition of a picture
+/// Download a rendition of an image
 ///
 /// The URL depends on the content, so the file can be cached forever. A single byte range is supported (RFC 9110 §14); a request
 /// for several ranges returns the whole file.
-#[utoipa::path(get, path = "/media/{key}", tag = "pictures",
+#[utoipa::path(get, path = "/media/{key}", tag = "images",
     params(
         ("key" = String, Path, description = "File name from the `url` of a rendition", min_length = 1, max_length = 100,
             pattern = "^[a-z0-9.-]+$"),
@@ -72,7 +72,7 @@ pub(crate) async fn get_rendition(
         wanted(&headers, &tag)
     };
     // The file is opened even if the client has a copy, because a deleted file must return 404 instead of 304.
-    let found = app.pictures.rendition(&name, wanted).await?;
+    let found = app.images.rendition(&name, wanted).await?;
     let caching = if app.auth.anonymous_read() {
         PUBLIC
     } else {

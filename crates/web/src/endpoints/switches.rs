@@ -2,7 +2,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_guard::{Action, Origin, Switch};
-use stanchion_shop::pictures::{IMPORT_QUEUE, QUEUE};
+use stanchion_shop::images::{IMPORT_QUEUE, QUEUE};
 use utoipa::ToSchema;
 
 use super::mitigations::representation::{GuardResult, apply, in_path};

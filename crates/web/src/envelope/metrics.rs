@@ -104,12 +104,12 @@ fn describe() {
     describe_gauge!(
         "stanchion_http_uploads_in_flight",
         Unit::Count,
-        "Concurrent uploads of pictures; the limit is `server.max_uploads`"
+        "Concurrent uploads of images; the limit is `server.max_uploads`"
     );
     describe_gauge!(
         "stanchion_http_downloads_in_flight",
         Unit::Count,
-        "Concurrent downloads of pictures; the limit is `server.max_downloads`"
+        "Concurrent downloads of images; the limit is `server.max_downloads`"
     );
     describe_counter!(
         "stanchion_http_requests_refused_total",

@@ -13,13 +13,13 @@ impl From<AppError> for Problem {
             AppError::NotForSale(skus) => Self::new(ProblemKind::NotForSale).with("skus", skus),
             AppError::KeyReused => Self::new(ProblemKind::IdempotencyKeyReused),
             AppError::KeyInUse => Self::new(ProblemKind::IdempotencyInProgress),
-            AppError::TooManyPictures { max } => {
-                Self::new(ProblemKind::TooManyPictures).with("max_pictures", max)
+            AppError::TooManyImages { max } => {
+                Self::new(ProblemKind::TooManyImages).with("max_images", max)
             }
             AppError::OriginalDeleted => {
                 Self::new(ProblemKind::Unavailable).detail(error.to_string())
             }
-            AppError::Undecodable(reason) => Self::new(ProblemKind::BadPicture).detail(reason),
+            AppError::Undecodable(reason) => Self::new(ProblemKind::BadImage).detail(reason),
             AppError::Media(error) => from_media(&error),
             AppError::File(error) | AppError::Objects(ObjectsError::File(error)) => {
                 from_file(&error)
@@ -41,9 +41,9 @@ fn from_media(error: &MediaError) -> Problem {
     let kind = match error.class() {
         ErrorClass::TooLarge => ProblemKind::PayloadTooLarge,
         ErrorClass::UnsupportedType => ProblemKind::UnsupportedMediaType,
-        ErrorClass::Unprocessable => ProblemKind::BadPicture,
+        ErrorClass::Unprocessable => ProblemKind::BadImage,
         ErrorClass::Internal => {
-            tracing::error!(%error, "cannot check a picture");
+            tracing::error!(%error, "cannot check an image");
             return ProblemKind::Internal.into();
         }
     };
@@ -54,9 +54,9 @@ fn from_file(error: &std::io::Error) -> Problem {
     tracing::warn!(%error, "cannot write an uploaded file");
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            Problem::new(ProblemKind::StorageFull).detail("the disk for pictures is full")
+            Problem::new(ProblemKind::StorageFull).detail("the disk for images is full")
         }
-        _ => Problem::new(ProblemKind::Unavailable).detail("the disk for pictures has an error"),
+        _ => Problem::new(ProblemKind::Unavailable).detail("the disk for images has an error"),
     }
 }
 
@@ -69,7 +69,7 @@ fn from_objects(error: ObjectsError) -> Problem {
         ObjectsError::Store(error) => error.into(),
         ObjectsError::Full(_) => {
             tracing::warn!(%error, "the object store failed a request");
-            Problem::new(ProblemKind::StorageFull).detail("the disk for pictures is full")
+            Problem::new(ProblemKind::StorageFull).detail("the disk for images is full")
         }
         error => {
             tracing::warn!(%error, "the object store failed a request");

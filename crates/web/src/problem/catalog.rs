@@ -17,7 +17,7 @@ impl From<Arc<CatalogError>> for Problem {
 }
 
 impl Problem {
-    /// Converts an error of the catalogue.
+    /// Converts an error of the catalog.
     pub(crate) fn from_catalog(error: &CatalogError) -> Self {
         match error {
             CatalogError::NotFound => Self::new(ProblemKind::NotFound),
@@ -40,7 +40,7 @@ impl Problem {
             }
             CatalogError::Store(error) => Self::from_store(error),
             other => {
-                tracing::error!(error = %other, "unexpected error of the catalogue");
+                tracing::error!(error = %other, "unexpected error of the catalog");
                 Self::new(ProblemKind::Internal)
             }
         }

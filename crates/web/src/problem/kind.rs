@@ -71,8 +71,8 @@ kinds! {
     TooManyLimits = "too-many-limits", CONFLICT, "Too many limits";
     /// The mitigation contradicts another one, or there are too many.
     MitigationConflict = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
-    /// The product has the maximum number of pictures.
-    TooManyPictures = "too-many-pictures", CONFLICT, "Too many pictures";
+    /// The product has the maximum number of images.
+    TooManyImages = "too-many-images", CONFLICT, "Too many images";
     /// The lease has expired, or the job has ended.
     LeaseLost = "lease-lost", CONFLICT, "Lease expired";
     /// A finished job cannot be cancelled.
@@ -95,8 +95,8 @@ kinds! {
     RangeNotSatisfiable = "range-not-satisfiable", RANGE_NOT_SATISFIABLE, "Range not satisfiable";
     /// The body is valid JSON but breaks rules; `errors` lists the fields.
     Validation = "validation", UNPROCESSABLE_ENTITY, "Validation failed";
-    /// The picture is damaged, too large, or in an unsupported format.
-    BadPicture = "bad-picture", UNPROCESSABLE_ENTITY, "Invalid picture";
+    /// The image is damaged, too large, or in an unsupported format.
+    BadImage = "bad-image", UNPROCESSABLE_ENTITY, "Invalid image";
     /// No product has the SKU; `skus` lists it.
     UnknownSku = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
     /// The commit names more pieces than the reservation has; `lines` lists them.
@@ -111,7 +111,7 @@ kinds! {
     QuotaExceeded = "quota-exceeded", TOO_MANY_REQUESTS, "Rate limit exceeded";
     /// An unexpected error occurred.
     Internal = "internal", INTERNAL_SERVER_ERROR, "Internal server error";
-    /// The server has rejected the request in favour of others.
+    /// The server has rejected the request in favor of others.
     Overloaded = "overloaded", SERVICE_UNAVAILABLE, "Server overloaded";
     /// The request exceeded its time limit.
     DeadlineExceeded = "deadline-exceeded", SERVICE_UNAVAILABLE, "Request took too long";

@@ -22,7 +22,7 @@ fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
     let with = |from: &str, to: &str| valid.replace(from, to).into_bytes();
     let deep = "[".repeat(30_000).into_bytes();
     let second_sku = with("{\"attributes\"", "{\"sku\":\"B\",\"attributes\"");
-    let second_colour = with("\"colour\":", "\"colour\":1,\"colour\":");
+    let second_color = with("\"color\":", "\"color\":1,\"color\":");
     [
         ("nothing", Vec::new(), "invalid-json"),
         ("truncated", valid.as_bytes()[..40].to_vec(), "invalid-json"),
@@ -43,7 +43,7 @@ fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
         ),
         ("nested too deep", deep, "invalid-json"),
         ("a member twice", second_sku, "invalid-json"),
-        ("an attribute twice", second_colour, "invalid-json"),
+        ("an attribute twice", second_color, "invalid-json"),
         ("too large", vec![b' '; 65 * 1024], "payload-too-large"),
         ("a wrong type", with("4999", "\"4999\""), "validation"),
         (
@@ -182,7 +182,7 @@ const REFUSED: [&str; 18] = [
     "attr.=1",
     "attr.a:b=1",
     "attr.a=1&attr.a=2",
-    "attribute=colour",
+    "attribute=color",
     "attribute=a:1&attr.a=2",
 ];
 
@@ -223,7 +223,7 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
         problem(response.unwrap(), "invalid-cursor").await;
     }
     for text in HOSTILE {
-        for parameter in ["q", "sku", "category", "attr.colour", "attr.a'--"] {
+        for parameter in ["q", "sku", "category", "attr.color", "attr.a'--"] {
             let response = ask(&world, parameter, text).await;
             let response = response.unwrap();
             assert_eq!(response.status(), StatusCode::OK, "{parameter}={text}");

@@ -100,7 +100,7 @@ async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
 
 async fn a_waiting_request_gets_the_next_change_of_its_topic(feed: Feed) {
     feed.world.product(&feed.writer, "OLD", "active").await;
-    let query = format!("topic=product&topic=picture&after={}", feed.now().await);
+    let query = format!("topic=product&topic=image&after={}", feed.now().await);
     let write = async {
         feed.adjust("OLD").await;
         feed.world.product(&feed.writer, "NEW", "draft").await
@@ -157,8 +157,8 @@ async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
-    let folder = TempDir::new().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let directory = TempDir::new().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
     let feed = Feed::from_world(World::over(&url, Options::default()).await).await;
     let cursor = feed.now().await;
     feed.world.product(&feed.writer, "NEW", "active").await;

@@ -26,10 +26,10 @@ async fn http_1_and_http_2_are_spoken_without_tls() {
 
 #[tokio::test]
 async fn http_1_and_http_2_are_spoken_over_tls_with_hsts() {
-    let (folder, certificate) = (TempDir::new().unwrap(), Certificate::for_loopback());
+    let (directory, certificate) = (TempDir::new().unwrap(), Certificate::for_loopback());
     let (chain, key) = (
-        folder.path().join("chain.pem"),
-        folder.path().join("key.pem"),
+        directory.path().join("chain.pem"),
+        directory.path().join("key.pem"),
     );
     std::fs::write(&chain, &certificate.certificate).unwrap();
     std::fs::write(&key, &certificate.key).unwrap();

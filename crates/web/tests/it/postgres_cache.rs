@@ -171,8 +171,8 @@ macro_rules! on_both {
         mod sqlite {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn $case() {
-                let folder = super::TempDir::new().unwrap();
-                let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+                let directory = super::TempDir::new().unwrap();
+                let url = format!("sqlite:{}", directory.path().join("shop.db").display());
                 super::$case(super::Shop::open(&url).await).await;
             })+
         }

@@ -86,7 +86,7 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
         2
     );
 
-    let patch = json!({"attributes": {"colour": null, "watts": 9}, "price": {"amount": 1}});
+    let patch = json!({"attributes": {"color": null, "watts": 9}, "price": {"amount": 1}});
     let patched = subject.change(Method::PATCH, &second, Some(&patch)).await;
     assert_eq!(patched.status(), StatusCode::OK);
     let third = tag_of(&patched);
@@ -197,8 +197,7 @@ async fn pages_filters_and_search_work_together(world: World) {
     for n in 0..7 {
         world.product(&writer, &format!("LAMP-{n}"), "active").await;
     }
-    let mut path =
-        "/v1/products?limit=3&sort=name&attr.colour=moss&category=lamps&q=lam".to_owned();
+    let mut path = "/v1/products?limit=3&sort=name&attr.color=moss&category=lamps&q=lam".to_owned();
     let mut skus = Vec::new();
     loop {
         let response = world.get(&path).fetch().await;
@@ -223,7 +222,7 @@ async fn pages_filters_and_search_work_together(world: World) {
             .map(|n| json!(format!("LAMP-{n}")))
             .collect::<Vec<_>>()
     );
-    let none = world.get("/v1/products?attr.colour=red").fetch().await;
+    let none = world.get("/v1/products?attr.color=red").fetch().await;
     assert_eq!(
         none.json::<Value>().await.unwrap(),
         json!({"items": [], "next_cursor": null})

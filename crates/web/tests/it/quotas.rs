@@ -209,10 +209,7 @@ async fn errors_of_a_new_limit_are_listed_by_field() {
         (json!({"rate": rate, "burst": -1}), "/burst"),
         (json!({"rate": rate, "burst": 1.5}), "/burst"),
         (json!({"rate": rate}), "/burst"),
-        (
-            json!({"rate": rate, "burst": 1, "colour": "red"}),
-            "/colour",
-        ),
+        (json!({"rate": rate, "burst": 1, "color": "red"}), "/color"),
         (json!({"rate": rate, "burst": 1, "parts": 2}), "/parts"),
         (json!({"rate": rate, "burst": 100, "parts": 65}), "/parts"),
         (
@@ -370,7 +367,7 @@ async fn invalid_checks_are_rejected() {
             "validation",
         ),
         (
-            json!({"limit": "a", "key": "k", "colour": "red"}),
+            json!({"limit": "a", "key": "k", "color": "red"}),
             "validation",
         ),
     ] {
@@ -386,8 +383,8 @@ async fn invalid_checks_are_rejected() {
 
 #[tokio::test]
 async fn a_change_reaches_another_server_on_the_same_database() {
-    let folder = stanchion_testkit::TempDir::new().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let directory = stanchion_testkit::TempDir::new().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
     let here = World::over(&url, Options::default()).await;
     let there = World::over(&url, Options::default()).await;
     let follower = there.limits.clone();

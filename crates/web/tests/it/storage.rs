@@ -63,8 +63,8 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_is_reported_until_it_is_unlocked() {
-    let folder = TempDir::new().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let directory = TempDir::new().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
     let short: fn(&mut stanchion_store::StoreConfig) =
         |config| config.acquire_timeout = Duration::from_millis(100);
     let world = World::over(

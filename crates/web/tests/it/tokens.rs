@@ -145,10 +145,10 @@ fn config(source: &str) -> Options {
 }
 
 async fn with_keys(keys: &[Value]) -> (World, TempDir) {
-    let folder = TempDir::new().unwrap();
-    let file = folder.path().join("jwks.json");
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("jwks.json");
     std::fs::write(&file, json!({"keys": keys}).to_string()).unwrap();
-    (World::with(config(file.to_str().unwrap())).await, folder)
+    (World::with(config(file.to_str().unwrap())).await, directory)
 }
 
 async fn status(world: &World, token: &str) -> StatusCode {
@@ -162,7 +162,7 @@ async fn status(world: &World, token: &str) -> StatusCode {
 #[tokio::test]
 async fn tokens_signed_with_rs256_es256_and_eddsa_are_accepted() {
     let signers = [Signer::rsa("r"), Signer::ec("e"), Signer::ed("d")];
-    let (world, _folder) = with_keys(&signers.each_ref().map(Signer::jwk)).await;
+    let (world, _directory) = with_keys(&signers.each_ref().map(Signer::jwk)).await;
     for signer in &signers {
         assert_eq!(
             status(&world, &signer.sign(&claims())).await,
@@ -182,7 +182,7 @@ async fn tokens_signed_with_rs256_es256_and_eddsa_are_accepted() {
 #[tokio::test]
 async fn a_token_with_a_wrong_claim_is_refused() {
     let signer = Signer::ed("d");
-    let (world, _folder) = with_keys(&[signer.jwk()]).await;
+    let (world, _directory) = with_keys(&[signer.jwk()]).await;
     for (name, value) in [
         ("iss", json!("https://other.example")),
         ("iss", Value::Null),
@@ -222,7 +222,7 @@ async fn a_token_cannot_choose_its_algorithm() {
     let (rsa, ed) = (Signer::rsa("r"), Signer::ed("d"));
     let symmetric = Signer::hmac("o", b"secret");
     let keys = [rsa.jwk(), ed.jwk(), symmetric.jwk()];
-    let (world, _folder) = with_keys(&keys).await;
+    let (world, _directory) = with_keys(&keys).await;
     let modulus = rsa.jwk()["n"].as_str().unwrap().to_owned();
     let unsigned = ed.sign_with(&json!({"alg": "none"}), &claims());
     let unsigned = unsigned.rsplit_once('.').unwrap().0;
@@ -267,7 +267,7 @@ async fn a_token_cannot_choose_its_algorithm() {
 #[tokio::test]
 async fn only_access_tokens_without_extensions_are_accepted() {
     let signer = Signer::ed("d");
-    let (world, _folder) = with_keys(&[signer.jwk()]).await;
+    let (world, _directory) = with_keys(&[signer.jwk()]).await;
     let ask = async |name: &str, value: Value| {
         let mut header = json!({"alg": "EdDSA", "kid": "d"});
         header[name] = value;
@@ -289,7 +289,7 @@ async fn only_access_tokens_without_extensions_are_accepted() {
 #[tokio::test]
 async fn a_key_that_is_created_with_a_token_expires() {
     let signer = Signer::ed("d");
-    let (world, _folder) = with_keys(&[signer.jwk()]).await;
+    let (world, _directory) = with_keys(&[signer.jwk()]).await;
     let token = signer.sign(&changed("scope", json!("ops")));
     let maximum = 90 * 86_400;
     for (life, expected) in [

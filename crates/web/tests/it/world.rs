@@ -16,9 +16,7 @@ use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::port::{Memory, MemoryConfig, Shadow};
 use stanchion_limiter::registry::{self, Registry};
 use stanchion_limiter::{Limit, Limiter};
-use stanchion_shop::{
-    CatalogCache, CatalogCacheConfig, Incidents, PictureSettings, Pictures, Sales,
-};
+use stanchion_shop::{CatalogCache, CatalogCacheConfig, ImageSettings, Images, Incidents, Sales};
 use stanchion_stock::{Stock, StockConfig};
 use stanchion_store::keys::{Keys, NewKey};
 use stanchion_store::objects::Objects;
@@ -59,7 +57,7 @@ pub(crate) struct Options {
 
 /// Location of the database, which is deleted on drop.
 enum Home {
-    Folder(#[expect(dead_code, reason = "kept for its drop")] TempDir),
+    Directory(#[expect(dead_code, reason = "kept for its drop")] TempDir),
     Postgres(#[expect(dead_code, reason = "kept for its drop")] Database),
     Elsewhere,
 }
@@ -112,7 +110,7 @@ impl World {
         let (draining, stop) = (Draining::default(), CancellationToken::new());
         let (ledger, media) = (stanchion_jobs::open(&store), TempDir::new().unwrap());
         let jobs = Jobs::new(Arc::clone(&ledger), ids);
-        let pictures = pictures(&store, &catalog, &jobs, &media, options.rendition_bytes);
+        let images = images(&store, &catalog, &jobs, &media, options.rendition_bytes);
         let guard = guard(&store, &options.http, &stop).await;
         let services = Services {
             incidents: incidents(&store, &guard),
@@ -124,7 +122,7 @@ impl World {
             store: store.clone(),
             catalog: catalog.clone(),
             stock: stock.clone(),
-            pictures,
+            images,
             jobs,
             remote_workers: remote_workers(&ledger, &clock, &entropy, &stop),
             auth: auth.await.unwrap(),
@@ -261,7 +259,7 @@ pub(crate) fn client() -> reqwest::ClientBuilder {
 pub(crate) fn product(sku: &str, status: &str) -> Value {
     json!({
         "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "category": "lamps",
-        "price": {"amount": 4999, "currency": "EUR"}, "attributes": {"colour": "moss"}, "status": status,
+        "price": {"amount": 4999, "currency": "EUR"}, "attributes": {"color": "moss"}, "status": status,
     })
 }
 
@@ -370,14 +368,14 @@ fn cache(
     cache
 }
 
-/// Pictures in a folder, with one rendition of this size. The file is sparse, so that it can be large.
-fn pictures(
+/// Images in a directory, with one rendition of this size. The file is sparse, so that it can be large.
+fn images(
     store: &Store,
     catalog: &Catalog,
     jobs: &Jobs,
     media: &TempDir,
     rendition_bytes: Option<u64>,
-) -> Pictures {
+) -> Images {
     if let Some(bytes) = rendition_bytes {
         let name = RENDITION.trim_start_matches("/media/");
         let file = std::fs::File::create(media.path().join(name)).unwrap();
@@ -386,7 +384,7 @@ fn pictures(
     let url = format!("file:{}", media.path().display());
     let objects = Objects::open(store, &url, &[]).unwrap();
     let (store, catalog, jobs) = (store.clone(), catalog.clone(), jobs.clone());
-    Pictures::new(store, catalog, jobs, objects, PictureSettings::default())
+    Images::new(store, catalog, jobs, objects, ImageSettings::default())
 }
 
 /// Registry with these limits and the stored ones.
@@ -405,10 +403,10 @@ async fn database(on_postgres: bool) -> (String, Home) {
         let database = server.database("http", migrate).await;
         (database.url().to_owned(), Home::Postgres(database))
     } else {
-        let folder = TempDir::new().unwrap();
+        let directory = TempDir::new().unwrap();
         (
-            format!("sqlite:{}", folder.path().join("shop.db").display()),
-            Home::Folder(folder),
+            format!("sqlite:{}", directory.path().join("shop.db").display()),
+            Home::Directory(directory),
         )
     }
 }

@@ -20,29 +20,29 @@ pub(crate) enum Source<'a> {
 }
 
 impl GoProgram<'_> {
-    /// Compiles the program in a folder of its own and returns its path.
-    pub(crate) fn build(&self, folder: &Path) -> anyhow::Result<PathBuf> {
-        let folder = folder.join(self.name);
-        std::fs::create_dir_all(&folder)?;
+    /// Compiles the program in a directory of its own and returns its path.
+    pub(crate) fn build(&self, directory: &Path) -> anyhow::Result<PathBuf> {
+        let directory = directory.join(self.name);
+        std::fs::create_dir_all(&directory)?;
         let package = match self.source {
             Source::File(text) => {
-                std::fs::write(folder.join("main.go"), text)?;
+                std::fs::write(directory.join("main.go"), text)?;
                 "."
             }
             Source::Package(package) => package,
         };
         eprintln!("{}: download and compile", self.name);
-        go(&folder, &["mod", "init", "peer"])?;
-        go(&folder, &[&["get"], self.modules].concat())?;
-        go(&folder, &["build", "-o", self.name, package])?;
-        Ok(folder.join(self.name))
+        go(&directory, &["mod", "init", "peer"])?;
+        go(&directory, &[&["get"], self.modules].concat())?;
+        go(&directory, &["build", "-o", self.name, package])?;
+        Ok(directory.join(self.name))
     }
 }
 
-fn go(folder: &Path, arguments: &[&str]) -> anyhow::Result<()> {
+fn go(directory: &Path, arguments: &[&str]) -> anyhow::Result<()> {
     let output = Command::new("go")
         .args(arguments)
-        .current_dir(folder)
+        .current_dir(directory)
         .output()
         .context("go is missing: install Go 1.26 or newer, https://go.dev/doc/install")?;
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -50,11 +50,11 @@ fn go(folder: &Path, arguments: &[&str]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Installs a package of npm into `folder`.
-pub(crate) fn npm(folder: &Path, package: &str) -> anyhow::Result<()> {
+/// Installs a package of npm into `directory`.
+pub(crate) fn npm(directory: &Path, package: &str) -> anyhow::Result<()> {
     let status = Command::new("npm")
         .args(["install", "--no-audit", "--no-fund", "--silent", "--prefix"])
-        .arg(folder)
+        .arg(directory)
         .arg(package)
         .status()
         .context("npm is missing; install nodejs and npm")?;

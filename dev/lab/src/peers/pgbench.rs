@@ -40,8 +40,8 @@ pub(crate) fn script(
     clients: u32,
     seconds: u32,
 ) -> anyhow::Result<Rate> {
-    let folder = tempfile::tempdir()?;
-    let script = folder.path().join("script.sql");
+    let directory = tempfile::tempdir()?;
+    let script = directory.path().join("script.sql");
     std::fs::write(&script, sql)?;
     let script = script.to_string_lossy();
     let arguments = [&["--no-vacuum", "--file", &script], more].concat();
@@ -102,7 +102,7 @@ fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
     Ok(command)
 }
 
-/// Finds pgbench. Debian installs it in a folder that is not in `PATH`.
+/// Finds pgbench. Debian installs it in a directory that is not in `PATH`.
 fn program() -> anyhow::Result<PathBuf> {
     let debian = Path::new("/usr/lib/postgresql");
     let versions = std::fs::read_dir(debian).into_iter().flatten().flatten();
@@ -111,7 +111,7 @@ fn program() -> anyhow::Result<PathBuf> {
         .find(|path| path.exists());
     let in_path = std::env::var_os("PATH").and_then(|path| {
         std::env::split_paths(&path)
-            .map(|folder| folder.join("pgbench"))
+            .map(|directory| directory.join("pgbench"))
             .find(|path| path.exists())
     });
     beside

@@ -29,7 +29,7 @@ pub(crate) struct Plan<'a> {
 const DONE: &str = include_str!("done.lua");
 
 pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
-    let folder = tempfile::tempdir()?;
+    let directory = tempfile::tempdir()?;
     let requests = plan
         .script
         .map(std::fs::read_to_string)
@@ -38,7 +38,7 @@ pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
     let authorization = plan.key.map_or_else(String::new, |key| {
         format!("wrk.headers[\"Authorization\"] = \"Bearer {key}\"\n")
     });
-    let script = folder.path().join("load.lua");
+    let script = directory.path().join("load.lua");
     std::fs::write(&script, authorization + &requests + DONE)?;
     let output = Command::new("wrk")
         .args([

@@ -37,7 +37,7 @@ pub(crate) struct Options {
     /// Run only these parts
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Part>,
-    /// Folder for the report
+    /// Directory for the report
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }

@@ -15,7 +15,7 @@ use crate::server::Binary;
 /// Options of the study.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Number of products in the catalogue.
+    /// Number of products in the catalog.
     #[arg(long, default_value_t = 100_000)]
     products: usize,
     /// Number of lines of the import and export that measure memory.
@@ -30,7 +30,7 @@ pub(crate) struct Options {
     /// Print only the relevance of the search, and write no files.
     #[arg(long)]
     only_relevance: bool,
-    /// Folder for the results.
+    /// Directory for the results.
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
@@ -38,7 +38,7 @@ pub(crate) struct Options {
 /// State that all parts of the study share.
 struct Bench {
     binary: Binary,
-    folder: TempDir,
+    directory: TempDir,
     postgres: Postgres,
     seconds: u32,
     report: Report,
@@ -52,7 +52,7 @@ struct Database {
 
 impl Bench {
     fn databases(&self) -> [Database; 2] {
-        let file = self.folder.path().join("catalog.db");
+        let file = self.directory.path().join("catalog.db");
         [
             Database {
                 name: "SQLite",
@@ -66,12 +66,12 @@ impl Bench {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let mut report = Report::new("Catalogue performance");
+    let mut report = Report::new("Catalog performance");
     relevance::measure(&mut report).await?;
     if options.only_relevance {
         return Ok(());
@@ -82,7 +82,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     };
     let mut bench = Bench {
         binary: Binary::build()?,
-        folder: tempfile::tempdir()?,
+        directory: tempfile::tempdir()?,
         postgres: Postgres::start(durable).await,
         seconds: options.seconds,
         report,

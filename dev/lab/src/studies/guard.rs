@@ -24,7 +24,7 @@ pub(crate) struct Options {
     /// Run only these parts
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Part>,
-    /// Folder for the report
+    /// Directory for the report
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
@@ -35,7 +35,7 @@ enum Part {
     Overload,
     /// Redis, the object store and the key server without responses
     Hanging,
-    /// Time of a check, and processor time of a rejection
+    /// Time of a check, and CPU time of a rejection
     Costs,
 }
 

@@ -22,10 +22,10 @@ pub(crate) struct Options {
     /// Run only these drills
     #[arg(long, value_enum, value_delimiter = ',')]
     drills: Vec<drills::Drill>,
-    /// Folder for the report of each drill
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory for the report of each drill
+    #[arg(long, value_name = "DIRECTORY")]
     reports: Option<PathBuf>,
-    /// Folder for the report of the study
+    /// Directory for the report of the study
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
@@ -36,7 +36,7 @@ enum Part {
     Accuracy,
     /// False alarms in a simulated week
     Noise,
-    /// Rate of received spans, and processor time of the own telemetry
+    /// Rate of received spans, and CPU time of the own telemetry
     Costs,
     /// Fifteen faults with real servers
     Drills,

@@ -35,14 +35,14 @@ pub(crate) struct Options {
     /// Run only the parts whose names contain one of these, such as `peer`, `postgresql/rates` or `sqlite`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
-    /// Folder for the report
+    /// Directory for the report
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
 
 /// State that the parts of the study share.
 pub(crate) struct Bench {
-    folder: TempDir,
+    directory: TempDir,
     pub(crate) postgres: Postgres,
     pub(crate) seconds: u32,
     backlog: u64,
@@ -88,7 +88,7 @@ impl Bench {
             (options.backlog, options.snapshot)
         };
         Ok(Self {
-            folder: tempfile::tempdir()?,
+            directory: tempfile::tempdir()?,
             postgres: Postgres::start(durable).await,
             seconds: options.seconds,
             backlog,

@@ -31,7 +31,7 @@ pub(crate) struct Options {
     /// `faults/partition` or `envoy`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
-    /// Folder for the report
+    /// Directory for the report
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
@@ -86,10 +86,10 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
     }
     report.data("ways", &*cells)?;
     if !cells.is_empty() {
-        let picture = "![results by number of servers](limiter.svg)\n\n";
+        let image = "![results by number of servers](limiter.svg)\n\n";
         report.section(
             "Ways and servers",
-            &(picture.to_owned() + &tables::ways(cells)),
+            &(image.to_owned() + &tables::ways(cells)),
         );
         std::fs::create_dir_all(&options.out)?;
         figure::draw(cells, &options.out.join("limiter.svg"))?;

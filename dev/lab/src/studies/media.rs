@@ -1,5 +1,5 @@
 mod cells;
-mod pictures;
+mod images;
 mod sharp;
 mod similarity;
 
@@ -15,38 +15,38 @@ use sharp::Sharp;
 /// Width of the renditions: 2725 × 2225 pixels become 720 × 588.
 const WIDTH: u32 = 720;
 
-/// Measure the rendering of pictures, and compare it with sharp
+/// Measure the rendering of images, and compare it with sharp
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Number of JPEG pictures in each round; PNG and WebP take longer and have a fifth of it
+    /// Number of JPEG images in each round; PNG and WebP take longer and have a fifth of it
     #[arg(long, default_value_t = 30)]
-    pictures: u32,
+    images: u32,
     /// Number of rounds; the result is their median
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Folder for the study
+    /// Directory for the study
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
 
 /// Settings and tools of the study.
 struct Bench {
-    folder: TempDir,
+    directory: TempDir,
     sharp: Sharp,
-    pictures: u32,
+    images: u32,
     rounds: usize,
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    let folder = tempfile::tempdir()?;
+    let directory = tempfile::tempdir()?;
     let bench = Bench {
-        sharp: Sharp::install(folder.path())?,
-        folder,
-        pictures: options.pictures,
+        sharp: Sharp::install(directory.path())?,
+        directory,
+        images: options.images,
         rounds: options.rounds,
     };
-    pictures::make(&bench)?;
-    let mut report = Report::new("Pictures, measured");
+    images::make(&bench)?;
+    let mut report = Report::new("Images, measured");
     let cells = cells::measure(&bench)?;
     targets(&mut report, &cells);
     several(&bench, &mut report)?;
@@ -59,7 +59,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
 
 impl Bench {
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 }
 
@@ -106,7 +106,7 @@ fn several(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
         for _ in 0..bench.rounds {
             for (widths, times) in widths.iter().zip(&mut times) {
                 let pipeline = pipeline(codec, widths.clone());
-                times.push(cells::cpu_ms(bench.pictures, || {
+                times.push(cells::cpu_ms(bench.images, || {
                     pipeline.render(&bytes, Encoding::Jpeg).map(drop)
                 })?);
             }
@@ -123,16 +123,16 @@ fn several(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Measures the generation of demo pictures.
+/// Measures the generation of demo images.
 fn demo(report: &mut Report) -> anyhow::Result<()> {
     let mut bytes = 0;
     let each_ms = cells::cpu_ms(200, || {
-        bytes += stanchion_media::demo::picture(bytes as u64, "tents")?.len();
+        bytes += stanchion_media::demo::product_image(bytes as u64, "tents")?.len();
         Ok(())
     })?;
     let seconds = each_ms * 200.0 / 1000.0;
     report.row(
-        "generation of 200 demo pictures, CPU",
+        "generation of 200 demo images, CPU",
         format!("{seconds:.2} s"),
         format!("{} bytes each", bytes / 200),
         "< 2 s",

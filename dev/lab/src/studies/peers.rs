@@ -25,7 +25,7 @@ pub(crate) struct Options {
     /// Run only the comparisons with these programs: `pocketbase`, `river`, `graphile-worker` or `gubernator`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
-    /// Folder for the report
+    /// Directory for the report
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
@@ -33,7 +33,7 @@ pub(crate) struct Options {
 /// State that all comparisons share.
 struct Bench {
     binary: Binary,
-    folder: TempDir,
+    directory: TempDir,
     seconds: u32,
     products: usize,
     only: Vec<String>,
@@ -84,7 +84,7 @@ impl Bench {
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut bench = Bench {
         binary: Binary::build()?,
-        folder: tempfile::tempdir()?,
+        directory: tempfile::tempdir()?,
         seconds: options.seconds,
         products: options.products,
         only: options.only.clone(),

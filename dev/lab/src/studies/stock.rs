@@ -30,14 +30,14 @@ pub(crate) struct Options {
     /// `promises` or `http`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
-    /// The folder for the report.
+    /// The directory for the report.
     #[arg(long, default_value = "docs/studies")]
     out: PathBuf,
 }
 
 /// The shared state of the study.
 struct Bench {
-    folder: TempDir,
+    directory: TempDir,
     postgres: Postgres,
     meter: Meter,
     window: Window,
@@ -59,7 +59,7 @@ impl Bench {
             ..PostgresOptions::default()
         };
         Ok(Self {
-            folder: tempfile::tempdir()?,
+            directory: tempfile::tempdir()?,
             postgres: Postgres::start(durable).await,
             meter: Meter::install(BATCHES)?,
             window: Window::of(options.seconds),

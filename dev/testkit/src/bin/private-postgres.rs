@@ -1,5 +1,5 @@
 //! Runs a private PostgreSQL server until the standard input ends. Prints the URL, the process id of the server and its
-//! folder on separate lines.
+//! directory on separate lines.
 
 use std::io::{Read as _, Write as _};
 
@@ -12,7 +12,7 @@ async fn main() -> std::io::Result<()> {
     let mut output = std::io::stdout();
     writeln!(output, "{}", postgres.url())?;
     writeln!(output, "{}", postgres.pid().unwrap_or_default())?;
-    writeln!(output, "{}", postgres.folder().display())?;
+    writeln!(output, "{}", postgres.directory().display())?;
     output.flush()?;
     std::io::stdin().read_to_end(&mut Vec::new())?;
     Ok(())

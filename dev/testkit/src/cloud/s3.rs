@@ -2,7 +2,7 @@ use super::{BUCKET, START, settings, status};
 use crate::installed::find;
 use crate::{Program, Running, eventually, free_port};
 
-const INSTALL: &str = "pip install 'moto[server]==5.*', into a folder of PATH";
+const INSTALL: &str = "pip install 'moto[server]==5.*', into a directory of PATH";
 
 /// A private S3, emulated by moto in memory. It supports conditional writes. It ends when this value is dropped or when the
 /// test process ends.

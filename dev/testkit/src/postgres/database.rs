@@ -76,7 +76,7 @@ impl Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        // This fails if the server is down or paused. The database is then deleted with the server's folder.
+        // This fails if the server is down or paused. The database is then deleted with the server's directory.
         let sql = format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", self.name);
         let _refused = self.server.psql("postgres", &sql);
     }
@@ -89,11 +89,11 @@ pub(super) async fn instantiate<Fut: Future<Output = ()>>(
     migrate: impl FnOnce(String) -> Fut,
 ) -> Database {
     let source = format!("template_{template}");
-    let file = File::create(server.folder().join(format!("{source}.lock")));
-    let file = file.expect("the server's folder is writable");
+    let file = File::create(server.directory().join(format!("{source}.lock")));
+    let file = file.expect("the server's directory is writable");
     let lock = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await;
     let lock = lock.expect("no panic").expect("the file can be locked");
-    let ready = server.folder().join(format!("{source}.ready"));
+    let ready = server.directory().join(format!("{source}.ready"));
     if !ready.exists() {
         // An incomplete template remains if the migration of an earlier test panicked.
         admin(
@@ -104,7 +104,7 @@ pub(super) async fn instantiate<Fut: Future<Output = ()>>(
         admin(server, &format!("CREATE DATABASE {source}")).await;
         migrate(server.url(&source)).await;
         seal(server, &source).await;
-        File::create(ready).expect("the server's folder is writable");
+        File::create(ready).expect("the server's directory is writable");
     }
     drop(lock);
     copy(server, &source).await

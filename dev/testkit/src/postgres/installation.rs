@@ -10,7 +10,7 @@ const INSTALL: &str = "apt-get install -y --no-install-recommends postgresql";
 /// An installed version of PostgreSQL.
 #[derive(Clone, Debug)]
 pub(super) struct Installation {
-    /// Folder with `initdb`, `pg_ctl` and `psql`.
+    /// Directory with `initdb`, `pg_ctl` and `psql`.
     pub(super) bin: PathBuf,
     /// User that runs the server; `None` for the current user.
     pub(super) owner: Option<&'static str>,
@@ -34,26 +34,26 @@ impl Installation {
         Self { bin, owner }
     }
 
-    /// Creates a folder that the server's user can enter and write.
+    /// Creates a directory that the server's user can enter and write.
     ///
     /// # Panics
-    /// If the user can enter neither the system's temporary folder nor `/tmp`.
-    pub(super) fn make_folder(&self) -> PathBuf {
+    /// If the user can enter neither the system's temporary directory nor `/tmp`.
+    pub(super) fn make_directory(&self) -> PathBuf {
         let parents = [std::env::temp_dir(), PathBuf::from("/tmp")];
         let parent = parents
             .iter()
             .find(|parent| self.can_enter(parent))
             .unwrap_or_else(|| panic!("the user postgres cannot enter any of {parents:?}"));
-        let folder = tempfile::Builder::new()
+        let directory = tempfile::Builder::new()
             .prefix("stanchion-postgres-")
             .tempdir_in(parent)
-            .expect("a temporary folder can be made")
+            .expect("a temporary directory can be made")
             .keep();
-        self.give(&folder);
-        // The supervisor compares this path with the working folder of processes, which has no symbolic links.
-        folder
+        self.give(&directory);
+        // The supervisor compares this path with the working directory of processes, which has no symbolic links.
+        directory
             .canonicalize()
-            .expect("the new folder has a real path")
+            .expect("the new directory has a real path")
     }
 
     /// Makes the server's user the owner of `path`.
@@ -67,13 +67,13 @@ impl Installation {
         );
     }
 
-    fn can_enter(&self, folder: &Path) -> bool {
+    fn can_enter(&self, directory: &Path) -> bool {
         let Some(owner) = self.owner else {
-            return folder.is_dir();
+            return directory.is_dir();
         };
         Command::new("runuser")
             .args(["-u", owner, "--", "test", "-x"])
-            .arg(folder)
+            .arg(directory)
             .stderr(Stdio::null())
             .status()
             .is_ok_and(|status| status.success())
@@ -95,5 +95,5 @@ fn newest_packaged() -> Option<PathBuf> {
 
 fn on_path() -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
-    std::env::split_paths(&path).find(|folder| folder.join("initdb").is_file())
+    std::env::split_paths(&path).find(|directory| directory.join("initdb").is_file())
 }

@@ -1,4 +1,4 @@
-//! A private server with its folder, port and supervisor.
+//! A private server with its directory, port and supervisor.
 
 use std::fs;
 use std::io::Write as _;
@@ -14,7 +14,7 @@ use crate::{Certificate, free_port};
 #[derive(Debug)]
 pub(super) struct Server {
     installation: Installation,
-    folder: PathBuf,
+    directory: PathBuf,
     /// `None` if another process has started the server.
     supervisor: Option<Supervisor>,
     port: u16,
@@ -22,14 +22,14 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Creates a folder with a database cluster and starts the server on a free port.
+    /// Creates a directory with a database cluster and starts the server on a free port.
     pub(super) fn start(options: &PostgresOptions) -> Self {
         let installation = Installation::find();
-        let folder = installation.make_folder();
-        let supervisor = Supervisor::start(&installation, folder.clone());
+        let directory = installation.make_directory();
+        let supervisor = Supervisor::start(&installation, directory.clone());
         let mut server = Self {
             installation,
-            folder,
+            directory,
             supervisor: Some(supervisor),
             port: free_port(),
             tls: options.tls,
@@ -43,15 +43,15 @@ impl Server {
         server
     }
 
-    /// Uses the server that another process runs in `folder`.
-    pub(super) fn attach(folder: PathBuf) -> Self {
-        let status = fs::read_to_string(folder.join("data/postmaster.pid"));
+    /// Uses the server that another process runs in `directory`.
+    pub(super) fn attach(directory: PathBuf) -> Self {
+        let status = fs::read_to_string(directory.join("data/postmaster.pid"));
         let port = status
             .ok()
             .and_then(|status| status.lines().nth(3)?.parse().ok());
         Self {
             installation: Installation::find(),
-            folder,
+            directory,
             supervisor: None,
             port: port.expect("the shared PostgreSQL is running"),
             tls: false,
@@ -86,8 +86,8 @@ impl Server {
         }
     }
 
-    pub(super) fn folder(&self) -> &Path {
-        &self.folder
+    pub(super) fn directory(&self) -> &Path {
+        &self.directory
     }
 
     pub(super) fn port(&self) -> u16 {
@@ -100,7 +100,7 @@ impl Server {
     }
 
     pub(super) fn authority(&self) -> PathBuf {
-        self.folder().join("authority.pem")
+        self.directory().join("authority.pem")
     }
 
     pub(super) fn url(&self, database: &str) -> String {
@@ -151,7 +151,7 @@ impl Server {
     }
 
     fn data(&self) -> PathBuf {
-        self.folder().join("data")
+        self.directory().join("data")
     }
 
     fn configure(&self, lines: &str) {
@@ -165,7 +165,7 @@ impl Server {
     fn install_certificate(&self, certificate: &Certificate) {
         let key = self.data().join("server.key");
         let write = |path: &Path, text: &str| {
-            fs::write(path, text).expect("the server's folder is writable");
+            fs::write(path, text).expect("the server's directory is writable");
         };
         write(&self.authority(), &certificate.authority);
         write(&self.data().join("server.crt"), &certificate.certificate);
@@ -179,6 +179,6 @@ impl Server {
         fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).expect("the key is ours");
         self.installation.give(&key);
         let reachable = fs::Permissions::from_mode(0o711);
-        fs::set_permissions(self.folder(), reachable).expect("the folder is ours");
+        fs::set_permissions(self.directory(), reachable).expect("the directory is ours");
     }
 }

@@ -16,7 +16,7 @@ const SCRIPT: &str = include_str!("supervisor.sh");
 /// closes the input.
 #[derive(Debug)]
 pub(super) struct Supervisor {
-    folder: PathBuf,
+    directory: PathBuf,
     shell: Mutex<Shell>,
 }
 
@@ -28,15 +28,15 @@ struct Shell {
 }
 
 impl Supervisor {
-    pub(super) fn start(installation: &Installation, folder: PathBuf) -> Self {
-        let log = std::fs::File::create(folder.join("supervisor.log"))
-            .expect("the new folder is writable");
+    pub(super) fn start(installation: &Installation, directory: PathBuf) -> Self {
+        let log = std::fs::File::create(directory.join("supervisor.log"))
+            .expect("the new directory is writable");
         let mut child = Command::new("sh")
             .args(["-c", SCRIPT, "supervisor"])
-            .arg(&folder)
+            .arg(&directory)
             .arg(&installation.bin)
             .arg(installation.owner.unwrap_or_default())
-            .current_dir(&folder)
+            .current_dir(&directory)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)
@@ -47,7 +47,7 @@ impl Supervisor {
         let commands = child.stdin.take();
         let answers = BufReader::new(child.stdout.take().expect("the output is a pipe"));
         Self {
-            folder,
+            directory,
             shell: Mutex::new(Shell {
                 child,
                 commands,
@@ -73,7 +73,7 @@ impl Supervisor {
         ["supervisor.log", "server.log"]
             .into_iter()
             .map(|name| {
-                let text = std::fs::read(self.folder.join(name)).unwrap_or_default();
+                let text = std::fs::read(self.directory.join(name)).unwrap_or_default();
                 let tail = &text[text.len().saturating_sub(4_000)..];
                 format!("--- {name}\n{}", String::from_utf8_lossy(tail))
             })

@@ -1,14 +1,14 @@
 # Controls one private PostgreSQL server while its standard input is open.
 #
-# usage: sh -c "$script" supervisor FOLDER BIN OWNER     (an empty OWNER is the current user)
+# usage: sh -c "$script" supervisor DIRECTORY BIN OWNER     (an empty OWNER is the current user)
 #
 # Each line of the input is a command with an optional argument. The answer is the line "ok" or "failed". When the input
-# ends, the supervisor stops this server and deletes its folder. The input also ends if the test process is killed.
+# ends, the supervisor stops this server and deletes its directory. The input also ends if the test process is killed.
 
 trap '' HUP INT TERM PIPE
 
-folder=$1 bin=$2 owner=$3
-data=$folder/data
+directory=$1 bin=$2 owner=$3
+data=$directory/data
 
 as_owner() {
     if [ -n "$owner" ]; then runuser -u "$owner" -- "$@"; else "$@"; fi
@@ -39,7 +39,7 @@ initialise() {
 }
 
 start() {
-    as_owner "$bin/pg_ctl" -D "$data" -l "$folder/server.log" -w -t 60 start
+    as_owner "$bin/pg_ctl" -D "$data" -l "$directory/server.log" -w -t 60 start
 }
 
 stop() {
@@ -90,7 +90,7 @@ bound() {
 
 clean_up() {
     if postmaster >/dev/null; then stop immediate; else release_segment; fi
-    rm -rf "$folder"
+    rm -rf "$directory"
 }
 
 answer() {

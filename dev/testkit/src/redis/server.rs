@@ -1,4 +1,4 @@
-//! A process of Redis or Sentinel with its folder, port and configuration.
+//! A process of Redis or Sentinel with its directory, port and configuration.
 
 use std::fs;
 use std::path::PathBuf;
@@ -20,9 +20,9 @@ pub(super) struct Server {
     program: PathBuf,
     port: u16,
     password: Option<String>,
-    // This field is in front of the folder, so that the process ends before the folder is deleted.
+    // This field is in front of the directory, so that the process ends before the directory is deleted.
     running: Mutex<Option<Arc<Running>>>,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Server {
@@ -38,7 +38,7 @@ impl Server {
             port: 0,
             password,
             running: Mutex::new(None),
-            folder: TempDir::new().expect("a temporary folder can be made"),
+            directory: TempDir::new().expect("a temporary directory can be made"),
         };
         // Another program can take the free port before the server starts.
         for _ in 0..4 {
@@ -55,14 +55,14 @@ impl Server {
 
     fn configure(&self, lines: &str) {
         let text = format!("port {}\nbind 127.0.0.1\n{lines}", self.port);
-        fs::write(self.folder.path().join(CONFIGURATION), text)
-            .expect("the server's folder is writable");
+        fs::write(self.directory.path().join(CONFIGURATION), text)
+            .expect("the server's directory is writable");
     }
 
     /// Starts the process and waits until it answers. The error contains its log.
     async fn launch(&self) -> Result<(), String> {
         let program = Program::new(&self.program).arg(CONFIGURATION);
-        let running = program.cwd(self.folder.path()).start();
+        let running = program.cwd(self.directory.path()).start();
         // Another server can answer on this port. The process id identifies our server.
         let ours = format!("process_id:{}", running.pid());
         eventually("a Redis server answers", DEADLINE, || async {

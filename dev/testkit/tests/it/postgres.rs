@@ -18,10 +18,12 @@ async fn number(url: &str, sql: &'static str) -> sqlx::Result<i64> {
     Ok(answer)
 }
 
-async fn expect_gone(pid: u32, folder: &Path) {
-    eventually("the server and its folder are gone", DEADLINE, || async {
-        !is_alive(pid) && !folder.exists()
-    })
+async fn expect_gone(pid: u32, directory: &Path) {
+    eventually(
+        "the server and its directory are gone",
+        DEADLINE,
+        || async { !is_alive(pid) && !directory.exists() },
+    )
     .await;
 }
 
@@ -120,10 +122,10 @@ async fn a_paused_server_keeps_connections_without_answers_until_it_continues() 
 #[ignore = "needs PostgreSQL"]
 async fn a_paused_server_is_stopped_when_dropped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let (pid, folder) = (postgres.pid().unwrap(), postgres.folder().to_owned());
+    let (pid, directory) = (postgres.pid().unwrap(), postgres.directory().to_owned());
     postgres.pause().await;
     drop(postgres);
-    assert!(!is_alive(pid) && !folder.exists());
+    assert!(!is_alive(pid) && !directory.exists());
 }
 
 #[tokio::test]
@@ -141,7 +143,7 @@ async fn tls_is_required_and_verified_with_the_new_authority() {
 
     let clear = url.replace("verify-full", "disable");
     assert!(number(&clear, "SELECT 1::bigint").await.is_err());
-    let stranger = postgres.folder().join("stranger.pem");
+    let stranger = postgres.directory().join("stranger.pem");
     std::fs::write(
         &stranger,
         stanchion_testkit::Certificate::for_loopback().authority,
@@ -157,20 +159,20 @@ async fn a_server_ends_with_a_test_that_panics() {
     let (send, receive) = tokio::sync::oneshot::channel();
     let test = tokio::spawn(async move {
         let postgres = Postgres::start(PostgresOptions::default()).await;
-        let facts = (postgres.pid().unwrap(), postgres.folder().to_owned());
+        let facts = (postgres.pid().unwrap(), postgres.directory().to_owned());
         send.send(facts).unwrap();
         panic!("on purpose, with {postgres:?} alive");
     });
     assert!(test.await.unwrap_err().is_panic());
-    let (pid, folder) = receive.await.unwrap();
-    assert!(!is_alive(pid) && !folder.exists());
+    let (pid, directory) = receive.await.unwrap();
+    assert!(!is_alive(pid) && !directory.exists());
 }
 
 /// A separate process that runs a private server. The test ends it.
 struct Holder {
     process: Child,
     pid: u32,
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Holder {
@@ -191,7 +193,7 @@ impl Holder {
                     .collect::<Vec<_>>()
             })
             .collect();
-        let [url, pid, folder] = &lines[..] else {
+        let [url, pid, directory] = &lines[..] else {
             panic!("the holder said {lines:?}");
         };
         assert!(url.starts_with("postgres://"));
@@ -200,7 +202,7 @@ impl Holder {
             pid: pid
                 .parse()
                 .unwrap_or_else(|_| panic!("no process id: {pid}")),
-            folder: folder.into(),
+            directory: directory.into(),
         }
     }
 }
@@ -209,10 +211,10 @@ impl Holder {
 #[ignore = "needs PostgreSQL"]
 async fn a_server_ends_when_the_test_process_is_killed() {
     let mut holder = Holder::start();
-    assert!(is_alive(holder.pid) && holder.folder.is_dir());
+    assert!(is_alive(holder.pid) && holder.directory.is_dir());
     holder.process.kill().unwrap();
     holder.process.wait().unwrap();
-    expect_gone(holder.pid, &holder.folder).await;
+    expect_gone(holder.pid, &holder.directory).await;
 }
 
 #[tokio::test]
@@ -221,7 +223,7 @@ async fn a_server_ends_when_the_test_process_ends() {
     let mut holder = Holder::start();
     drop(holder.process.stdin.take());
     assert!(holder.process.wait().unwrap().success());
-    assert!(!is_alive(holder.pid) && !holder.folder.exists());
+    assert!(!is_alive(holder.pid) && !holder.directory.exists());
 }
 
 #[tokio::test]

@@ -12,14 +12,14 @@ fn shell(script: &str) -> Program {
 
 #[tokio::test]
 async fn output_errors_and_status_are_captured() {
-    let folder = TempDir::new().unwrap();
-    let program = shell("cat; pwd; echo $COLOUR >&2; exit 3")
-        .env("COLOUR", "green")
-        .cwd(folder.path())
+    let directory = TempDir::new().unwrap();
+    let program = shell("cat; pwd; echo $COLOR >&2; exit 3")
+        .env("COLOR", "green")
+        .cwd(directory.path())
         .input(b"given\n")
         .start();
     assert_eq!(program.wait(DEADLINE).await.code(), Some(3));
-    let real = folder.path().canonicalize().unwrap();
+    let real = directory.path().canonicalize().unwrap();
     assert_eq!(program.stdout(), format!("given\n{}\n", real.display()));
     assert_eq!(program.stderr(), "green\n");
 }

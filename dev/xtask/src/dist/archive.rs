@@ -40,8 +40,8 @@ impl Entry {
     }
 }
 
-/// Packs the entries, sorted by name, into one folder.
-pub(super) fn pack(folder: &str, entries: &[Entry]) -> anyhow::Result<Vec<u8>> {
+/// Packs the entries, sorted by name, into one directory.
+pub(super) fn pack(directory: &str, entries: &[Entry]) -> anyhow::Result<Vec<u8>> {
     let mut sorted: Vec<&Entry> = entries.iter().collect();
     sorted.sort_by(|one, other| one.name.cmp(&other.name));
     // The gzip header has neither time nor file name, so that the archive is reproducible.
@@ -55,7 +55,7 @@ pub(super) fn pack(folder: &str, entries: &[Entry]) -> anyhow::Result<Vec<u8>> {
         header.set_mtime(MODIFIED_SECONDS);
         header.set_uid(0);
         header.set_gid(0);
-        let path = format!("{folder}/{}", entry.name);
+        let path = format!("{directory}/{}", entry.name);
         builder.append_data(&mut header, path, entry.bytes.as_slice())?;
     }
     Ok(builder.into_inner()?.finish()?)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::licences;
+use super::licenses;
 use crate::metadata::{Metadata, Package};
 
 /// Creates the document for `root` and all packages that are linked into it. The output is reproducible.
@@ -45,7 +45,7 @@ fn component(
         "name": package.name,
         "version": package.version,
         "purl": purl(package),
-        "licenses": [{ "expression": licences::expression(package)? }],
+        "licenses": [{ "expression": licenses::expression(package)? }],
     });
     if let Some(sum) = checksums.get(&(package.name.clone(), package.version.clone())) {
         component["hashes"] = json!([{ "alg": "SHA-256", "content": sum }]);
@@ -87,7 +87,7 @@ mod tests {
     use crate::shell;
 
     #[test]
-    fn every_linked_package_is_listed_with_its_licence_checksum_and_dependencies() {
+    fn every_linked_package_is_listed_with_its_license_checksum_and_dependencies() {
         let metadata = Metadata::load().unwrap();
         let packages = closure::of(&metadata, "stanchion-kernel", "", &host().unwrap()).unwrap();
         let checksums = closure::checksums(&shell::root().join("Cargo.lock")).unwrap();

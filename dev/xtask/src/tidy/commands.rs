@@ -30,10 +30,10 @@ pub(super) fn check(files: &[File], tasks: &[String]) -> Vec<Violation> {
 }
 
 /// Subcommands of a program with one module for each.
-fn modules(files: &[File], folder: &str) -> Vec<String> {
+fn modules(files: &[File], directory: &str) -> Vec<String> {
     files
         .iter()
-        .filter_map(|file| file.path.strip_prefix(folder)?.strip_suffix(".rs"))
+        .filter_map(|file| file.path.strip_prefix(directory)?.strip_suffix(".rs"))
         .filter(|name| !name.contains('/'))
         .map(|name| name.replace('_', "-"))
         .collect()

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::File;
 use crate::violation::Violation;
 
-/// Most clauses for each 1,000 lines of prose in a crate or top-level folder.
+/// Most clauses for each 1,000 lines of prose in a crate or top-level directory.
 const LIMIT: usize = 15;
 /// A part with fewer lines of prose than this counts towards the whole repository only.
 const SMALLEST: usize = 100;
@@ -69,7 +69,7 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     violations
 }
 
-/// The crate that a file belongs to, or its top-level folder.
+/// The crate that a file belongs to, or its top-level directory.
 fn part(path: &str) -> &str {
     let depth = match path.split('/').take(2).collect::<Vec<_>>()[..] {
         ["crates", "base" | "domain" | "modules"] => 3,

@@ -16,7 +16,7 @@ const GLANCE: Duration = Duration::from_millis(20);
 const STOP: Duration = Duration::from_secs(30);
 const KEY_START: &str = "stn_";
 
-/// A demo server in its own folder. It is killed on drop.
+/// A demo server in its own directory. It is killed on drop.
 pub(super) struct Server {
     child: Child,
     /// Host and port of the listener.
@@ -29,14 +29,14 @@ pub(super) struct Server {
 
 impl Server {
     /// Starts the program and waits for its admin key and its listener.
-    pub(super) fn start(program: &Path, folder: &Path) -> anyhow::Result<Self> {
-        Self::start_on(&free_address()?, program, folder)
+    pub(super) fn start(program: &Path, directory: &Path) -> anyhow::Result<Self> {
+        Self::start_on(&free_address()?, program, directory)
     }
 
-    fn start_on(address: &str, program: &Path, folder: &Path) -> anyhow::Result<Self> {
+    fn start_on(address: &str, program: &Path, directory: &Path) -> anyhow::Result<Self> {
         let mut child = Command::new(program)
             .args(["serve", "--demo", "--listen", address])
-            .current_dir(folder)
+            .current_dir(directory)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -169,8 +169,11 @@ mod tests {
 
     /// Starts a shell script in place of the binary. The test opens the listener itself.
     fn start(script: &str) -> anyhow::Result<(Server, TcpListener)> {
-        let folder = tempfile::tempdir()?;
-        let (text, program) = (folder.path().join("text"), folder.path().join("stanchion"));
+        let directory = tempfile::tempdir()?;
+        let (text, program) = (
+            directory.path().join("text"),
+            directory.path().join("stanchion"),
+        );
         std::fs::write(&text, format!("#!/bin/bash\n{script}\n"))?;
         // `install` writes the file, because a process forked by another test could hold our file handle, and the start would fail
         // with "text file busy".
@@ -178,8 +181,11 @@ mod tests {
         let installed = install.arg("-m755").args([&text, &program]).status()?;
         ensure!(installed.success(), "{installed}");
         let listener = TcpListener::bind("127.0.0.1:0")?;
-        let server =
-            Server::start_on(&listener.local_addr()?.to_string(), &program, folder.path())?;
+        let server = Server::start_on(
+            &listener.local_addr()?.to_string(),
+            &program,
+            directory.path(),
+        )?;
         Ok((server, listener))
     }
 

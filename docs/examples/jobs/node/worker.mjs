@@ -372,7 +372,7 @@ function options() {
   }
   const areCounts = [leaseSeconds, atOnce].every((number) => Number.isInteger(number) && number >= 1);
   if (!isBase(values.url) || !areCounts) {
-    exitWithUsage("--url must be like http://HOST:PORT; --lease-seconds and --at-once must be whole numbers from 1");
+    exitWithUsage("--url must be like http://HOST:PORT; --lease-seconds and --at-once must be integers from 1");
   }
   return { ...values, leaseSeconds, atOnce };
 }

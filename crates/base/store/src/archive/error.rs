@@ -8,7 +8,9 @@ use crate::objects::{ObjectsError, is_full_disk};
 #[non_exhaustive]
 pub enum ArchiveError {
     /// The location of a new backup exists.
-    #[error("the location of the backup is not empty ({0} exists): choose a new folder or prefix")]
+    #[error(
+        "the location of the backup is not empty ({0} exists): choose a new directory or prefix"
+    )]
     NotEmpty(String),
     /// The collection of objects could not be paused for the whole time.
     #[error(
@@ -35,7 +37,7 @@ pub enum ArchiveError {
     /// The target of a restore contains data.
     #[error("cannot restore to {0}: it is in use or contains data")]
     TargetInUse(String),
-    /// The disk of a folder is full.
+    /// The disk of a directory is full.
     #[error("no space left on the disk of {}", .0.display())]
     Full(PathBuf),
     /// Error of an object store.
@@ -47,15 +49,15 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
-    /// Adds the folder to the error of a full disk. `self` is the error of an operation that writes only there.
-    pub(super) fn in_folder(self, folder: &Path) -> Self {
+    /// Adds the directory to the error of a full disk. `self` is the error of an operation that writes only there.
+    pub(super) fn in_directory(self, directory: &Path) -> Self {
         let is_full = match &self {
             Self::Store(StoreError::Full(_)) | Self::Objects(ObjectsError::Full(_)) => true,
             Self::Objects(ObjectsError::File(error)) => is_full_disk(error),
             _ => false,
         };
         if is_full {
-            return Self::Full(std::path::absolute(folder).unwrap_or(folder.to_owned()));
+            return Self::Full(std::path::absolute(directory).unwrap_or(directory.to_owned()));
         }
         self
     }
@@ -92,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_is_named_by_its_folder() {
+    fn a_full_disk_is_named_by_its_directory() {
         let object = object_store::Error::Generic {
             store: "LocalFileSystem",
             source: Box::new(full_disk()),
@@ -101,11 +103,11 @@ mod tests {
         let database = rusqlite::Error::SqliteFailure(database, None);
         for error in [object.into(), full_disk().into(), database.into()] {
             let error: ArchiveError = error;
-            let shown = error.in_folder(Path::new("/backups")).to_string();
+            let shown = error.in_directory(Path::new("/backups")).to_string();
             assert_eq!(shown, "no space left on the disk of /backups");
         }
         let missing = ArchiveError::from(io::Error::from(io::ErrorKind::NotFound));
-        let shown = missing.in_folder(Path::new("/backups")).to_string();
+        let shown = missing.in_directory(Path::new("/backups")).to_string();
         assert!(!shown.contains("no space left"), "{shown}");
     }
 }

@@ -182,8 +182,8 @@ mod tests {
 
     #[tokio::test]
     async fn an_object_is_copied_after_a_short_outage() {
-        let folder = tempfile::tempdir().unwrap();
-        let store = place::local(folder.path().to_str().unwrap()).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let store = place::local(directory.path().to_str().unwrap()).unwrap();
         for (failures, is_copied) in [(0, true), (1, true), (2, false)] {
             let copies = Cell::new(0);
             let copy = async || {

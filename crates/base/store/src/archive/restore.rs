@@ -8,7 +8,7 @@ use stanchion_kernel::{Clock, Entropy, Ids};
 use tempfile::TempPath;
 
 use super::{
-    Archive, ArchiveError, DATABASE, Event, FORMAT, MANIFEST, Manifest, Schema, WorkingFolder,
+    Archive, ArchiveError, DATABASE, Event, FORMAT, MANIFEST, Manifest, Schema, WorkingDirectory,
     blocking, file, objects, parent, transfer::transfer, write_postgres,
 };
 use crate::objects::place;
@@ -121,27 +121,27 @@ impl Archive {
         Ok(manifest)
     }
 
-    /// Reads the whole backup and reports damaged objects. `folder` is used for temporary files.
+    /// Reads the whole backup and reports damaged objects. `directory` is used for temporary files.
     ///
     /// # Errors
     /// [`ArchiveError::Damaged`] for the database, and the errors of [`Archive::manifest`].
     pub async fn check(
         &self,
         schema: &Schema,
-        folder: &FilePath,
+        directory: &FilePath,
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
         let manifest = self.manifest().await?;
-        let temporary = WorkingFolder::create(folder)?;
+        let temporary = WorkingDirectory::create(directory)?;
         let path = temporary.path().join(DATABASE);
         let fetched = self.fetch(&manifest, schema, &path).await;
-        let database = fetched.map_err(|error| error.in_folder(folder))?;
+        let database = fetched.map_err(|error| error.in_directory(directory))?;
         objects::restore(&database, &self.0, None, on_event).await?;
         file::report_missing(&database, schema, on_event)?;
         Ok(manifest)
     }
 
-    /// Restores the database and its objects. `folder` is used for temporary files.
+    /// Restores the database and its objects. `directory` is used for temporary files.
     ///
     /// The restored database has a new identity, and its change feed is empty. Objects that exist in the target are read, and
     /// replaced if they differ from the backup.
@@ -153,20 +153,20 @@ impl Archive {
         &self,
         target: &Target,
         schema: &Schema,
-        folder: &FilePath,
+        directory: &FilePath,
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
         let manifest = self.manifest().await?;
         target.mark(schema).await?;
-        let folder = match &target.database {
-            // A file can be renamed within its folder only.
+        let directory = match &target.database {
+            // A file can be renamed within its directory only.
             Database::Sqlite(path) => parent(path)?,
-            Database::Postgres(..) => folder,
+            Database::Postgres(..) => directory,
         };
-        let temporary = WorkingFolder::create(folder)?;
+        let temporary = WorkingDirectory::create(directory)?;
         let path = temporary.path().join(DATABASE);
         let fetched = self.fetch(&manifest, schema, &path).await;
-        let database = fetched.map_err(|error| error.in_folder(folder))?;
+        let database = fetched.map_err(|error| error.in_directory(directory))?;
         objects::restore(&database, &self.0, Some(&target.objects), on_event).await?;
         file::report_missing(&database, schema, on_event)?;
         let id = target.ids.next();
@@ -177,13 +177,13 @@ impl Archive {
                 let index = schema.index_sqlite;
                 let indexed = blocking(move || index(&database).map(|()| database)).await;
                 let database =
-                    indexed.map_err(|error| ArchiveError::from(error).in_folder(folder))?;
+                    indexed.map_err(|error| ArchiveError::from(error).in_directory(directory))?;
                 database.execute_batch(REMOVE_OBJECTS)?;
                 file::close(database, &path)?;
                 let to = unused(to.clone())?;
                 let moved = TempPath::try_from_path(path)?.persist_noclobber(&to);
                 moved.map_err(|error| error.error)?;
-                std::fs::File::open(folder)?.sync_all()?;
+                std::fs::File::open(directory)?.sync_all()?;
                 std::fs::remove_file(restore_mark(&to))?;
             }
             Database::Postgres(_, postgres) => {

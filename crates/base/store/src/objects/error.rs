@@ -48,7 +48,7 @@ pub enum ObjectsError {
     },
     /// The store contains none of the newest objects of this database. Another server uses another store, or the objects are lost.
     #[error(
-        "the object store contains none of the newest pictures: set `media.store` to the store of the other servers; if the pictures \
+        "the object store contains none of the newest images: set `media.store` to the store of the other servers; if the images \
          are lost, run `stanchion media adopt`"
     )]
     OtherStore,

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_cannot_leave_the_folder_of_the_store() {
+    fn a_key_cannot_leave_the_directory_of_the_store() {
         for key in ["a", "originals/0f", "media/ab/cd-1200.jpeg"] {
             assert_eq!(key.parse::<ObjectKey>().unwrap().to_string(), key);
         }

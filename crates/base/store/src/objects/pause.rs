@@ -127,8 +127,8 @@ mod tests {
         let store = Store::open(config, Clock::system(), Entropy::system()).await;
         let store = store.unwrap();
         store.migrate(&[MIGRATIONS]).await.unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let objects = format!("file:{}", folder.path().display());
+        let directory = tempfile::tempdir().unwrap();
+        let objects = format!("file:{}", directory.path().display());
         let objects = Objects::open(&store, &objects, &[]).unwrap();
         let collected = async |name: &str| {
             objects.stage(&name.parse().unwrap()).await.unwrap();
@@ -149,8 +149,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "needs PostgreSQL"]
     async fn objects_are_kept_until_a_pause_ends_or_expires_on_sqlite_and_postgres() {
-        let folder = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", folder.path().join("store.db").display());
+        let directory = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}", directory.path().join("store.db").display());
         objects_are_kept_until_a_pause_ends_or_expires(&url).await;
         let database = Postgres::shared().await.empty_database().await;
         objects_are_kept_until_a_pause_ends_or_expires(database.url()).await;

@@ -14,29 +14,29 @@ pub(crate) type Place = (Arc<dyn ObjectStore>, Path);
 /// Name and value of a setting. The names are the environment variables of AWS and Azure.
 pub(super) type Setting = (String, String);
 
-/// Returns the folder of a `file:` URL.
-pub(crate) fn folder(url: &str) -> Option<&str> {
+/// Returns the directory of a `file:` URL.
+pub(crate) fn directory(url: &str) -> Option<&str> {
     url.strip_prefix("file:")
 }
 
-/// Checks a URL and its settings, without creating a folder or sending a request.
+/// Checks a URL and its settings, without creating a directory or sending a request.
 pub(super) fn check(url: &str, settings: &[Setting]) -> Result<(), ObjectsError> {
-    if folder(url).is_some() {
+    if directory(url).is_some() {
         return Ok(());
     }
     open(url, settings).map(drop)
 }
 
-/// Opens `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`.
+/// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`.
 pub(crate) fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
-    if let Some(folder) = folder(url) {
-        return local(folder);
+    if let Some(directory) = directory(url) {
+        return local(directory);
     }
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
     if bucket.is_empty() || rest.contains('?') {
         return Err(invalid(
-            "the URL must be `file:FOLDER`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, without parameters",
+            "the URL must be `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, without parameters",
         ));
     }
     let store = match scheme {
@@ -70,22 +70,22 @@ pub(super) fn join(prefix: &Path, key: &str) -> Path {
 
 /// Place of a local file.
 pub(crate) fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
-    let (folder, name) = (
+    let (directory, name) = (
         path.parent(),
         path.file_name().and_then(|name| name.to_str()),
     );
-    let (Some(folder), Some(name)) = (folder, name) else {
+    let (Some(directory), Some(name)) = (directory, name) else {
         return Err(invalid("the path of a file has no name"));
     };
-    let folder = local(&folder.display().to_string())?;
-    Ok(at(&folder, name))
+    let directory = local(&directory.display().to_string())?;
+    Ok(at(&directory, name))
 }
 
-/// Opens a local folder. Writes are synchronised to disk.
-pub(crate) fn local(folder: &str) -> Result<Place, ObjectsError> {
-    let cannot = |error: &dyn std::error::Error| invalid(&format!("{folder}: {error}"));
-    std::fs::create_dir_all(folder).map_err(|error| cannot(&error))?;
-    let store = LocalFileSystem::new_with_prefix(folder).map_err(|error| cannot(&error))?;
+/// Opens a local directory. Writes are synchronised to disk.
+pub(crate) fn local(directory: &str) -> Result<Place, ObjectsError> {
+    let cannot = |error: &dyn std::error::Error| invalid(&format!("{directory}: {error}"));
+    std::fs::create_dir_all(directory).map_err(|error| cannot(&error))?;
+    let store = LocalFileSystem::new_with_prefix(directory).map_err(|error| cannot(&error))?;
     Ok((Arc::new(store.with_fsync(true)), Path::default()))
 }
 

@@ -354,8 +354,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "needs PostgreSQL"]
     async fn an_object_can_be_used_after_a_cancelled_deletion_on_sqlite_and_postgres() {
-        let folder = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", folder.path().join("kept.db").display());
+        let directory = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}", directory.path().join("kept.db").display());
         an_object_can_be_used_after_a_cancelled_deletion(&url).await;
         let database = Postgres::shared().await.empty_database().await;
         an_object_can_be_used_after_a_cancelled_deletion(database.url()).await;

@@ -1,4 +1,4 @@
-//! Removes the files of interrupted uploads from a local folder.
+//! Removes the files of interrupted uploads from a local directory.
 
 use std::fs::DirEntry;
 use std::path::Path;
@@ -12,15 +12,15 @@ const UNFINISHED: char = '#';
 /// Removes temporary files that were last changed before `older_than`, and returns their number.
 ///
 /// # Errors
-/// If a folder cannot be read. Files that cannot be removed are skipped.
-pub(super) fn remove(folder: &Path, older_than: Duration) -> std::io::Result<u64> {
+/// If a directory cannot be read. Files that cannot be removed are skipped.
+pub(super) fn remove(directory: &Path, older_than: Duration) -> std::io::Result<u64> {
     let mut removed = 0;
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder)? {
+    let mut directories = vec![directory.to_owned()];
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(directory)? {
             let entry = entry?;
             if entry.file_type()?.is_dir() {
-                folders.push(entry.path());
+                directories.push(entry.path());
             } else if is_unfinished(&entry) && is_older(&entry, older_than) {
                 match std::fs::remove_file(entry.path()) {
                     Ok(()) => removed += 1,

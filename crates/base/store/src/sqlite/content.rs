@@ -78,7 +78,7 @@ fn read(uri: &str) -> Result<Option<bool>, StoreError> {
 
 /// One of our databases, as SQLite can open it.
 ///
-/// SQLite creates a log before it reads a file. If the folder is read-only, it can read a file without a log only if the name states that
+/// SQLite creates a log before it reads a file. If the directory is read-only, it can read a file without a log only if the name states that
 /// the file does not change. It then uses no locks, so that [`Source::check`] must follow each read.
 #[derive(Debug)]
 pub(super) struct Source {
@@ -94,8 +94,8 @@ type State = (u64, SystemTime);
 impl Source {
     pub(super) fn new(path: &Path) -> Result<Self, StoreError> {
         let file = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        let folder = file.parent().unwrap_or(&file);
-        if access(folder, Access::WRITE_OK).is_err() {
+        let directory = file.parent().unwrap_or(&file);
+        if access(directory, Access::WRITE_OK).is_err() {
             // The state must be older than the check for a log.
             let source = Self::unlocked(&file)?;
             if !log_of(&file).exists() {

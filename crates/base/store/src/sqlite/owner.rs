@@ -19,9 +19,9 @@ pub(super) fn explain(path: &Path, error: StoreError) -> StoreError {
         return error;
     }
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    // SQLite also writes files beside the database, in the same folder.
-    let folder = path.parent().map(Path::to_owned);
-    let files = [Some(path.clone()), Some(log_of(&path)), folder];
+    // SQLite also writes files beside the database, in the same directory.
+    let directory = path.parent().map(Path::to_owned);
+    let files = [Some(path.clone()), Some(log_of(&path)), directory];
     let foreign = files.into_iter().flatten().find_map(|path| foreign(&path));
     foreign.map_or(error, StoreError::NotWritable)
 }

@@ -46,7 +46,7 @@ const SCHEMA: Schema = Schema {
 const OBJECTS: u64 = 20;
 
 struct Shop {
-    folder: TempDir,
+    directory: TempDir,
     store: Store,
     objects: Objects,
 }
@@ -54,8 +54,8 @@ struct Shop {
 impl Shop {
     /// Fills a database and its object store.
     async fn new(store: Store) -> Self {
-        let folder = TempDir::new().unwrap();
-        let objects = format!("file:{}", folder.path().join("media").display());
+        let directory = TempDir::new().unwrap();
+        let objects = format!("file:{}", directory.path().join("media").display());
         let objects = Objects::open(&store, &objects, &[]).unwrap();
         let owner = Ids::new(Clock::system(), Entropy::system()).next();
         let keys = (0..OBJECTS).map(|n| format!("o-{n}").parse().unwrap());
@@ -68,19 +68,19 @@ impl Shop {
             assert!(objects.put(key, bytes).await.unwrap());
         }
         Self {
-            folder,
+            directory,
             store,
             objects,
         }
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     async fn back_up(&self, name: &str, interrupt: bool) -> Option<Manifest> {
         let path = self.path(name);
-        let new = NewArchive::open(path.to_str().unwrap(), &[], self.folder.path()).unwrap();
+        let new = NewArchive::open(path.to_str().unwrap(), &[], self.directory.path()).unwrap();
         let (tell, told) = watch::channel(false);
         let on_event = &mut |event| {
             tell.send_replace(is_object(&event));
@@ -96,7 +96,7 @@ impl Shop {
         let on_event = &mut |event| {
             tell.send_replace(is_object(&event));
         };
-        let restored = archive.restore(&target, &SCHEMA, self.folder.path(), on_event);
+        let restored = archive.restore(&target, &SCHEMA, self.directory.path(), on_event);
         until(interrupt.then_some(told), restored).await
     }
 
@@ -135,8 +135,8 @@ async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(store: Store, 
     assert!(!shop.path("monday").exists());
     let manifest = shop.back_up("monday", false).await.unwrap();
     assert_eq!(manifest.counts.objects, OBJECTS);
-    let folder = shop.path("monday").metadata().unwrap();
-    assert_eq!(folder.mode() & 0o777, 0o700);
+    let directory = shop.path("monday").metadata().unwrap();
+    assert_eq!(directory.mode() & 0o777, 0o700);
     let again = NewArchive::open(shop.path("monday").to_str().unwrap(), &[], Path::new("."));
     assert!(matches!(again, Err(ArchiveError::NotEmpty(_))));
 }
@@ -176,8 +176,8 @@ fn make_unreadable(path: &Path) {
 
 async fn unreadable_objects_are_reported_and_the_others_are_copied(store: Store, _guard: Guard) {
     let shop = Shop::new(store).await;
-    let (folder, source) = (shop.folder.path(), (&shop.store, &shop.objects));
-    let new = |name: &str| NewArchive::open(shop.path(name).to_str().unwrap(), &[], folder);
+    let (directory, source) = (shop.directory.path(), (&shop.store, &shop.objects));
+    let new = |name: &str| NewArchive::open(shop.path(name).to_str().unwrap(), &[], directory);
     let mut missing = Vec::new();
     let mut on_event = |event| missing.extend(missing_key(event));
 
@@ -187,7 +187,7 @@ async fn unreadable_objects_are_reported_and_the_others_are_copied(store: Store,
     assert_eq!(created.unwrap().counts.objects, OBJECTS - 1);
     make_unreadable(&shop.path("monday/objects/o-8"));
     let backup = Archive::open(shop.path("monday").to_str().unwrap(), &[]).unwrap();
-    let checked = backup.check(&SCHEMA, folder, &mut on_event).await;
+    let checked = backup.check(&SCHEMA, directory, &mut on_event).await;
     checked.unwrap();
 
     std::fs::remove_dir_all(shop.path("media")).unwrap();

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 
 /// Keeps the database of a test alive.
 pub(crate) enum Guard {
-    Folder(TempDir),
+    Directory(TempDir),
     Database(Database),
     Server(Postgres),
 }
@@ -18,7 +18,9 @@ impl Guard {
 
     pub(crate) fn url(&self) -> String {
         match self {
-            Self::Folder(folder) => format!("sqlite:{}", folder.path().join("store.db").display()),
+            Self::Directory(directory) => {
+                format!("sqlite:{}", directory.path().join("store.db").display())
+            }
             Self::Database(database) => database.url().to_owned(),
             Self::Server(server) => server.url(),
         }
@@ -26,7 +28,7 @@ impl Guard {
 }
 
 pub(crate) async fn sqlite() -> (Store, Guard) {
-    let guard = Guard::Folder(tempfile::tempdir().unwrap());
+    let guard = Guard::Directory(tempfile::tempdir().unwrap());
     let store = open(StoreConfig::new(guard.url())).await;
     store.migrate(&[MIGRATIONS]).await.unwrap();
     (ready(store).await, guard)

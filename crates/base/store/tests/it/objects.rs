@@ -29,8 +29,8 @@ on_both! {
 const HOUR: Duration = Duration::from_hours(1);
 const PATIENCE: Duration = Duration::from_secs(30);
 
-fn open(store: &Store, folder: &TempDir) -> Objects {
-    let url = format!("file:{}", folder.path().display());
+fn open(store: &Store, directory: &TempDir) -> Objects {
+    let url = format!("file:{}", directory.path().display());
     Objects::open(store, &url, &[]).unwrap()
 }
 
@@ -74,8 +74,8 @@ async fn release(store: &Store, owner: Uuid) {
 }
 
 async fn an_object_is_written_once_and_read_in_parts(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let key = key("media/ab/cd.jpeg");
     assert!(matches!(
         objects.get(&key, Wanted::All).await,
@@ -114,25 +114,25 @@ async fn an_object_is_written_once_and_read_in_parts(store: Store, _guard: Guard
 }
 
 async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let bytes: Vec<u8> = (0..11_000_003_u32)
         .map(|n| n.to_le_bytes()[n as usize % 3])
         .collect();
-    let file = folder.path().join("file");
+    let file = directory.path().join("file");
     std::fs::write(&file, &bytes).unwrap();
     assert!(objects.put_file(&key("large"), &file).await.unwrap());
     assert!(!objects.put_file(&key("large"), &file).await.unwrap());
     assert!(read(&objects, &key("large"), Wanted::All).await.unwrap() == bytes);
     let missing = objects
-        .put_file(&key("none"), &folder.path().join("none"))
+        .put_file(&key("none"), &directory.path().join("none"))
         .await;
     assert!(matches!(missing, Err(ObjectsError::File(_))), "{missing:?}");
 }
 
 async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let (ids, adopted, left) = (ids(), key("adopted"), key("left"));
     let owner = ids.next();
     let adopt = async |key: &ObjectKey| {
@@ -166,8 +166,8 @@ async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
 }
 
 async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let (ids, shared) = (ids(), key("shared"));
     let (one, other) = (ids.next(), ids.next());
     for owner in [one, other] {
@@ -203,10 +203,10 @@ async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store,
 }
 
 async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
-    // The deletion fails, because the key is a folder that is not empty.
-    std::fs::create_dir_all(folder.path().join("stuck/inside")).unwrap();
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
+    // The deletion fails, because the key is a directory that is not empty.
+    std::fs::create_dir_all(directory.path().join("stuck/inside")).unwrap();
     for name in ["stuck", "other"] {
         let (owner, key) = (ids().next(), key(name));
         hold(&store, owner, &key).await;
@@ -231,8 +231,8 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
 
 /// Several owners write, use and release the same objects, while a collector without grace period runs.
 async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let done = Arc::new(AtomicBool::new(false));
     let collector = tokio::spawn({
         let (objects, done) = (objects.clone(), Arc::clone(&done));
@@ -275,11 +275,11 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
 /// A second database refers to the same objects, like a copy of the first one.
 async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
     let (copy, _guard) = match guard {
-        Guard::Folder(_) => crate::databases::sqlite().await,
+        Guard::Directory(_) => crate::databases::sqlite().await,
         _ => crate::databases::postgres().await,
     };
-    let folder = TempDir::new().unwrap();
-    let (original, copied) = (open(&store, &folder), open(&copy, &folder));
+    let directory = TempDir::new().unwrap();
+    let (original, copied) = (open(&store, &directory), open(&copy, &directory));
     let (owner, key) = (ids().next(), key("shared"));
     for store in [&store, &copy] {
         hold(store, owner, &key).await;
@@ -316,11 +316,11 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
 async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
     let (store, guard) = crate::databases::sqlite().await;
     let (copy, _guard) = crate::databases::sqlite().await;
-    let folder = TempDir::new().unwrap();
-    let (original, copied) = (open(&store, &folder), open(&copy, &folder));
+    let directory = TempDir::new().unwrap();
+    let (original, copied) = (open(&store, &directory), open(&copy, &directory));
     original.claim().await.unwrap();
     tokio::time::pause();
-    let heartbeat = folder.path().join("HEARTBEAT");
+    let heartbeat = directory.path().join("HEARTBEAT");
     let expired = Clock::system().now().saturating_sub(Duration::from_mins(2));
     let expire = || std::fs::write(&heartbeat, expired.as_micros().to_string()).unwrap();
     let take_after_a_minute = async || {
@@ -346,8 +346,8 @@ async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
 }
 
 async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: Guard) {
-    let (folder, other_folder) = (TempDir::new().unwrap(), TempDir::new().unwrap());
-    let (objects, other) = (open(&store, &folder), open(&store, &other_folder));
+    let (directory, other_directory) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let (objects, other) = (open(&store, &directory), open(&store, &other_directory));
     other.check_content().await.unwrap();
     for (name, age) in [("old", 1), ("lost", 2)] {
         let (owner, key) = (Uuid::from_u128(age), key(name));
@@ -364,7 +364,7 @@ async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: 
             "{refused:?}"
         );
     }
-    std::fs::write(other_folder.path().join("OWNER"), "another database").unwrap();
+    std::fs::write(other_directory.path().join("OWNER"), "another database").unwrap();
     let refused = other.claim().await;
     assert!(
         matches!(refused, Err(ObjectsError::OtherStore)),
@@ -491,19 +491,19 @@ async fn another_collector_finishes_an_interrupted_deletion_in_s3_with_postgres(
 #[tokio::test]
 async fn files_of_interrupted_uploads_are_removed() {
     let (store, _guard) = crate::databases::sqlite().await;
-    let folder = TempDir::new().unwrap();
-    let objects = open(&store, &folder);
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
     let key = key("media/object");
     objects
         .put(&key, Bytes::from_static(b"bytes"))
         .await
         .unwrap();
-    let left = folder.path().join("media/object#1");
+    let left = directory.path().join("media/object#1");
     std::fs::write(&left, b"by").unwrap();
-    let new = folder.path().join("media/object#2");
+    let new = directory.path().join("media/object#2");
     std::fs::write(&new, b"byt").unwrap();
     let long_ago = std::fs::metadata(&left).unwrap().modified().unwrap() - 2 * HOUR;
-    for path in [&left, &folder.path().join("media/object")] {
+    for path in [&left, &directory.path().join("media/object")] {
         let file = std::fs::File::options().write(true).open(path).unwrap();
         file.set_modified(long_ago).unwrap();
     }
@@ -548,8 +548,8 @@ async fn keeps_objects(url: &str, settings: &[(String, String)]) {
         matches!(past, Err(ObjectsError::Range { bytes: 10 })),
         "{past:?}"
     );
-    let folder = TempDir::new().unwrap();
-    let (large, file) = (key("originals/large"), folder.path().join("large"));
+    let directory = TempDir::new().unwrap();
+    let (large, file) = (key("originals/large"), directory.path().join("large"));
     let bytes: Vec<u8> = (0..11_000_003_u32)
         .map(|n| n.to_le_bytes()[n as usize % 3])
         .collect();
@@ -572,14 +572,14 @@ async fn keeps_objects(url: &str, settings: &[(String, String)]) {
 #[ignore = "needs moto (S3)"]
 async fn s3_keeps_objects() {
     let s3 = S3::start().await;
-    keeps_objects(&s3.url("pictures/here"), &s3.settings()).await;
+    keeps_objects(&s3.url("images/here"), &s3.settings()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Azurite"]
 async fn azure_keeps_objects() {
     let azure = Azure::start().await;
-    keeps_objects(&azure.url("pictures"), &azure.settings()).await;
+    keeps_objects(&azure.url("images"), &azure.settings()).await;
 }
 
 #[tokio::test]

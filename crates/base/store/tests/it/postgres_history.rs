@@ -42,7 +42,7 @@ fn server(guard: &Guard) -> &Postgres {
 
 /// Stops a server, so that it starts again as a standby.
 async fn demote(server: &Postgres) {
-    let signal = server.folder().join("data/standby.signal");
+    let signal = server.directory().join("data/standby.signal");
     let signal = format!("COPY (SELECT) TO '{}'", signal.display());
     server.psql(&signal).await;
     server.stop().await;
@@ -122,7 +122,7 @@ async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
     let (store, guard) = postgres_alone().await;
     let server = server(&guard);
     let copy = |from: &str, to: &str| {
-        let (from, to) = (server.folder().join(from), server.folder().join(to));
+        let (from, to) = (server.directory().join(from), server.directory().join(to));
         let _missing = std::fs::remove_dir_all(&to);
         let copied = Command::new("cp").arg("-a").args([from, to]).status();
         assert!(copied.unwrap().success());
@@ -243,8 +243,14 @@ async fn writes_follow_a_switchover_with_one_address_and_with_several_hosts() {
     // The second server becomes a standby with all data of the first one.
     let copy = r#"mv data own && cp -a "$0/data" . && cp own/postgresql.conf data"#;
     let mut shell = Command::new("sh");
-    shell.args(["-c", copy]).arg(old.folder());
-    assert!(shell.current_dir(new.folder()).status().unwrap().success());
+    shell.args(["-c", copy]).arg(old.directory());
+    assert!(
+        shell
+            .current_dir(new.directory())
+            .status()
+            .unwrap()
+            .success()
+    );
     tokio::join!(old.start_again(), new.start_again());
     reconnected(&stores[0]).await;
     reconnected(&stores[1]).await;

@@ -203,8 +203,8 @@ async fn two_handles_on_one_file_write_in_turns() {
 
 #[tokio::test]
 async fn an_invalid_file_or_url_is_rejected() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("no.db");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("no.db");
     std::fs::write(
         &path,
         "this is no database at all, it is a text".repeat(100),
@@ -225,7 +225,7 @@ async fn an_invalid_file_or_url_is_rejected() {
                 .is_err()
         );
     }
-    let _ = Guard::Folder(folder);
+    let _ = Guard::Directory(directory);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -302,8 +302,8 @@ async fn a_database_is_found_while_its_tables_are_only_in_the_log() {
 
 #[tokio::test]
 async fn a_missing_database_is_created_only_on_request() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("a #?%41").join("ü.db");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("a #?%41").join("ü.db");
     let open = |create| {
         let config = StoreConfig {
             create,
@@ -328,8 +328,8 @@ async fn a_file_opens_after_a_crash_during_a_checkpoint() {
     let (store, _guard) = sqlite().await;
     store.migrate(&[MIGRATIONS]).await.unwrap();
     table(&store).await;
-    let folder = tempfile::tempdir().unwrap();
-    let copy = folder.path().join("copy.db");
+    let directory = tempfile::tempdir().unwrap();
+    let copy = directory.path().join("copy.db");
     let path = file(&store).path().display().to_string();
     for suffix in ["", "-wal"] {
         let copy = format!("{}{suffix}", copy.display());

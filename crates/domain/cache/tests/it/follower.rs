@@ -12,8 +12,8 @@ use tokio::task::JoinSet;
 
 const SOON: Duration = Duration::from_secs(10);
 
-async fn open(folder: &TempDir) -> Store {
-    let url = format!("sqlite:{}", folder.path().join("test.db").display());
+async fn open(directory: &TempDir) -> Store {
+    let url = format!("sqlite:{}", directory.path().join("test.db").display());
     let config = StoreConfig {
         // Only calls of `catch_up` start a read in time.
         feed_poll: Duration::from_mins(10),
@@ -67,8 +67,8 @@ fn follow(follower: &Follower) -> (Task, Keys) {
 
 #[tokio::test]
 async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
-    let folder = TempDir::new().unwrap();
-    let (here, elsewhere) = (open(&folder).await, open(&folder).await);
+    let directory = TempDir::new().unwrap();
+    let (here, elsewhere) = (open(&directory).await, open(&directory).await);
     let follower = Follower::new(&here, Duration::ZERO);
     let (_task, keys) = follow(&follower);
     let age = follower.age();
@@ -85,8 +85,8 @@ async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
 
 #[tokio::test]
 async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
-    let folder = TempDir::new().unwrap();
-    let store = open(&folder).await;
+    let directory = TempDir::new().unwrap();
+    let store = open(&directory).await;
     let follower = Follower::new(&store, Duration::ZERO);
     let (_task, keys) = follow(&follower);
     let age = follower.age();
@@ -110,8 +110,8 @@ async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
 
 #[tokio::test]
 async fn entries_become_unusable_when_the_follower_ends() {
-    let folder = TempDir::new().unwrap();
-    let store = open(&folder).await;
+    let directory = TempDir::new().unwrap();
+    let store = open(&directory).await;
     let follower = Follower::new(&store, Duration::from_mins(5));
     let (mut task, _) = follow(&follower);
     let age = follower.age();

@@ -36,7 +36,7 @@ CREATE INDEX products_by_price_in_category
     ON stanchion_catalog.products (category, status, price_currency, price_amount, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_terms ON stanchion_catalog.products USING gin (terms) WHERE deleted_at IS NULL;
 
-CREATE TABLE stanchion_catalog.pictures (
+CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,
     product_id uuid NOT NULL REFERENCES stanchion_catalog.products (id),
     position bigint NOT NULL CHECK (position >= 0),
@@ -51,5 +51,5 @@ CREATE TABLE stanchion_catalog.pictures (
     UNIQUE (product_id, position),
     UNIQUE (product_id, content_hash)
 );
--- Few pictures wait, and few are left over.
-CREATE INDEX pictures_unsettled ON stanchion_catalog.pictures (state, id) WHERE state IN ('pending', 'orphaned');
+-- Few images wait, and few are left over.
+CREATE INDEX images_unsettled ON stanchion_catalog.images (state, id) WHERE state IN ('pending', 'orphaned');

@@ -47,7 +47,7 @@ CREATE VIRTUAL TABLE stanchion_catalog_terms USING fts5 (
     name, body, tags, content = '', contentless_delete = 1, detail = column, tokenize = 'ascii'
 );
 
-CREATE TABLE stanchion_catalog_pictures (
+CREATE TABLE stanchion_catalog_images (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),
     product INTEGER NOT NULL REFERENCES stanchion_catalog_products (number),
     position INTEGER NOT NULL CHECK (position >= 0),
@@ -62,6 +62,6 @@ CREATE TABLE stanchion_catalog_pictures (
     UNIQUE (product, position),
     UNIQUE (product, content_hash)
 ) STRICT, WITHOUT ROWID;
--- Few pictures wait, and few are left over.
-CREATE INDEX stanchion_catalog_pictures_unsettled
-    ON stanchion_catalog_pictures (state, id) WHERE state IN ('pending', 'orphaned');
+-- Few images wait, and few are left over.
+CREATE INDEX stanchion_catalog_images_unsettled
+    ON stanchion_catalog_images (state, id) WHERE state IN ('pending', 'orphaned');

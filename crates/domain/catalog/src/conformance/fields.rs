@@ -17,8 +17,8 @@ fn input(n: usize) -> ProductInput {
             currency: ["EUR", "USD", "CHF"][n].to_owned(),
         },
         attributes: [(
-            "colour".to_owned(),
-            AttributeValue::One(Scalar::Text(format!("colour {n}"))),
+            "color".to_owned(),
+            AttributeValue::One(Scalar::Text(format!("color {n}"))),
         )]
         .into_iter()
         .collect(),

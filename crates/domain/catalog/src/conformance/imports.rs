@@ -88,7 +88,7 @@ pub(super) async fn an_invalid_line_is_reported_and_skipped(subject: Subject) {
         line("D", "Good").replace(":5", ":99999999999999999999"),
         line("E", "Good").replace(":5", ":1.5"),
         "[".repeat(5_000),
-        line("F", "Good").replace("\"name\"", "\"colour\""),
+        line("F", "Good").replace("\"name\"", "\"color\""),
     ] {
         text.extend_from_slice(part.as_bytes());
         text.push(b'\n');
@@ -122,8 +122,8 @@ async fn tent(subject: &Subject) -> Product {
         input.description = "For two".to_owned();
         input.barcode = Some("4006381333931".to_owned());
         input.weight_grams = Some(2_350);
-        input.attributes = serde_json::from_value(json!({"colour": "moss", "poles": 3}))
-            .expect("valid attributes");
+        input.attributes =
+            serde_json::from_value(json!({"color": "moss", "poles": 3})).expect("valid attributes");
     });
     subject.create(tent).await
 }
@@ -135,7 +135,7 @@ pub(super) async fn a_line_changes_only_its_members(subject: Subject) {
     assert_eq!((summary.updated, bad), (1, Vec::new()));
     expected.price.amount = 5;
     expected.attributes =
-        serde_json::from_value(json!({"colour": "moss", "size": "L"})).expect("valid attributes");
+        serde_json::from_value(json!({"color": "moss", "size": "L"})).expect("valid attributes");
     assert_eq!(
         stored(&subject, "TENT")
             .await
@@ -229,8 +229,8 @@ pub(super) async fn errors_name_members_and_types_of_json(subject: Subject) {
 }
 
 pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
-    let members = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"colour":1,"barcode":"1""#;
-    let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /colour /name /price";
+    let members = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"color":1,"barcode":"1""#;
+    let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /color /name /price";
     for (replace, sku, more) in [
         (false, "\"A\"", ""),
         (true, "\"A\"", ""),

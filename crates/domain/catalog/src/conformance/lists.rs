@@ -113,14 +113,14 @@ pub(super) async fn filters_are_exact(subject: Subject) {
     for (n, value) in values.into_iter().enumerate() {
         let new = product_with(&format!("S-{n}"), "Thing", |input| {
             input.category = if n % 2 == 0 { "even" } else { "odd one" }.to_owned();
-            input.attributes = [("colour".to_owned(), value)].into_iter().collect();
+            input.attributes = [("color".to_owned(), value)].into_iter().collect();
         });
         subject.create(new).await;
     }
-    let by = |category: Option<&str>, colour: Option<&str>, sort: Sort| ListQuery {
+    let by = |category: Option<&str>, color: Option<&str>, sort: Sort| ListQuery {
         category: category.map(str::to_owned),
-        attributes: colour
-            .map(|c| ("colour".to_owned(), c.to_owned()))
+        attributes: color
+            .map(|c| ("color".to_owned(), c.to_owned()))
             .into_iter()
             .collect(),
         ..sorted(sort, 2)

@@ -172,7 +172,7 @@ pub(super) async fn a_merge_patch_changes_only_its_members(subject: Subject) {
         .create(product_with("A-1", "Lamp", |input| {
             input.attributes = [
                 (
-                    "colour".to_owned(),
+                    "color".to_owned(),
                     AttributeValue::One(Scalar::Text("red".to_owned())),
                 ),
                 ("watts".to_owned(), AttributeValue::One(Scalar::Integer(40))),
@@ -193,7 +193,7 @@ pub(super) async fn a_merge_patch_changes_only_its_members(subject: Subject) {
         (7, "EUR")
     );
     let attributes = serde_json::to_value(&patched.attributes).expect("an answer");
-    assert_eq!(attributes, json!({"colour": "red", "new": true}));
+    assert_eq!(attributes, json!({"color": "red", "new": true}));
     for bad in [
         json!({"price": null}),
         json!({"version": 9}),

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 /// Properties of a product, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 // The values have no schema, because generated clients for Java and Python fail on unions with arrays.
-#[schema(value_type = BTreeMap<String, Value>, example = json!({"colour": "moss", "weight_g": 420}))]
+#[schema(value_type = BTreeMap<String, Value>, example = json!({"color": "moss", "weight_g": 420}))]
 pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 
 /// Attributes of a stored product as JSON text. Responses contain this text, so that most reads do not parse it.

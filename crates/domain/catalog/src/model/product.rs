@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use crate::CatalogError;
 use crate::row::corrupt;
 
-use super::{Attributes, AttributesJson, Picture, ProductInput};
+use super::{Attributes, AttributesJson, Image, ProductInput};
 
 /// A stored product.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -38,8 +38,8 @@ pub struct Product {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2350)]
     pub weight_grams: Option<i64>,
-    /// Pictures in order.
-    pub images: Vec<Picture>,
+    /// Images in order.
+    pub images: Vec<Image>,
     /// Number of views in the last 30 days with two significant digits. It is not part of the JSON document, because it changes without
     /// a new version.
     #[serde(skip)]

@@ -14,7 +14,7 @@ use stanchion_store::{Store, StoreConfig};
 
 const PRODUCTS: usize = 20_000;
 
-/// Creates a catalogue with [`PRODUCTS`] products, each with a view.
+/// Creates a catalog with [`PRODUCTS`] products, each with a view.
 pub(crate) async fn filled(url: &str) -> (Store, Catalog) {
     let config = StoreConfig::new(url);
     let store = Store::open(config, Clock::system(), Entropy::system())
@@ -46,7 +46,7 @@ fn product(n: usize) -> crate::NewProduct {
         "description": format!("word{} word{}", n % 50, n % 1_000),
         "category": format!("category {}", n % 40),
         "price": {"amount": n * 31 % 10_000, "currency": "EUR"},
-        "attributes": {"colour": format!("colour {}", n % 500)},
+        "attributes": {"color": format!("color {}", n % 500)},
         "status": if n.is_multiple_of(5) { "active" } else { "archived" },
     }))
     .unwrap();
@@ -91,14 +91,14 @@ pub(crate) fn ordered() -> Vec<(CheckedQuery, &'static str)> {
 
 /// Lists that use the inverted index.
 pub(crate) fn matched() -> Vec<CheckedQuery> {
-    let colour = BTreeMap::from([("colour".to_owned(), "colour 3".to_owned())]);
+    let color = BTreeMap::from([("color".to_owned(), "color 3".to_owned())]);
     let search = |text: &str, sort| ListQuery {
         search: Some(text.to_owned()),
         ..list(sort)
     };
     [
         ListQuery {
-            attributes: colour,
+            attributes: color,
             ..list(Sort::Price)
         },
         search("word777", Sort::Newest),

@@ -1,7 +1,7 @@
 mod common_searches;
+mod images;
 mod lists;
 mod matching;
-mod pictures;
 mod products;
 mod search_index;
 mod views;
@@ -23,7 +23,7 @@ use crate::{CatalogError, Language};
 use common_searches::CommonSearches;
 pub(crate) use search_index::build as build_search_index;
 
-/// The catalogue in a PostgreSQL database.
+/// The catalog in a PostgreSQL database.
 #[derive(Debug)]
 pub(crate) struct PostgresCatalog {
     store: Store,

@@ -1,6 +1,6 @@
+mod images;
 mod lists;
 mod matching;
-mod pictures;
 mod products;
 mod search_index;
 mod views;
@@ -15,7 +15,7 @@ use crate::row::{Column, ProductRow};
 use crate::{CatalogError, Language};
 pub(crate) use search_index::build as build_search_index;
 
-/// The catalogue in a SQLite file.
+/// The catalog in a SQLite file.
 #[derive(Debug)]
 pub(crate) struct SqliteCatalog {
     sqlite: Sqlite,

@@ -9,7 +9,7 @@ pub(crate) const RULES: i64 = 1;
 /// Number of versions of terms for each version of the rules.
 const LANGUAGES: i64 = 100;
 
-/// Language of a catalogue, which selects the stemmer. Databases store the numbers.
+/// Language of a catalog, which selects the stemmer. Databases store the numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Language {
     /// English.

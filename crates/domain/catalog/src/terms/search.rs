@@ -65,7 +65,7 @@ pub struct Search {
 /// Alternatives for a word that products must contain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Wanted {
-    /// The word, or the pairs that a character forms with its neighbours. Not empty.
+    /// The word, or the pairs that a character forms with its neighbors. Not empty.
     exact: Vec<String>,
     /// Stems and joined forms.
     forms: Vec<String>,
@@ -144,7 +144,7 @@ fn selectivity(word: &Word) -> (bool, usize) {
 }
 
 impl Wanted {
-    /// A character must occur with one of its neighbours. The other neighbour can belong to the next word.
+    /// A character must occur with one of its neighbors. The other neighbor can belong to the next word.
     fn character<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>) -> Self {
         let pairs =
             pairs.filter(|pair| pair[1].gap == Gap::None && pair[0].script == pair[1].script);

@@ -8,11 +8,11 @@ use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::port::{
-    CheckedQuery, IndexPort, Listed, PicturePort, Port, Position, Prepared, RowKey, View, ViewPort,
+    CheckedQuery, ImagePort, IndexPort, Listed, Port, Position, Prepared, RowKey, View, ViewPort,
 };
 use stanchion_catalog::{
-    AddedPicture, Catalog, CatalogError, Category, Edit, ImportOptions, Language, NewPicture,
-    Picture, PictureState, Precondition, Product, Rendition, Revision, RowState, Status,
+    AddedImage, Catalog, CatalogError, Category, Edit, Image, ImageState, ImportOptions, Language,
+    NewImage, Precondition, Product, Rendition, Revision, RowState, Status,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{StoreError, Tx};
@@ -35,9 +35,9 @@ enum Fault {
     ConflictsAreIgnored,
     ExportSkipsALine,
     SkuTakenIsIgnored,
-    PicturesAreForgotten,
-    PicturesAreAddedTwice,
-    PendingPicturesStay,
+    ImagesAreForgotten,
+    ImagesAreAddedTwice,
+    PendingImagesStay,
     OrphansAreLost,
     ViewsAreLost,
     DraftsAreViewed,
@@ -232,23 +232,23 @@ impl Port for Faulty {
 }
 
 #[async_trait]
-impl PicturePort for Faulty {
-    async fn product_of_picture(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
-        self.inner.product_of_picture(id).await
+impl ImagePort for Faulty {
+    async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
+        self.inner.product_of_image(id).await
     }
 
-    async fn pending_pictures(
+    async fn pending_images(
         &self,
         after: Option<Uuid>,
         limit: u32,
     ) -> Result<Vec<Uuid>, CatalogError> {
-        if self.is(Fault::PendingPicturesStay) {
+        if self.is(Fault::PendingImagesStay) {
             return Ok([1, 2, 3].map(Uuid::from_u128).to_vec());
         }
-        self.inner.pending_pictures(after, limit).await
+        self.inner.pending_images(after, limit).await
     }
 
-    async fn orphaned_pictures(
+    async fn orphaned_images(
         &self,
         after: Option<Uuid>,
         limit: u32,
@@ -256,46 +256,46 @@ impl PicturePort for Faulty {
         if self.is(Fault::OrphansAreLost) {
             return Ok(Vec::new());
         }
-        self.inner.orphaned_pictures(after, limit).await
+        self.inner.orphaned_images(after, limit).await
     }
 
-    async fn add_picture(
+    async fn add_image(
         &self,
         tx: Option<&mut Tx>,
-        mut new: NewPicture,
-    ) -> Result<AddedPicture, CatalogError> {
-        if self.is(Fault::PicturesAreAddedTwice) {
+        mut new: NewImage,
+    ) -> Result<AddedImage, CatalogError> {
+        if self.is(Fault::ImagesAreAddedTwice) {
             new.content_hash[..16].copy_from_slice(new.id.as_bytes());
         }
-        let mut added = self.inner.add_picture(self.tx(tx), new).await?;
-        if self.is(Fault::PicturesAreForgotten) {
+        let mut added = self.inner.add_image(self.tx(tx), new).await?;
+        if self.is(Fault::ImagesAreForgotten) {
             added.product.images.clear();
         }
         Ok(added)
     }
 
-    async fn lock_picture(&self, tx: &mut Tx, id: Uuid) -> Result<Picture, CatalogError> {
-        self.inner.lock_picture(tx, id).await
+    async fn lock_image(&self, tx: &mut Tx, id: Uuid) -> Result<Image, CatalogError> {
+        self.inner.lock_image(tx, id).await
     }
 
-    async fn settle_picture(
+    async fn settle_image(
         &self,
         tx: Option<&mut Tx>,
         id: Uuid,
-        state: PictureState,
+        state: ImageState,
         renditions: Vec<Rendition>,
     ) -> Result<Product, CatalogError> {
         self.inner
-            .settle_picture(self.tx(tx), id, state, renditions)
+            .settle_image(self.tx(tx), id, state, renditions)
             .await
     }
 
-    async fn remove_picture(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
-        self.inner.remove_picture(self.tx(tx), id).await
+    async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
+        self.inner.remove_image(self.tx(tx), id).await
     }
 
-    async fn forget_picture(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError> {
-        self.inner.forget_picture(tx, id).await
+    async fn forget_image(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError> {
+        self.inner.forget_image(tx, id).await
     }
 }
 
@@ -369,7 +369,7 @@ fn ghost(id: Uuid) -> Product {
 
 /// Whether the case `name` rejects a backend with this fault.
 async fn rejects(fault: Fault, name: &str) -> bool {
-    let (subject, _folder) = databases::sqlite().await;
+    let (subject, _directory) = databases::sqlite().await;
     let catalog = Faulty::catalog(&subject, fault);
     let store = subject.store;
     let case = conformance::run(name, Subject { store, catalog });
@@ -401,10 +401,10 @@ rejected! {
     ConflictsAreIgnored by an_upsert_skips_products_that_have_changed_since_they_were_read,
     ExportSkipsALine by export_import_export_is_byte_identical,
     SkuTakenIsIgnored by a_sku_belongs_to_one_live_product,
-    PicturesAreForgotten by pictures_are_part_of_their_product,
-    PicturesAreAddedTwice by a_product_has_each_picture_once,
-    PendingPicturesStay by pending_pictures_are_listed_until_they_are_ready,
-    OrphansAreLost by pictures_of_a_deleted_product_are_listed_until_they_are_removed,
+    ImagesAreForgotten by images_are_part_of_their_product,
+    ImagesAreAddedTwice by a_product_has_each_image_once,
+    PendingImagesStay by pending_images_are_listed_until_they_are_ready,
+    OrphansAreLost by images_of_a_deleted_product_are_listed_until_they_are_removed,
     ViewsAreLost by the_most_viewed_products_come_first,
     DraftsAreViewed by views_are_counted_for_visible_products_only,
     OldViewsCount by views_expire,
@@ -418,7 +418,7 @@ async fn a_deleted_product_with_an_old_version_is_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_import_counts_the_lines_that_were_committed() {
-    let (subject, _folder) = databases::sqlite().await;
+    let (subject, _directory) = databases::sqlite().await;
     let catalog = Faulty::catalog(&subject, Fault::SecondUpsertFails);
     let skus = ["A", "B", "C", "D"];
     let line = |sku| {

@@ -10,16 +10,16 @@ use tempfile::TempDir;
 pub(crate) const MIGRATIONS: [Migrations; 2] =
     [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
 
-/// Creates an empty catalogue in SQLite. The folder must live as long as the test.
+/// Creates an empty catalog in SQLite. The directory must live as long as the test.
 pub(crate) async fn sqlite() -> (Subject, TempDir) {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("catalog.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("catalog.db").display());
     let store = open(config(&url)).await;
     store.migrate(&MIGRATIONS).await.unwrap();
-    (subject(store).await, folder)
+    (subject(store).await, directory)
 }
 
-/// Creates an empty catalogue in a new database of the shared PostgreSQL server.
+/// Creates an empty catalog in a new database of the shared PostgreSQL server.
 pub(crate) async fn postgres() -> (Subject, Database) {
     let server = Postgres::shared().await;
     let migrate = |url: String| async move {
@@ -29,7 +29,7 @@ pub(crate) async fn postgres() -> (Subject, Database) {
     (open_subject(config(database.url())).await, database)
 }
 
-/// Opens an existing catalogue.
+/// Opens an existing catalog.
 pub(crate) async fn open_subject(config: StoreConfig) -> Subject {
     subject(open(config).await).await
 }
@@ -53,7 +53,7 @@ async fn subject(store: Store) -> Subject {
     Subject { store, catalog }
 }
 
-/// Opens the same catalogue with a language.
+/// Opens the same catalog with a language.
 pub(crate) fn in_language(subject: &Subject, language: &str) -> Catalog {
     let ids = Ids::new(Clock::system(), Entropy::system());
     let language = serde_json::from_value(language.into()).unwrap();

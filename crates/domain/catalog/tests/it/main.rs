@@ -1,4 +1,4 @@
-//! The catalogue on both databases, and faulty backends that the conformance suite must reject.
+//! The catalog on both databases, and faulty backends that the conformance suite must reject.
 #![expect(clippy::unwrap_used, reason = "an unexpected error fails the test")]
 
 /// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is an attribute of

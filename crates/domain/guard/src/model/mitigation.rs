@@ -10,18 +10,18 @@ const PERMANENT: Duration = Duration::from_hours(100 * 365 * 24);
 /// Maximum length of an author or a reason, in characters.
 const MAX_TEXT: usize = 500;
 
-/// A change of behaviour for a limited time.
+/// A change of behavior for a limited time.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Mitigation {
     /// Name. A mitigation replaces an earlier one with the same name.
     pub name: Name,
-    /// Change of behaviour.
+    /// Change of behavior.
     pub effect: Effect,
     /// Time to live, at least 1.
     pub ttl_seconds: u32,
 }
 
-/// Change of behaviour.
+/// Change of behavior.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Effect {

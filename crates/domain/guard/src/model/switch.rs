@@ -11,7 +11,7 @@ use crate::{Name, UnknownName};
 pub enum Switch {
     /// `search`: lists with search words.
     Search,
-    /// `renditions`: downloads of pictures.
+    /// `renditions`: downloads of images.
     Renditions,
     /// `imports`: imports over HTTP.
     Imports,
@@ -19,7 +19,7 @@ pub enum Switch {
     SortPopular,
     /// `stale-reads`: the mode with older cached lists.
     StaleReads,
-    /// `read-only`: the mode without changes of the catalogue and the stock.
+    /// `read-only`: the mode without changes of the catalog and the stock.
     ReadOnly,
     /// `queue.NAME`: claims from a job queue.
     Queue(Name),

@@ -13,10 +13,10 @@ const SECOND: Duration = Duration::from_secs(1);
 const NO_SEARCH: Effect = Effect::Switch(Switch::Search, false);
 
 fn sqlite() -> (String, TempDir) {
-    let folder = TempDir::new().unwrap();
+    let directory = TempDir::new().unwrap();
     (
-        format!("sqlite:{}/test.db", folder.path().display()),
-        folder,
+        format!("sqlite:{}/test.db", directory.path().display()),
+        directory,
     )
 }
 
@@ -72,7 +72,7 @@ fn searches(server: &Mitigations) -> bool {
 
 #[tokio::test]
 async fn a_mitigation_ends_by_the_monotonic_clock_alone() {
-    let (url, _folder) = sqlite();
+    let (url, _directory) = sqlite();
     let (server, time) = server(&url, "a").await;
     start(&server, "quiet", NO_SEARCH).unwrap();
     time.step_wall(Timestamp::from_micros(1 << 51));
@@ -87,7 +87,7 @@ async fn a_mitigation_ends_by_the_monotonic_clock_alone() {
 async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
     let key = format!("key:{}", Uuid::max());
     for scope in ["class:lists", "route:GET /a", "client:2001:db8::9", &key] {
-        let (url, _folder) = sqlite();
+        let (url, _directory) = sqlite();
         let (server, time) = server(&url, "a").await;
         let route = &*server.route("GET /a".to_owned(), Class::Lists).unwrap();
         let key = scope.starts_with("key").then(Uuid::max);
@@ -130,7 +130,7 @@ async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
 
 #[tokio::test]
 async fn the_number_of_mitigations_is_bounded() {
-    let (url, _folder) = sqlite();
+    let (url, _directory) = sqlite();
     let (server, _) = server(&url, "a").await;
     let started = (0..200).filter(|n| start(&server, &format!("m{n}"), NO_SEARCH).is_ok());
     assert_eq!(started.count(), 100);
@@ -181,7 +181,7 @@ async fn servers_agree(url: &str) {
 
 #[tokio::test]
 async fn servers_agree_on_sqlite() {
-    let (url, _folder) = sqlite();
+    let (url, _directory) = sqlite();
     servers_agree(&url).await;
 }
 

@@ -21,7 +21,7 @@ const ONSET_STEPS: Micros = 12;
 const MAX_DETECTIONS: Micros = 5_000;
 const MINUTE: Micros = 60 * SECOND;
 
-/// Files and folders of a recording.
+/// Files and directories of a recording.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
     /// Telemetry around the incident.
@@ -46,7 +46,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Loads files and folders. The content of each file determines its layout.
+    /// Loads files and directories. The content of each file determines its layout.
     ///
     /// # Errors
     /// If a file is unreadable or malformed, if the files exceed 2 GiB, or if there is no telemetry before and after the onset.

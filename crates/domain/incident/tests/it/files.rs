@@ -8,14 +8,14 @@ use stanchion_testkit::TempDir;
 use crate::shop::*;
 
 fn explain_files(files: &[(&str, &str)], onset: Option<i64>) -> Result<Incident, FileError> {
-    let folder = TempDir::new().unwrap();
+    let directory = TempDir::new().unwrap();
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
     let recording = Recording::load(&Sources {
-        paths: vec![folder.path().into()],
+        paths: vec![directory.path().into()],
         baseline: Vec::new(),
         onset: onset.map(|at| at * SECOND),
     })?;
@@ -192,7 +192,7 @@ fn errors_name_the_file_and_the_reason() {
         (
             ("case/anomalous.csv", ""),
             None,
-            "name the folder of one case",
+            "name the directory of one case",
         ),
         (
             ("anomalous.csv", "time;a_cpu\n1;1\n"),
@@ -213,8 +213,10 @@ fn errors_name_the_file_and_the_reason() {
 
 #[test]
 fn two_cases_are_not_merged() {
-    let folders = [TempDir::new().unwrap(), TempDir::new().unwrap()];
-    let paths = folders.each_ref().map(|folder| folder.path().to_owned());
+    let directories = [TempDir::new().unwrap(), TempDir::new().unwrap()];
+    let paths = directories
+        .each_ref()
+        .map(|directory| directory.path().to_owned());
     for path in &paths {
         std::fs::write(path.join("normal.csv"), "time,a_cpu\n1,1\n2,1\n").unwrap();
         std::fs::write(path.join("anomalous.csv"), "time,a_cpu\n3,9\n4,9\n").unwrap();
@@ -224,7 +226,7 @@ fn two_cases_are_not_merged() {
         ..Sources::default()
     };
     let error = Recording::load(&sources).unwrap_err().to_string();
-    assert!(error.contains("name the folder of one case"), "{error}");
+    assert!(error.contains("name the directory of one case"), "{error}");
 }
 
 #[test]

@@ -69,8 +69,8 @@ async fn conforms(url: &str) {
 
 #[tokio::test]
 async fn sqlite_has_one_holder_and_a_thousand_incidents() {
-    let folder = TempDir::new().unwrap();
-    let path = folder.path().join("test.db");
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("test.db");
     conforms(&format!("sqlite:{}", path.display())).await;
     let explain = format!(
         "EXPLAIN QUERY PLAN {}",

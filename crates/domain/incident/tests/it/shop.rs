@@ -7,7 +7,7 @@ use stanchion_kernel::Entropy;
 pub(crate) const ONSET: i64 = 60;
 pub(crate) const END: i64 = 90;
 
-/// Behaviour of a request. Times are in milliseconds.
+/// Behavior of a request. Times are in milliseconds.
 #[derive(Clone)]
 pub(crate) struct Request {
     /// Number within its second, below 40.

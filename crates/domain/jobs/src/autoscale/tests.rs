@@ -72,7 +72,7 @@ fn workers_start_at_once_for_a_backlog_and_stop_after_a_delay() {
 }
 
 #[test]
-fn a_need_around_a_whole_number_starts_and_stops_no_worker() {
+fn a_need_around_an_integer_starts_and_stops_no_worker() {
     let mut scaler = Autoscaler::new(RULES);
     let _learnt = steady(&mut scaler, 0..200, 16);
     let before = scaler.workers();

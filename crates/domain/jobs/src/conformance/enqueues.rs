@@ -28,7 +28,7 @@ pub(super) async fn a_job_is_read_as_it_was_enqueued(subject: Subject) {
         ..NewJob::new(
             subject.id(),
             kind("render"),
-            queue("pictures"),
+            queue("renditions"),
             args.expect("JSON"),
         )
     };

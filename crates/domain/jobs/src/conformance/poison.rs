@@ -293,14 +293,14 @@ pub(super) async fn a_job_without_named_content_shares_no_quarantine(subject: Su
 }
 
 pub(super) async fn a_quarantine_ends_after_its_retention(subject: Subject) {
-    subject.quarantine(subject.work("picture")).await;
+    subject.quarantine(subject.work("image")).await;
     for (suspected, claimed) in [(LONG, 0), (Duration::ZERO, 1)] {
         let keep = Retention {
             suspected,
             ..Retention::default()
         };
         subject.port.prune(keep, 9).await.expect("an answer");
-        subject.enqueue_one("picture").await;
+        subject.enqueue_one("image").await;
         assert_eq!(subject.claim(9, LONG).await.len(), claimed);
     }
 }

@@ -143,12 +143,12 @@ fn the_second_crash_on_an_input_is_poison() {
 #[test]
 fn an_error_message_includes_its_causes() {
     #[derive(Debug, thiserror::Error)]
-    #[error("the picture is not there")]
-    struct NoPicture(#[source] std::io::Error);
+    #[error("the image is not there")]
+    struct NoImage(#[source] std::io::Error);
     let cause = std::io::Error::other("disk on fire");
-    match ends(0, failed(Failure::from(NoPicture(cause))), None) {
+    match ends(0, failed(Failure::from(NoImage(cause))), None) {
         Outcome::Retry { message, .. } => {
-            assert_eq!(message, "the picture is not there: disk on fire");
+            assert_eq!(message, "the image is not there: disk on fire");
         }
         other => panic!("{other:?}"),
     }

@@ -8,17 +8,17 @@ use tempfile::TempDir;
 pub(crate) const MIGRATIONS: [Migrations; 2] =
     [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
 
-/// Creates an empty queue in SQLite. The folder must live as long as the test.
+/// Creates an empty queue in SQLite. The directory must live as long as the test.
 pub(crate) async fn sqlite() -> (Subject, TempDir) {
-    let folder = tempfile::tempdir().unwrap();
-    let url = sqlite_url(&folder);
+    let directory = tempfile::tempdir().unwrap();
+    let url = sqlite_url(&directory);
     open(&url).await.migrate(&MIGRATIONS).await.unwrap();
-    (subject(&url).await, folder)
+    (subject(&url).await, directory)
 }
 
 /// Returns the URL of a database that [`sqlite`] created.
-pub(crate) fn sqlite_url(folder: &TempDir) -> String {
-    format!("sqlite:{}", folder.path().join("jobs.db").display())
+pub(crate) fn sqlite_url(directory: &TempDir) -> String {
+    format!("sqlite:{}", directory.path().join("jobs.db").display())
 }
 
 /// Creates an empty queue in a new database of the shared PostgreSQL server.

@@ -116,8 +116,8 @@ async fn every_effect_happens_once_under_faults_of_workers_postgres_and_connecti
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_effect_happens_once_under_faults_of_workers_and_the_disk_on_sqlite() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("jobs.db");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("jobs.db");
     let url = format!("sqlite:{}", file.display());
     // Enough for all jobs, unless the fault fills the file.
     let max_bytes = (32 << 20) + jobs(JOBS_ON_SQLITE) * 4096;

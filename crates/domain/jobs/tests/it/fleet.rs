@@ -77,7 +77,7 @@ impl Running {
 const SLACK: Duration = Duration::from_secs(20);
 
 async fn processes_follow_a_load_step(subject: Subject, url: &str) {
-    let folder = TempDir::new().unwrap();
+    let directory = TempDir::new().unwrap();
     let rules = Rules {
         max: 4,
         slots: SLOTS,
@@ -87,11 +87,11 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
         assumed_service: Duration::from_millis(200),
         ..Rules::default()
     };
-    let fleet = start(fleet(&subject.port, config(rules), url, folder.path()));
+    let fleet = start(fleet(&subject.port, config(rules), url, directory.path()));
     fleet
         .reaches("one worker runs", |now| now.running == 1)
         .await;
-    let is_logged = || async { Logs::read(folder.path()).pids.len() == 1 };
+    let is_logged = || async { Logs::read(directory.path()).pids.len() == 1 };
     eventually("the worker has started", LONG, is_logged).await;
     let clock = Clock::system();
     let began = clock.monotonic();
@@ -112,7 +112,7 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
     };
     fleet.reaches("one worker is left", |now| now == one).await;
     fleet.stop().await;
-    let logs = Logs::read(folder.path());
+    let logs = Logs::read(directory.path());
     assert!((3..=4).contains(&logs.pids.len()), "{:?}", logs.pids);
     assert_eq!(logs.jobs.len(), ids.len());
     for (job, times) in &logs.jobs {
@@ -143,20 +143,20 @@ async fn processes_follow_a_load_step_on_sqlite() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
     let (subject, database) = databases::sqlite().await;
-    let (url, folder) = (databases::sqlite_url(&database), TempDir::new().unwrap());
+    let (url, directory) = (databases::sqlite_url(&database), TempDir::new().unwrap());
     let rules = Rules {
         max: 1,
         ..Rules::default()
     };
-    let fleet = start(fleet(&subject.port, config(rules), &url, folder.path()));
+    let fleet = start(fleet(&subject.port, config(rules), &url, directory.path()));
     let ids = enqueue(&subject, 1, 0).await;
-    let has_started = || async { !Logs::read(folder.path()).jobs.is_empty() };
+    let has_started = || async { !Logs::read(directory.path()).jobs.is_empty() };
     eventually("the job has started", LONG, has_started).await;
-    let pid = Pid::from_raw(Logs::read(folder.path()).pids[0]).unwrap();
+    let pid = Pid::from_raw(Logs::read(directory.path()).pids[0]).unwrap();
     kill_process(pid, Signal::KILL).unwrap();
     let done = becomes(&subject, ids[0], State::Completed).await;
     assert_eq!((done.attempt, done.lost_leases), (2, 1));
-    let pids = Logs::read(folder.path()).pids;
+    let pids = Logs::read(directory.path()).pids;
     assert_eq!(pids.len(), 2, "{pids:?}");
     fleet.stop().await;
 }
@@ -165,25 +165,25 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
 async fn supervised(
     subject: &Subject,
     database: &TempDir,
-    folder: &TempDir,
+    directory: &TempDir,
     millis: u64,
 ) -> (Supervisor, JobId, Vec<i32>) {
     let url = databases::sqlite_url(database);
-    let supervisor = supervisor(&url, folder.path()).start();
+    let supervisor = supervisor(&url, directory.path()).start();
     let id = enqueue(subject, 1, millis).await[0];
     let are_running = || async {
-        let logs = Logs::read(folder.path());
+        let logs = Logs::read(directory.path());
         logs.pids.len() == 2 && !logs.jobs.is_empty()
     };
     eventually("two workers run, one with a job", LONG, are_running).await;
-    (supervisor, id, Logs::read(folder.path()).pids)
+    (supervisor, id, Logs::read(directory.path()).pids)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn workers_stop_when_their_supervisor_is_killed() {
     let (subject, database) = databases::sqlite().await;
-    let folder = TempDir::new().unwrap();
-    let (supervisor, id, pids) = supervised(&subject, &database, &folder, 0).await;
+    let directory = TempDir::new().unwrap();
+    let (supervisor, id, pids) = supervised(&subject, &database, &directory, 0).await;
     assert!(pids.iter().all(|pid| is_alive(*pid)));
     supervisor.kill9();
     let have_ended = || async { !pids.iter().any(|pid| is_alive(*pid)) };
@@ -196,8 +196,8 @@ async fn workers_stop_when_their_supervisor_is_killed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopping_supervisor_lets_its_workers_finish() {
     let (subject, database) = databases::sqlite().await;
-    let folder = TempDir::new().unwrap();
-    let (supervisor, id, pids) = supervised(&subject, &database, &folder, 1000).await;
+    let directory = TempDir::new().unwrap();
+    let (supervisor, id, pids) = supervised(&subject, &database, &directory, 1000).await;
     supervisor.terminate();
     assert!(supervisor.wait(LONG).await.success());
     assert!(!pids.into_iter().any(is_alive));
@@ -205,7 +205,7 @@ async fn a_stopping_supervisor_lets_its_workers_finish() {
     assert_eq!((job.state, job.attempt), (State::Completed, 1));
 }
 
-/// Runs a fleet of one shell script until `is_enough`, which gets the number of starts and the folder. Returns the metrics.
+/// Runs a fleet of one shell script until `is_enough`, which gets the number of starts and the directory. Returns the metrics.
 async fn shell(
     script: &'static str,
     stop_timeout: Duration,
@@ -214,13 +214,13 @@ async fn shell(
     let recorder = PrometheusBuilder::new().build_recorder();
     let _recording = metrics::set_default_local_recorder(&recorder);
     let (subject, database) = databases::sqlite().await;
-    let folder = database.path().to_owned();
+    let directory = database.path().to_owned();
     let starts = Arc::new(AtomicU32::new(0));
     let count = Arc::clone(&starts);
     let starter = move |_index: u32| {
         count.fetch_add(1, Ordering::SeqCst);
         let mut shell = Command::new("sh");
-        let child = shell.args(["-c", script]).current_dir(&folder).spawn()?;
+        let child = shell.args(["-c", script]).current_dir(&directory).spawn()?;
         let worker = Worker::new("shell").expect("a name");
         Ok(Started { child, worker })
     };
@@ -238,7 +238,7 @@ async fn shell(
 #[tokio::test]
 async fn a_worker_that_does_not_stop_is_killed_and_counted() {
     let script = "trap '' TERM; touch ready; while :; do sleep 0.1; done";
-    let is_ready = |_, folder: &Path| folder.join("ready").exists();
+    let is_ready = |_, directory: &Path| directory.join("ready").exists();
     let shown = shell(script, Duration::from_millis(500), is_ready).await;
     for line in [
         r#"stanchion_jobs_worker_deaths_total{how="killed"} 1"#,

@@ -90,13 +90,13 @@ struct Queue {
     fences: Vec<Fence>,
     /// All jobs after the last step.
     jobs: BTreeMap<JobId, JobRow>,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl Queue {
     async fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", folder.path().join("jobs.db").display());
+        let directory = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}", directory.path().join("jobs.db").display());
         let (clock, time) = Clock::manual(Timestamp::from_micros(1_700_000_000_000_000));
         let config = StoreConfig {
             max_connections: 1,
@@ -114,7 +114,7 @@ impl Queue {
             time,
             fences: Vec::new(),
             jobs: BTreeMap::new(),
-            _folder: folder,
+            _directory: directory,
         }
     }
 

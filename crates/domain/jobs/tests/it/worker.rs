@@ -22,7 +22,7 @@ macro_rules! on_both {
         mod on_sqlite {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn $case() {
-                let (subject, _folder) = crate::databases::sqlite().await;
+                let (subject, _directory) = crate::databases::sqlite().await;
                 super::$module::$case(subject).await;
             })*
         }

@@ -54,7 +54,7 @@ pub struct Limit {
     origin: Origin,
 }
 
-/// Behaviour of a limit while its buckets cannot be reached.
+/// Behavior of a limit while its buckets cannot be reached.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Fallback {
     /// Denies all calls. The limit is kept.
@@ -180,7 +180,7 @@ impl Limit {
         self.shape.burst()
     }
 
-    /// Behaviour while its buckets cannot be reached.
+    /// Behavior while its buckets cannot be reached.
     #[must_use]
     pub fn fallback(&self) -> Fallback {
         self.fallback
@@ -239,8 +239,8 @@ pub enum InvalidLimit {
     /// The rate, the period or the burst is zero.
     #[error("a limit's tokens, period and burst are 1 or more")]
     Zero,
-    /// The period is not a whole number of microseconds.
-    #[error("a limit's period is a whole number of microseconds")]
+    /// The period is not an integer of microseconds.
+    #[error("a limit's period is an integer of microseconds")]
     Period,
     /// The burst is too large for exact arithmetic at this rate.
     #[error(

@@ -40,7 +40,7 @@ pub trait Lender: Backend {
 
 /// Default for [`Lender::drift`]: 1 %, far more than the drift of real clocks.
 pub const DRIFT: f64 = 0.01;
-/// Shortest lifetime of a lease. The drift of a shorter one would not be a whole number of microseconds.
+/// Shortest lifetime of a lease. The drift of a shorter one would not be an integer of microseconds.
 pub const MIN_LIFETIME: Duration = Duration::from_millis(10);
 /// Longest lifetime of a lease.
 pub const MAX_LIFETIME: Duration = Duration::from_secs(60);

@@ -31,8 +31,8 @@ pub(crate) async fn migrated(url: &str) -> Store {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("plans.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
     let store = migrated(&url).await;
     let Backend::Sqlite(database) = store.backend() else {
         panic!("SQLite")

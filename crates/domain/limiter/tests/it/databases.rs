@@ -38,8 +38,8 @@ macro_rules! on_both_databases {
         mod sqlite {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn $name() {
-                let folder = tempfile::tempdir().unwrap();
-                super::$name(&format!("sqlite:{}", folder.path().join("limits.db").display())).await;
+                let directory = tempfile::tempdir().unwrap();
+                super::$name(&format!("sqlite:{}", directory.path().join("limits.db").display())).await;
             })*
         }
         mod postgres {

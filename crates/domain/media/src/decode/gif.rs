@@ -2,12 +2,12 @@ use gif::{ColorOutput, DecodeOptions, Decoder, DecodingError};
 
 use super::Decoded;
 use crate::raster::Downscaler;
-use crate::{Channels, Format, MediaError, PictureInfo};
+use crate::{Channels, Format, ImageInfo, MediaError};
 
 /// Decodes the first frame onto a transparent canvas and scales it down.
 pub(super) fn decode(
     bytes: &[u8],
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     divisor: u32,
 ) -> Result<Decoded, MediaError> {
     let mut options = DecodeOptions::new();
@@ -28,7 +28,7 @@ pub(super) fn decode(
     decoder
         .read_into_buffer(&mut indices)
         .map_err(decode_error)?;
-    let palette = colours(&decoder, transparent)?;
+    let palette = colors(&decoder, transparent)?;
     let mut downscaler = Downscaler::new(probed.stored(), divisor, Channels::Rgba);
     let mut row = vec![0; probed.width as usize * 4];
     for y in 0..probed.height as usize {
@@ -62,20 +62,17 @@ impl Place {
     }
 }
 
-/// Returns the colour of each index. An index without an entry in the palette is black.
-fn colours(
-    decoder: &Decoder<&[u8]>,
-    transparent: Option<u8>,
-) -> Result<[[u8; 4]; 256], MediaError> {
-    let mut colours = [[0, 0, 0, 255]; 256];
+/// Returns the color of each index. An index without an entry in the palette is black.
+fn colors(decoder: &Decoder<&[u8]>, transparent: Option<u8>) -> Result<[[u8; 4]; 256], MediaError> {
+    let mut colors = [[0, 0, 0, 255]; 256];
     let (table, _) = decoder.palette().map_err(decode_error)?.as_chunks::<3>();
-    for (colour, &[red, green, blue]) in colours.iter_mut().zip(table) {
-        *colour = [red, green, blue, 255];
+    for (color, &[red, green, blue]) in colors.iter_mut().zip(table) {
+        *color = [red, green, blue, 255];
     }
     if let Some(index) = transparent {
-        colours[usize::from(index)] = [0; 4];
+        colors[usize::from(index)] = [0; 4];
     }
-    Ok(colours)
+    Ok(colors)
 }
 
 fn decode_error(error: DecodingError) -> MediaError {

@@ -6,12 +6,12 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::Decoded;
 use crate::raster::Raster;
-use crate::{Channels, Format, JpegCodec, MediaError, PictureInfo, Size, probe, scale};
+use crate::{Channels, Format, ImageInfo, JpegCodec, MediaError, Size, probe, scale};
 
 /// Decodes at a divisor of 1, 2, 4 or 8.
 pub(super) fn decode(
     bytes: &[u8],
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     divisor: u32,
     codec: JpegCodec,
 ) -> Result<Decoded, MediaError> {
@@ -35,7 +35,7 @@ pub(super) fn decode(
     }
     let size = set_scale(&mut decoder, probed, divisor)?;
     if probed.channels == Channels::Rgb
-        && let Some(transform) = probe::colour_transform(bytes)
+        && let Some(transform) = probe::color_transform(bytes)
     {
         decoder.set_color_transform(transform);
     }
@@ -55,7 +55,7 @@ pub(super) fn decode(
 
 fn set_scale(
     decoder: &mut Decoder<&[u8]>,
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     divisor: u32,
 ) -> Result<Size, MediaError> {
     let wanted = scale::scaled(probed.stored(), divisor);
@@ -71,7 +71,7 @@ fn set_scale(
 }
 
 thread_local! {
-    /// Pool with one thread, reused because a new thread for each picture is slow.
+    /// Pool with one thread, reused because a new thread for each image is slow.
     static POOL: OnceCell<ThreadPool> = const { OnceCell::new() };
 }
 

@@ -5,17 +5,17 @@ use png::{Decoder, DecodingError, Limits, Reader, Transformations};
 
 use super::Decoded;
 use crate::raster::{Downscaler, Raster};
-use crate::{Channels, Format, MediaError, PictureInfo};
+use crate::{Channels, Format, ImageInfo, MediaError};
 
-/// Memory limit of the decoder for rows and the decompressed colour profile.
+/// Memory limit of the decoder for rows and the decompressed color profile.
 const LIMIT_BYTES: usize = 8_000_000;
-/// Last chunk of every picture.
+/// Last chunk of every image.
 const END: &[u8] = b"\0\0\0\0IEND\xae\x42\x60\x82";
 
-/// Decodes and scales down row by row. An interlaced picture is decoded as a whole first.
+/// Decodes and scales down row by row. An interlaced image is decoded as a whole first.
 pub(super) fn decode(
     bytes: &[u8],
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     divisor: u32,
 ) -> Result<Decoded, MediaError> {
     let bytes = with_end(bytes);
@@ -67,7 +67,7 @@ fn with_end(bytes: &[u8]) -> Cow<'_, [u8]> {
 
 fn decode_interlaced(
     reader: &mut Reader<Cursor<&[u8]>>,
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     mut downscaler: Downscaler,
 ) -> Result<Raster, MediaError> {
     let row_bytes = probed.width as usize * probed.channels.count();

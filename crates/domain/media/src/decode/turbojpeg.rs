@@ -1,14 +1,10 @@
 use turbojpeg::{Decompressor, Image, PixelFormat, ScalingFactor};
 
 use crate::raster::Raster;
-use crate::{Channels, Format, MediaError, PictureInfo, Size};
+use crate::{Channels, Format, ImageInfo, MediaError, Size};
 
 /// Decodes a JPEG at a divisor of 1, 2, 4 or 8. CMYK is not supported.
-pub(super) fn decode(
-    bytes: &[u8],
-    probed: &PictureInfo,
-    divisor: u32,
-) -> Result<Raster, MediaError> {
+pub(super) fn decode(bytes: &[u8], probed: &ImageInfo, divisor: u32) -> Result<Raster, MediaError> {
     let decode_error = |error: turbojpeg::Error| MediaError::malformed(Format::Jpeg, error);
     let mut decoder = Decompressor::new().map_err(MediaError::failed)?;
     let header = decoder.read_header(bytes).map_err(decode_error)?;

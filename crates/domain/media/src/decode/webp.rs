@@ -4,15 +4,15 @@ use image_webp::{DecodingError, WebPDecoder};
 
 use super::Decoded;
 use crate::raster::Downscaler;
-use crate::{Channels, Format, MediaError, PictureInfo};
+use crate::{Channels, Format, ImageInfo, MediaError};
 
-/// Size limit for colour profiles. Larger profiles are ignored.
+/// Size limit for color profiles. Larger profiles are ignored.
 const PROFILE_BYTES: usize = 4_000_000;
 
-/// Decodes the whole picture, then scales it down.
+/// Decodes the whole image, then scales it down.
 pub(super) fn decode(
     bytes: &[u8],
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     divisor: u32,
 ) -> Result<Decoded, MediaError> {
     let mut decoder = WebPDecoder::new(Cursor::new(bytes)).map_err(decode_error)?;

@@ -3,7 +3,7 @@ use jpeg_encoder::{Encoder, ImageBuffer, JpegColorType, SamplingFactor, rgb_to_y
 use crate::MediaError;
 use crate::raster::Raster;
 
-/// Encodes with 4:2:0 subsampling and optimised Huffman tables.
+/// Encodes with 4:2:0 subsampling and optimized Huffman tables.
 pub(super) fn encode(raster: &Raster, quality: u8) -> Result<Vec<u8>, MediaError> {
     let side = |length: u32| u16::try_from(length).map_err(MediaError::failed);
     let (width, height) = (side(raster.size.width)?, side(raster.size.height)?);
@@ -22,9 +22,9 @@ pub(super) fn encode(raster: &Raster, quality: u8) -> Result<Vec<u8>, MediaError
     Ok(bytes)
 }
 
-/// Picture with one mean colour for each square of four pixels.
+/// Image with one mean color for each square of four pixels.
 ///
-/// The encoder would otherwise use the colour of one pixel for the whole square.
+/// The encoder would otherwise use the color of one pixel for the whole square.
 struct Averaged<'a> {
     pixels: &'a [[u8; 3]],
     width: u16,
@@ -57,7 +57,7 @@ impl ImageBuffer for Averaged<'_> {
         let end = start + usize::from(self.width);
         blue.resize(end, 0);
         red.resize(end, 0);
-        // The encoder reads the colours of the first of two rows. It repeats the last row of a picture with an odd height.
+        // The encoder reads the colors of the first of two rows. It repeats the last row of an image with an odd height.
         if y.is_multiple_of(2) || y + 1 == self.height {
             let (upper, lower) = (self.row(y & !1), self.row((y | 1).min(self.height - 1)));
             chroma(upper, lower, &mut blue[start..], &mut red[start..]);

@@ -3,7 +3,7 @@ use turbojpeg::{Compressor, Image, PixelFormat, Subsamp};
 use crate::MediaError;
 use crate::raster::Raster;
 
-/// Encodes with 4:2:0 subsampling and optimised Huffman tables.
+/// Encodes with 4:2:0 subsampling and optimized Huffman tables.
 pub(super) fn encode(raster: &Raster, quality: u8) -> Result<Vec<u8>, MediaError> {
     let (width, height) = (raster.size.width as usize, raster.size.height as usize);
     let image = Image {

@@ -37,7 +37,7 @@ impl fmt::Display for Format {
     }
 }
 
-/// Channels of a decoded pixel. A palette is decoded into its colours.
+/// Channels of a decoded pixel. A palette is decoded into its colors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Channels {
     /// Lightness.
@@ -71,11 +71,11 @@ impl Channels {
     }
 }
 
-/// Part of a picture that is available for a probe.
+/// Part of an image that is available for a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
     /// The beginning. The probe cannot check the end and the number of frames, and in some formats the orientation.
     Prefix,
-    /// The complete picture.
+    /// The complete image.
     Whole,
 }

@@ -26,9 +26,9 @@ impl Size {
     }
 }
 
-/// Properties of a picture, read from its header.
+/// Properties of an image, read from its header.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PictureInfo {
+pub struct ImageInfo {
     /// Format, detected by the first bytes.
     pub format: Format,
     /// Pixels in a stored row.
@@ -41,7 +41,7 @@ pub struct PictureInfo {
     pub channels: Channels,
     /// `true` for a progressive JPEG, an interlaced PNG and an interlaced GIF.
     pub progressive: bool,
-    /// `true` if the picture has more than one frame.
+    /// `true` if the image has more than one frame.
     pub animated: bool,
     /// Orientation. It can be wrong if only a prefix was probed.
     pub orientation: Orientation,
@@ -49,8 +49,8 @@ pub struct PictureInfo {
     pub memory_bytes: u64,
 }
 
-impl PictureInfo {
-    /// Returns the size of the stored picture.
+impl ImageInfo {
+    /// Returns the size of the stored image.
     #[must_use]
     pub fn stored(&self) -> Size {
         Size {
@@ -59,7 +59,7 @@ impl PictureInfo {
         }
     }
 
-    /// Returns the size of the upright picture.
+    /// Returns the size of the upright image.
     #[must_use]
     pub fn upright(&self) -> Size {
         if self.orientation.transposes() {

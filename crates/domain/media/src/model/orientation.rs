@@ -1,4 +1,4 @@
-/// Change of the stored rows and columns that makes a picture upright: tag 274 of EXIF.
+/// Change of the stored rows and columns that makes an image upright: tag 274 of EXIF.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Orientation {
     /// 1: as stored.

@@ -18,6 +18,6 @@ pub struct RenderTask {
 pub struct EncodedRendition {
     /// Size and encoding.
     pub rendition: Rendition,
-    /// The encoded picture, upright, in sRGB and without metadata.
+    /// The encoded image, upright, in sRGB and without metadata.
     pub bytes: Vec<u8>,
 }

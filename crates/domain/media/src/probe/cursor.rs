@@ -1,8 +1,8 @@
 use crate::{Extent, Format, MediaError};
 
-/// Position in the bytes of a picture.
+/// Position in the bytes of an image.
 ///
-/// A read after the end returns [`MediaError::PrefixTooShort`] for a prefix and [`MediaError::Truncated`] for a whole picture.
+/// A read after the end returns [`MediaError::PrefixTooShort`] for a prefix and [`MediaError::Truncated`] for a whole image.
 #[derive(Clone, Copy)]
 pub(super) struct Cursor<'a> {
     bytes: &'a [u8],
@@ -41,7 +41,7 @@ impl<'a> Cursor<'a> {
         Cursor::new(part, self.extent, self.format)
     }
 
-    /// Returns whether the bytes are only the beginning of a picture.
+    /// Returns whether the bytes are only the beginning of an image.
     pub(super) fn is_prefix(&self) -> bool {
         self.extent == Extent::Prefix
     }

@@ -1,7 +1,7 @@
 use super::cursor::{Counter, Cursor};
 use super::memory::DecoderMemory;
 use super::{Header, check_size};
-use crate::{Channels, Format, MediaError, Orientation, PictureLimits, Size};
+use crate::{Channels, Format, ImageLimits, MediaError, Orientation, Size};
 
 const SIGNATURE_BYTES: usize = 6;
 const IMAGE: u8 = 0x2c;
@@ -17,7 +17,7 @@ struct Blocks {
     bits: u8,
 }
 
-pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header, MediaError> {
+pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, MediaError> {
     cursor.skip(SIGNATURE_BYTES)?;
     let mut size = Size {
         width: cursor.le16()?.into(),
@@ -103,7 +103,7 @@ fn image(cursor: &mut Cursor<'_>, canvas: &mut Size, first: bool) -> Result<u8, 
     cursor.byte()
 }
 
-/// Returns the size of a colour table in bytes. `packed` contains its flags.
+/// Returns the size of a color table in bytes. `packed` contains its flags.
 fn table_bytes(packed: u8) -> usize {
     if packed & HAS_TABLE == 0 {
         0

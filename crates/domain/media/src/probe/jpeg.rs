@@ -3,7 +3,7 @@ use jpeg_decoder::ColorTransform;
 use super::cursor::{Counter, Cursor};
 use super::memory::DecoderMemory;
 use super::{Header, check_size, exif};
-use crate::{Channels, Extent, Format, MediaError, Orientation, PictureLimits, Size};
+use crate::{Channels, Extent, Format, ImageLimits, MediaError, Orientation, Size};
 
 const TEMPORARY: u8 = 0x01;
 const FRAMES: std::ops::RangeInclusive<u8> = 0xc0..=0xcf;
@@ -22,7 +22,7 @@ struct Segments {
     frame: Option<Frame>,
     orientation: Option<Orientation>,
     jfif: bool,
-    /// Colour transform in the marker of Adobe.
+    /// Color transform in the marker of Adobe.
     adobe: Option<u8>,
     scans: u32,
     ended: bool,
@@ -36,7 +36,7 @@ struct Frame {
     sampling: Vec<(u64, u64)>,
 }
 
-pub(super) fn read(cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header, MediaError> {
+pub(super) fn read(cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, MediaError> {
     let segments = read_segments(cursor, limits)?;
     let Some(frame) = segments.frame else {
         return Err(cursor.malformed("it has no frame"));
@@ -65,17 +65,17 @@ pub(super) fn read(cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header,
     })
 }
 
-/// Returns the colour space that the markers declare for three components. As in libjpeg, JFIF precedes the marker of Adobe, and
+/// Returns the color space that the markers declare for three components. As in libjpeg, JFIF precedes the marker of Adobe, and
 /// both precede the ids of the components.
-pub(crate) fn colour_transform(bytes: &[u8]) -> Option<ColorTransform> {
+pub(crate) fn color_transform(bytes: &[u8]) -> Option<ColorTransform> {
     let cursor = Cursor::new(bytes, Extent::Prefix, Format::Jpeg);
     // The probe has applied the configured limits.
-    let unlimited = PictureLimits {
+    let unlimited = ImageLimits {
         pixels: u64::MAX,
         side: u32::MAX,
         scans: u32::MAX,
         parts: u32::MAX,
-        ..PictureLimits::default()
+        ..ImageLimits::default()
     };
     let segments = read_segments(cursor, &unlimited).ok()?;
     match (segments.jfif, segments.adobe) {
@@ -86,7 +86,7 @@ pub(crate) fn colour_transform(bytes: &[u8]) -> Option<ColorTransform> {
 }
 
 /// Reads all segments. A prefix can end anywhere after the header of the frame.
-fn read_segments(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Segments, MediaError> {
+fn read_segments(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Segments, MediaError> {
     let mut segments = Segments::default();
     let mut parts = Counter::parts(Format::Jpeg, "segments", limits.parts);
     let mut scans = Counter::parts(Format::Jpeg, "scans", limits.scans);
@@ -126,7 +126,7 @@ fn segment(
     cursor: &mut Cursor<'_>,
     marker: u8,
     segments: &mut Segments,
-    limits: &PictureLimits,
+    limits: &ImageLimits,
 ) -> Result<(), MediaError> {
     if marker == END {
         segments.ended = true;
@@ -169,7 +169,7 @@ impl Frame {
         cursor: &Cursor<'_>,
         marker: u8,
         body: &[u8],
-        limits: &PictureLimits,
+        limits: &ImageLimits,
     ) -> Result<Self, MediaError> {
         let progressive = match marker {
             0xc0 | 0xc1 => false,
@@ -237,7 +237,7 @@ impl Frame {
         blocks * 64
     }
 
-    /// Returns the smallest possible file size of a sequential picture: two bits for each complete block.
+    /// Returns the smallest possible file size of a sequential image: two bits for each complete block.
     fn least_bytes(&self) -> u64 {
         let (largest_h, largest_v) = self.largest();
         let blocks = |length: u32, factor: u64, largest: u64| {

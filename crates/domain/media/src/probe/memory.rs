@@ -1,8 +1,8 @@
 //! Upper bound of the memory for rendering, calculated from the known buffers.
 
-use crate::{Channels, Format, Light, PictureInfo, Recipe, scale};
+use crate::{Channels, Format, ImageInfo, Light, Recipe, scale};
 
-/// Memory that does not depend on the size of the picture: tables of decoders and encoders, and a colour profile.
+/// Memory that does not depend on the size of the image: tables of decoders and encoders, and a color profile.
 const FIXED_BYTES: u64 = 12_000_000;
 /// Memory of an encoder for each pixel. Noise needs the most.
 const ENCODER_BYTES: u64 = 20;
@@ -11,7 +11,7 @@ const ALPHA_ENCODER_BYTES: u64 = 44;
 
 /// Memory of a decoder, in addition to its output.
 pub(super) enum DecoderMemory {
-    /// Components of a JPEG. `bytes` is their size at full scale. A progressive picture also needs its coefficients.
+    /// Components of a JPEG. `bytes` is their size at full scale. A progressive image also needs its coefficients.
     Planes { bytes: u64, coefficients: bool },
     /// A few rows.
     Row,
@@ -19,9 +19,9 @@ pub(super) enum DecoderMemory {
     Pixels(u64),
 }
 
-/// Returns the upper bound in bytes: the original and the largest step. It never falls when a picture is enlarged.
+/// Returns the upper bound in bytes: the original and the largest step. It never falls when an image is enlarged.
 pub(super) fn needed(
-    probed: &PictureInfo,
+    probed: &ImageInfo,
     decoder: &DecoderMemory,
     recipe: &Recipe,
     file_bytes: u64,
@@ -48,21 +48,21 @@ pub(super) fn needed(
     let decoding = decoded + decoder + copy;
 
     let has_alpha = probed.channels.has_alpha();
-    let (colours, encoder) = if has_alpha {
+    let (colors, encoder) = if has_alpha {
         (4, ALPHA_ENCODER_BYTES)
     } else {
         (3, ENCODER_BYTES)
     };
-    // A colour profile and a turn each write a copy.
-    let converting = base * colours + decoded.max(base * colours);
+    // A color profile and a turn each write a copy.
+    let converting = base * colors + decoded.max(base * colors);
 
-    // The filter resizes one direction after the other. It multiplies colours with their opacity in a copy.
+    // The filter resizes one direction after the other. It multiplies colors with their opacity in a copy.
     let filtered = base.saturating_mul(rendition).isqrt() + if has_alpha { base } else { 0 };
     let resizing = match recipe.light {
-        Light::Gamma => filtered * colours,
+        Light::Gamma => filtered * colors,
         Light::Linear => (base + filtered + rendition) * 8,
     };
-    let rendering = (base + rendition) * colours + resizing.max(rendition * encoder);
+    let rendering = (base + rendition) * colors + resizing.max(rendition * encoder);
     FIXED_BYTES + file_bytes + decoding.max(converting).max(rendering)
 }
 

@@ -1,7 +1,7 @@
 use super::cursor::{Counter, Cursor};
 use super::memory::DecoderMemory;
 use super::{Header, check_size, exif};
-use crate::{Channels, Format, MediaError, Orientation, PictureLimits, Size};
+use crate::{Channels, Format, ImageLimits, MediaError, Orientation, Size};
 
 const SIGNATURE_BYTES: usize = 8;
 const CHECKSUM_BYTES: usize = 4;
@@ -12,7 +12,7 @@ const MAX_RATIO: u64 = 1040;
 struct Chunks {
     size: Size,
     bit_depth: u8,
-    colour: u8,
+    color: u8,
     interlaced: bool,
     transparent: bool,
     animated: bool,
@@ -20,7 +20,7 @@ struct Chunks {
     pixel_bytes: u64,
 }
 
-pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header, MediaError> {
+pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, MediaError> {
     cursor.skip(SIGNATURE_BYTES)?;
     let mut chunks = first(&mut cursor, limits)?;
     let mut parts = Counter::parts(Format::Png, "chunks", limits.parts);
@@ -46,7 +46,7 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Hea
     chunks.header(&cursor)
 }
 
-fn first(cursor: &mut Cursor<'_>, limits: &PictureLimits) -> Result<Chunks, MediaError> {
+fn first(cursor: &mut Cursor<'_>, limits: &ImageLimits) -> Result<Chunks, MediaError> {
     let (length, kind) = (cursor.be32()?, cursor.array()?);
     if length != 13 || &kind != b"IHDR" {
         return Err(cursor.malformed("the first chunk is not its header"));
@@ -55,15 +55,15 @@ fn first(cursor: &mut Cursor<'_>, limits: &PictureLimits) -> Result<Chunks, Medi
         width: cursor.be32()?,
         height: cursor.be32()?,
     };
-    let [bit_depth, colour, compression, filter, interlace] = cursor.array()?;
+    let [bit_depth, color, compression, filter, interlace] = cursor.array()?;
     cursor.skip(CHECKSUM_BYTES)?;
-    if !depths(colour).contains(&bit_depth) || compression != 0 || filter != 0 || interlace > 1 {
+    if !depths(color).contains(&bit_depth) || compression != 0 || filter != 0 || interlace > 1 {
         return Err(cursor.malformed("its header is invalid"));
     }
     Ok(Chunks {
         size: check_size(size, limits)?,
         bit_depth,
-        colour,
+        color,
         interlaced: interlace == 1,
         transparent: false,
         animated: false,
@@ -72,9 +72,9 @@ fn first(cursor: &mut Cursor<'_>, limits: &PictureLimits) -> Result<Chunks, Medi
     })
 }
 
-/// Returns the valid bit depths of a colour type.
-fn depths(colour: u8) -> &'static [u8] {
-    match colour {
+/// Returns the valid bit depths of a color type.
+fn depths(color: u8) -> &'static [u8] {
+    match color {
         0 => &[1, 2, 4, 8, 16],
         3 => &[1, 2, 4, 8],
         2 | 4 | 6 => &[8, 16],
@@ -86,7 +86,7 @@ fn depths(colour: u8) -> &'static [u8] {
 fn next(
     cursor: &mut Cursor<'_>,
     chunks: &mut Chunks,
-    limits: &PictureLimits,
+    limits: &ImageLimits,
 ) -> Result<bool, MediaError> {
     let length = cursor.be32()?;
     let kind = cursor.array()?;
@@ -119,13 +119,13 @@ fn next(
 
 impl Chunks {
     fn header(self, cursor: &Cursor<'_>) -> Result<Header, MediaError> {
-        let channels = match (self.colour, self.transparent) {
+        let channels = match (self.color, self.transparent) {
             (0, false) => Channels::Gray,
             (0, true) | (4, _) => Channels::GrayAlpha,
             (2 | 3, false) => Channels::Rgb,
             _ => Channels::Rgba,
         };
-        let stored_channels = match self.colour {
+        let stored_channels = match self.color {
             2 => 3,
             4 => 2,
             6 => 4,

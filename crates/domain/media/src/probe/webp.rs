@@ -1,12 +1,12 @@
 use super::cursor::{Counter, Cursor};
 use super::memory::DecoderMemory;
 use super::{Header, check_size, exif};
-use crate::{Channels, Format, MediaError, Orientation, PictureLimits, Size};
+use crate::{Channels, Format, ImageLimits, MediaError, Orientation, Size};
 
 const ANIMATED: u8 = 0x02;
 const ALPHA: u8 = 0x10;
 
-/// Memory of the decoder for each pixel of a still picture: luma, chroma, opacity and colours. Lossless colours are kept twice.
+/// Memory of the decoder for each pixel of a still image: luma, chroma, opacity and colors. Lossless colors are kept twice.
 const STILL_BYTES: u64 = 7;
 
 /// Memory of the decoder for each pixel of an animation, which also needs its canvas and its frame.
@@ -21,7 +21,7 @@ struct Chunks {
     has_pixels: bool,
 }
 
-pub(super) fn read(mut cursor: Cursor<'_>, limits: &PictureLimits) -> Result<Header, MediaError> {
+pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, MediaError> {
     cursor.skip(4)?;
     let length = u64::from(cursor.le32()?);
     cursor.skip(4)?;
@@ -70,12 +70,12 @@ fn is_pixels(kind: [u8; 4]) -> bool {
     matches!(&kind, b"VP8 " | b"VP8L")
 }
 
-/// Reads a picture without extensions, which is a single chunk.
+/// Reads an image without extensions, which is a single chunk.
 fn simple(
     cursor: &Cursor<'_>,
     kind: [u8; 4],
     body: &[u8],
-    limits: &PictureLimits,
+    limits: &ImageLimits,
 ) -> Result<Chunks, MediaError> {
     let (size, alpha) = frame(cursor, kind, body)?;
     Ok(Chunks {
@@ -115,7 +115,7 @@ fn extended(
     mut cursor: Cursor<'_>,
     header: &[u8],
     end: u64,
-    limits: &PictureLimits,
+    limits: &ImageLimits,
 ) -> Result<Chunks, MediaError> {
     let &[flags, _, _, _, w1, w2, w3, h1, h2, h3, ..] = header else {
         return Err(cursor.malformed("its header is too short"));
@@ -139,7 +139,7 @@ fn extended(
         match chunk(&mut cursor) {
             Ok((kind, body)) => chunks.take(&cursor, kind, body, &mut frames)?,
             Err(MediaError::PrefixTooShort) if chunks.has_pixels => break,
-            // The decoder needs nothing after the pixels of a still picture.
+            // The decoder needs nothing after the pixels of a still image.
             Err(MediaError::Truncated { .. }) if chunks.has_pixels && !chunks.animated => break,
             Err(error) => return Err(error),
         }

@@ -3,14 +3,12 @@
 use stanchion_media::{Encoding, ErrorClass, Extent, Format, MediaError, Pipeline};
 
 use crate::samples::{
-    DecodedPicture, animated_webp, coded, extended_webp, gif, interlaced_png, jpeg, jpeg_with, png,
+    DecodedImage, animated_webp, coded, extended_webp, gif, interlaced_png, jpeg, jpeg_with, png,
     png_by_hand, push_chunk, scene, transparent_webp, webp, with_chunk, zlib,
 };
 
-fn rejected(picture: &[u8]) -> MediaError {
-    Pipeline::default()
-        .probe(picture, Extent::Whole)
-        .unwrap_err()
+fn rejected(image: &[u8]) -> MediaError {
+    Pipeline::default().probe(image, Extent::Whole).unwrap_err()
 }
 
 fn samples() -> Vec<(Format, Vec<u8>)> {
@@ -32,11 +30,11 @@ fn samples() -> Vec<(Format, Vec<u8>)> {
 }
 
 #[test]
-fn a_truncated_picture_is_rejected() {
+fn a_truncated_image_is_rejected() {
     let pipeline = Pipeline::default();
-    for (expected, picture) in samples() {
-        for eighths in (1..8).filter(|eighths| picture.len() * eighths / 8 >= 12) {
-            let cut = &picture[..picture.len() * eighths / 8];
+    for (expected, image) in samples() {
+        for eighths in (1..8).filter(|eighths| image.len() * eighths / 8 >= 12) {
+            let cut = &image[..image.len() * eighths / 8];
             let error = pipeline.probe(cut, Extent::Whole).unwrap_err();
             assert!(
                 matches!(error, MediaError::Truncated { format } if format == expected),
@@ -46,15 +44,15 @@ fn a_truncated_picture_is_rejected() {
         }
         // The last chunk of a PNG contains no pixels.
         let end = if expected == Format::Png { 12 } else { 0 };
-        let shorter = &picture[..picture.len() - end - 3];
+        let shorter = &image[..image.len() - end - 3];
         assert!(pipeline.probe(shorter, Extent::Whole).is_err());
     }
 }
 
 #[test]
-fn a_truncated_picture_with_an_end_marker_is_rejected_or_partly_rendered() {
-    let picture = jpeg(300, 200);
-    let closed = [&picture[..picture.len() / 2], &[0xff, 0xd9]].concat();
+fn a_truncated_image_with_an_end_marker_is_rejected_or_partly_rendered() {
+    let image = jpeg(300, 200);
+    let closed = [&image[..image.len() / 2], &[0xff, 0xd9]].concat();
     for codec in [
         stanchion_media::JpegCodec::Rust,
         stanchion_media::JpegCodec::Turbojpeg,
@@ -89,9 +87,9 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
     let lying_webp = extended_webp(0, 60_000, 60_000, &[(b"VP8 ", coded(&webp(16, 16)))]);
     let mut lying_gif = gif(16, 16, 1);
     lying_gif[6..10].copy_from_slice(&[0x60, 0xea, 0x60, 0xea]);
-    for picture in [lying_jpeg, lying_png, lying_webp, lying_gif] {
+    for image in [lying_jpeg, lying_png, lying_webp, lying_gif] {
         for extent in [Extent::Prefix, Extent::Whole] {
-            let error = Pipeline::default().probe(&picture, extent).unwrap_err();
+            let error = Pipeline::default().probe(&image, extent).unwrap_err();
             assert!(
                 matches!(
                     error,
@@ -128,9 +126,9 @@ fn a_side_of_zero_pixels_is_rejected() {
 
 #[test]
 fn more_than_50_megapixels_are_rejected() {
-    let picture = png_by_hand(16_000, 16_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
+    let image = png_by_hand(16_000, 16_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
     assert!(matches!(
-        rejected(&picture),
+        rejected(&image),
         MediaError::TooManyPixels {
             max: 50_000_000,
             ..
@@ -140,9 +138,9 @@ fn more_than_50_megapixels_are_rejected() {
 
 #[test]
 fn more_than_25_megabytes_are_rejected_as_too_large() {
-    let mut picture = jpeg(16, 16);
-    picture.resize(25_000_001, 0);
-    let error = rejected(&picture);
+    let mut image = jpeg(16, 16);
+    image.resize(25_000_001, 0);
+    let error = rejected(&image);
     assert!(matches!(
         error,
         MediaError::TooManyBytes {
@@ -193,7 +191,7 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
 
     // Texts that become a thousand times larger when they are decompressed.
     let bomb = [&b"Comment\0\0"[..], &deflated_zeros(40_000_000)].concat();
-    let picture = png_by_hand(
+    let image = png_by_hand(
         1,
         1,
         [8, 2, 0, 0, 0],
@@ -203,9 +201,7 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
             (pixels.0, pixels.1),
         ],
     );
-    let rendered = Pipeline::default()
-        .render(&picture, Encoding::Jpeg)
-        .unwrap();
+    let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
     assert_eq!(rendered.len(), 1);
 }
 
@@ -227,13 +223,11 @@ fn deflated_zeros(count: u32) -> Vec<u8> {
 }
 
 #[test]
-fn a_colour_profile_that_is_too_large_when_decompressed_is_ignored() {
+fn a_color_profile_that_is_too_large_when_decompressed_is_ignored() {
     let bomb = [&b"profile\0\0"[..], &deflated_zeros(100_000_000)].concat();
-    let picture = with_chunk(&png(30, 20), b"iCCP", &bomb);
-    let rendered = Pipeline::default()
-        .render(&picture, Encoding::Jpeg)
-        .unwrap();
-    assert!(DecodedPicture::of(&rendered[0]).distance_from_scene() < 6.0);
+    let image = with_chunk(&png(30, 20), b"iCCP", &bomb);
+    let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+    assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 6.0);
 }
 
 #[test]
@@ -281,14 +275,14 @@ fn an_animation_with_too_many_frames_is_rejected() {
 
 #[test]
 fn a_jpeg_with_too_many_scans_is_rejected() {
-    let picture = jpeg_with(&scene(64, 64), 64, 64, |encoder| {
+    let image = jpeg_with(&scene(64, 64), 64, 64, |encoder| {
         encoder.set_progressive_scans(8);
     });
-    let last = picture
+    let last = image
         .windows(2)
         .rposition(|window| window == [0xff, 0xda])
         .unwrap();
-    let (before, scan) = picture[..picture.len() - 2].split_at(last);
+    let (before, scan) = image[..image.len() - 2].split_at(last);
     let bomb = [before, &scan.repeat(200), &[0xff, 0xd9]].concat();
     assert!(matches!(
         rejected(&bomb),
@@ -312,9 +306,9 @@ fn pixels_with_another_size_than_the_header_are_rejected() {
 
 #[test]
 fn a_frame_cannot_enlarge_its_canvas_beyond_the_limits() {
-    let picture = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
+    let image = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
     assert!(matches!(
-        rejected(&picture),
+        rejected(&image),
         MediaError::SideLength { width: 65_537, .. }
     ));
 }
@@ -361,14 +355,14 @@ fn an_unsupported_format_is_rejected_with_its_name() {
 #[test]
 fn an_unsupported_feature_of_jpeg_is_rejected_with_its_name() {
     let change = |marker: u8, precision: u8| {
-        let mut picture = jpeg(16, 16);
-        let frame = picture
+        let mut image = jpeg(16, 16);
+        let frame = image
             .windows(2)
             .position(|window| window == [0xff, 0xc0])
             .unwrap();
-        picture[frame + 1] = marker;
-        picture[frame + 4] = precision;
-        rejected(&picture)
+        image[frame + 1] = marker;
+        image[frame + 4] = precision;
+        rejected(&image)
     };
     for (marker, precision, expected) in [
         (0xc3, 8, "lossless"),
@@ -410,7 +404,7 @@ fn error_messages_name_the_reason() {
     let lines: Vec<String> = errors.iter().map(MediaError::to_string).collect();
     insta::assert_snapshot!(lines.join("\n"), @r#"
     PDF is not accepted; send JPEG, PNG, WebP or GIF
-    the JPEG picture is incomplete
-    the picture has 0 × 1 pixels; a side must have 1 to 65535
+    the JPEG image is incomplete
+    the image has 0 × 1 pixels; a side must have 1 to 65535
     "#);
 }

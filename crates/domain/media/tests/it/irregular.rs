@@ -7,12 +7,12 @@ use stanchion_media::{Encoding, Extent, JpegCodec, Pipeline};
 
 use crate::renditions::assert_shows_scene;
 use crate::samples::{
-    DecodedPicture, coded, colour, extended_webp, gif, interlaced_png, jpeg, png, png_by_hand,
+    DecodedImage, coded, color, extended_webp, gif, interlaced_png, jpeg, png, png_by_hand,
     push_chunk, webp, zlib,
 };
 
-fn position(picture: &[u8], marker: u8) -> usize {
-    picture
+fn position(image: &[u8], marker: u8) -> usize {
+    image
         .windows(2)
         .position(|two| two == [0xff, marker])
         .unwrap()
@@ -36,25 +36,25 @@ impl ImageBuffer for Unconverted {
 
     fn fill_buffers(&self, y: u16, buffers: &mut [Vec<u8>; 4]) {
         for (channel, buffer) in buffers.iter_mut().take(3).enumerate() {
-            buffer.extend((0..300).map(|x| colour(x, y.into(), 300, 200)[channel]));
+            buffer.extend((0..300).map(|x| color(x, y.into(), 300, 200)[channel]));
         }
     }
 }
 
 /// Replaces the JFIF segment by the marker of Adobe, and renames the components.
-fn with_adobe(picture: &[u8], transform: u8, ids: [u8; 3]) -> Vec<u8> {
+fn with_adobe(image: &[u8], transform: u8, ids: [u8; 3]) -> Vec<u8> {
     let marker = b"\xff\xd8\xff\xee\0\x0eAdobe\0\x64\0\0\0\0";
-    let mut picture = [marker, &[transform][..], &picture[20..]].concat();
-    let (frame, scan) = (position(&picture, 0xc0), position(&picture, 0xda));
+    let mut image = [marker, &[transform][..], &image[20..]].concat();
+    let (frame, scan) = (position(&image, 0xc0), position(&image, 0xda));
     for (n, id) in ids.into_iter().enumerate() {
-        picture[frame + 10 + 3 * n] = id;
-        picture[scan + 5 + 2 * n] = id;
+        image[frame + 10 + 3 * n] = id;
+        image[scan + 5 + 2 * n] = id;
     }
-    picture
+    image
 }
 
 #[test]
-fn the_marker_of_adobe_decides_the_colours_with_any_component_ids() {
+fn the_marker_of_adobe_decides_the_colors_with_any_component_ids() {
     let mut rgb = Vec::new();
     Encoder::new(&mut rgb, 95)
         .encode_image(Unconverted)
@@ -67,20 +67,20 @@ fn the_marker_of_adobe_decides_the_colours_with_any_component_ids() {
 
 #[test]
 fn stray_bytes_between_segments_are_skipped() {
-    let picture = jpeg(300, 200);
+    let image = jpeg(300, 200);
     for marker in [0xdb, 0xc0, 0xda, 0xd9] {
-        let (before, after) = picture.split_at(position(&picture, marker));
+        let (before, after) = image.split_at(position(&image, marker));
         assert_shows_scene(&[before, b"\0some stray\xff\0bytes", after].concat(), 5.0);
     }
 }
 
 #[test]
 fn a_png_needs_nothing_after_its_pixels() {
-    for picture in [png(300, 200), interlaced_png(300, 200)] {
+    for image in [png(300, 200), interlaced_png(300, 200)] {
         for missing in [1, 6, 12] {
-            assert_shows_scene(&picture[..picture.len() - missing], 5.0);
+            assert_shows_scene(&image[..image.len() - missing], 5.0);
         }
-        let mut late = picture[..picture.len() - 12].to_vec();
+        let mut late = image[..image.len() - 12].to_vec();
         push_chunk(&mut late, b"tRNS", &[0; 6]);
         assert_shows_scene(&late, 5.0);
     }
@@ -93,70 +93,67 @@ fn a_png_can_have_a_chunk_for_each_row() {
         .chunks(2)
         .map(|row| (b"IDAT", row.to_vec()))
         .collect();
-    let picture = png_by_hand(1, 12_000, [8, 0, 0, 0, 0], &chunks);
-    Pipeline::default()
-        .render(&picture, Encoding::Jpeg)
-        .unwrap();
+    let image = png_by_hand(1, 12_000, [8, 0, 0, 0, 0], &chunks);
+    Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
 }
 
 #[test]
 fn a_gif_needs_only_its_first_frame() {
-    let render = |picture: &[u8]| Pipeline::default().render(picture, Encoding::Jpeg).unwrap();
+    let render = |image: &[u8]| Pipeline::default().render(image, Encoding::Jpeg).unwrap();
     let (still, animated) = (gif(60, 40, 1), gif(60, 40, 2));
     let without_trailer = &still[..still.len() - 1];
     let on_canvas = |side| [&still[..6], &[side, 0, side, 0], &still[10..]].concat();
-    for picture in [
+    for image in [
         without_trailer,
         &[without_trailer, b"\0\0"].concat(),
         &animated[..animated.len() - 9],
         &on_canvas(10),
         &on_canvas(0),
     ] {
-        assert_eq!(render(picture), render(&still));
+        assert_eq!(render(image), render(&still));
     }
 }
 
 #[test]
 fn a_webp_can_declare_more_bytes_than_its_chunks_have() {
-    let mut picture = webp(300, 200);
-    let length = u32::try_from(picture.len()).unwrap();
-    picture[4..8].copy_from_slice(&length.to_le_bytes());
-    assert_shows_scene(&picture, 5.0);
+    let mut image = webp(300, 200);
+    let length = u32::try_from(image.len()).unwrap();
+    image[4..8].copy_from_slice(&length.to_le_bytes());
+    assert_shows_scene(&image, 5.0);
 }
 
 #[test]
 fn a_still_webp_needs_nothing_after_its_pixels() {
     let chunks = [(b"VP8 ", coded(&webp(300, 200))), (b"XMP ", vec![b'x'; 32])];
     for (flags, missing) in [(0x04, 10), (0, 37)] {
-        let picture = extended_webp(flags, 300, 200, &chunks);
-        assert_shows_scene(&picture[..picture.len() - missing], 5.0);
+        let image = extended_webp(flags, 300, 200, &chunks);
+        assert_shows_scene(&image[..image.len() - missing], 5.0);
     }
 }
 
-/// Uses the pictures in `STANCHION_DATA` in addition to a generated one.
+/// Uses the images in `STANCHION_DATA` in addition to a generated one.
 #[test]
-fn pictures_with_two_known_halves_keep_their_colours() {
+fn images_with_two_known_halves_keep_their_colors() {
     let halves = [[200, 120, 40], [40, 120, 200]];
     let pixels = halves.map(|half| half.repeat(32)).concat().repeat(32);
-    let mut pictures = vec![(
+    let mut images = vec![(
         PathBuf::new(),
         crate::samples::jpeg_with(&pixels, 64, 32, |_| {}),
     )];
-    let folder =
+    let directory =
         std::env::var_os("STANCHION_DATA").map(|data| PathBuf::from(data).join("images/odd"));
-    for entry in folder.into_iter().flat_map(std::fs::read_dir).flatten() {
+    for entry in directory.into_iter().flat_map(std::fs::read_dir).flatten() {
         let path = entry.unwrap().path();
         if !path.ends_with("index.json") {
-            pictures.push((path.clone(), std::fs::read(path).unwrap()));
+            images.push((path.clone(), std::fs::read(path).unwrap()));
         }
     }
-    for (path, picture) in pictures {
+    for (path, image) in images {
         for codec in [JpegCodec::Rust, JpegCodec::default()] {
             let mut pipeline = Pipeline::default();
-            pipeline.probe(&picture, Extent::Whole).unwrap();
+            pipeline.probe(&image, Extent::Whole).unwrap();
             (pipeline.recipe.jpeg_codec, pipeline.recipe.widths) = (codec, vec![64]);
-            let decoded =
-                DecodedPicture::of(&pipeline.render(&picture, Encoding::Jpeg).unwrap()[0]);
+            let decoded = DecodedImage::of(&pipeline.render(&image, Encoding::Jpeg).unwrap()[0]);
             for (quarter, half) in [1, 3].into_iter().zip(halves) {
                 let found = decoded.at(decoded.width * quarter / 4, decoded.height / 2);
                 assert!(

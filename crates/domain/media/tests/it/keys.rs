@@ -105,13 +105,13 @@ fn other_parameters_do_not_change_the_key() {
 
 #[test]
 fn narrower_renditions_do_not_affect_the_bytes() {
-    let picture = jpeg(1500, 900);
+    let image = jpeg(1500, 900);
     let render = |widths| {
         let pipeline = Pipeline {
             recipe: Recipe { widths, ..recipe() },
             ..Pipeline::default()
         };
-        let rendered = pipeline.render(&picture, Encoding::Jpeg).unwrap();
+        let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
         rendered
             .into_iter()
             .find(|it| it.rendition.width == 1200)

@@ -1,8 +1,8 @@
-//! Tests of the check and the rendering of pictures.
+//! Tests of the check and the rendering of images.
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod attacks;
-mod colours;
+mod colors;
 mod demo;
 mod irregular;
 mod keys;

@@ -11,7 +11,7 @@ use crate::samples::{
     transparent_webp, webp,
 };
 
-const PICTURE: &str = "STANCHION_MEDIA_TEST_PICTURE";
+const IMAGE: &str = "STANCHION_MEDIA_TEST_IMAGE";
 const PEAK: &str = "peak bytes: ";
 
 fn pipeline() -> Pipeline {
@@ -38,25 +38,25 @@ fn peak_bytes() -> u64 {
 /// Runs in the process that [`measure`] starts, and does nothing otherwise.
 #[test]
 fn a_child_process_renders_and_prints_its_peak() {
-    let Some(path) = std::env::var_os(PICTURE) else {
+    let Some(path) = std::env::var_os(IMAGE) else {
         return;
     };
     let before = peak_bytes();
-    let picture = std::fs::read(path).unwrap();
+    let image = std::fs::read(path).unwrap();
     for encoding in Encoding::ALL {
-        pipeline().render(&picture, encoding).unwrap();
+        pipeline().render(&image, encoding).unwrap();
     }
     writeln!(std::io::stdout(), "{PEAK}{}", peak_bytes() - before).unwrap();
 }
 
-fn measure(picture: &Path) -> u64 {
+fn measure(image: &Path) -> u64 {
     let output = Command::new(std::env::current_exe().unwrap())
         .args([
             "--exact",
             "memory::a_child_process_renders_and_prints_its_peak",
             "--nocapture",
         ])
-        .env(PICTURE, picture)
+        .env(IMAGE, image)
         // The allocator returns freed memory at once, so that the peak contains no freed memory.
         .env("MALLOC_MMAP_THRESHOLD_", "65536")
         .output()
@@ -71,14 +71,11 @@ fn measure(picture: &Path) -> u64 {
     peak.split_whitespace().next().unwrap().parse().unwrap()
 }
 
-fn assert_peak(name: &str, picture: &[u8], max_bytes: u64) -> f64 {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("picture");
-    std::fs::write(&path, picture).unwrap();
-    let estimate = pipeline()
-        .probe(picture, Extent::Whole)
-        .unwrap()
-        .memory_bytes;
+fn assert_peak(name: &str, image: &[u8], max_bytes: u64) -> f64 {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("image");
+    std::fs::write(&path, image).unwrap();
+    let estimate = pipeline().probe(image, Extent::Whole).unwrap().memory_bytes;
     let peak = measure(&path);
     eprintln!(
         "{name}: estimate {} MB, peak {} MB",
@@ -114,11 +111,11 @@ fn no_format_needs_more_memory_than_the_probe_estimates() {
 }
 
 #[test]
-fn the_probe_rejects_a_picture_that_would_exceed_the_memory_limit() {
-    let picture = jpeg(1000, 800);
+fn the_probe_rejects_an_image_that_would_exceed_the_memory_limit() {
+    let image = jpeg(1000, 800);
     let mut pipeline = pipeline();
     pipeline.limits.memory_bytes = 5_000_000;
-    let error = pipeline.probe(&picture, Extent::Whole).unwrap_err();
+    let error = pipeline.probe(&image, Extent::Whole).unwrap_err();
     assert!(
         matches!(
             error,
@@ -150,7 +147,7 @@ fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
             |encoder| encoder.set_compression(png::Compression::Fastest),
         )
     };
-    for (name, picture) in [
+    for (name, image) in [
         (
             "large and transparent",
             rgba(&vec![99; 3000 * 4000 * 4], 3000, 4000),
@@ -164,12 +161,12 @@ fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
             jpeg_with(&noise(790 * 6000 * 3), 790, 6000, |_| {}),
         ),
     ] {
-        let ratio = assert_peak(name, &picture, 250_000_000);
+        let ratio = assert_peak(name, &image, 250_000_000);
         assert!(ratio < 1.6, "{name}: {ratio}");
     }
 }
 
-/// Returns the beginning of a picture of this size in each format, with the features that need the most memory.
+/// Returns the beginning of an image of this size in each format, with the features that need the most memory.
 fn headers(width: u16, height: u16) -> Vec<Vec<u8>> {
     let jpeg = |marker, count: u8| {
         let frame = [0xff, 0xd8, 0xff, marker, 0, 8 + 3 * count, 8];
@@ -182,11 +179,11 @@ fn headers(width: u16, height: u16) -> Vec<Vec<u8>> {
         ]
         .concat()
     };
-    let png = |colour, interlace| {
+    let png = |color, interlace| {
         png_by_hand(
             width.into(),
             height.into(),
-            [8, colour, 0, 0, interlace],
+            [8, color, 0, 0, interlace],
             &[(b"IDAT", vec![0])],
         )
     };
@@ -231,7 +228,7 @@ fn every_size_up_to_50_megapixels_is_accepted() {
 }
 
 #[test]
-fn long_pictures_of_50_megapixels_are_accepted() {
+fn long_images_of_50_megapixels_are_accepted() {
     let mut pipeline = pipeline();
     pipeline.limits.memory_bytes -= 2 * pipeline.limits.bytes;
     for long in (16_384..=u16::MAX).step_by(499).chain([u16::MAX]) {
@@ -244,7 +241,7 @@ fn long_pictures_of_50_megapixels_are_accepted() {
 }
 
 #[test]
-fn the_estimate_never_falls_when_a_picture_is_enlarged() {
+fn the_estimate_never_falls_when_an_image_is_enlarged() {
     for (across, down) in [(100, 100), (80, 120), (120, 80), (40, 200)] {
         let mut before = [0; 7];
         for factor in 1..=70 {

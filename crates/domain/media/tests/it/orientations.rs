@@ -1,15 +1,14 @@
-//! Orientation of pictures by EXIF.
+//! Orientation of images by EXIF.
 
 use std::path::Path;
 
 use stanchion_media::{Encoding, Extent, Orientation, Pipeline};
 
 use crate::samples::{
-    DecodedPicture, coded, colour, distance, exif, extended_webp, jpeg_with, png_of, scene,
-    with_chunk,
+    DecodedImage, coded, color, distance, exif, extended_webp, jpeg_with, png_of, scene, with_chunk,
 };
 
-/// Returns the stored position of a pixel for its position in the upright picture, by the definition in the standard.
+/// Returns the stored position of a pixel for its position in the upright image, by the definition in the standard.
 fn stored(orientation: u16, (x, y): (u32, u32), (width, height): (u32, u32)) -> (u32, u32) {
     let (right, bottom) = (width - 1 - x, height - 1 - y);
     match orientation {
@@ -36,7 +35,7 @@ fn turned(orientation: u16, width: u32, height: u32) -> (Vec<u8>, u32, u32) {
         for x in 0..width {
             let (stored_x, stored_y) = stored(orientation, (x, y), (width, height));
             let start = ((stored_y * wide + stored_x) * 3) as usize;
-            pixels[start..start + 3].copy_from_slice(&colour(x, y, width, height));
+            pixels[start..start + 3].copy_from_slice(&color(x, y, width, height));
         }
     }
     (pixels, wide, high)
@@ -58,23 +57,23 @@ fn landscapes() -> Vec<Vec<u8>> {
         eprintln!("orientations: generated, because STANCHION_DATA is not set");
         return generated();
     };
-    let folder = Path::new(&data).join("images/exif-orientation");
-    eprintln!("orientations: {}", folder.display());
+    let directory = Path::new(&data).join("images/exif-orientation");
+    eprintln!("orientations: {}", directory.display());
     (1..=8)
         .map(|orientation| {
-            std::fs::read(folder.join(format!("Landscape_{orientation}.jpg"))).unwrap()
+            std::fs::read(directory.join(format!("Landscape_{orientation}.jpg"))).unwrap()
         })
         .collect()
 }
 
-fn assert_equal_renditions(pictures: &[Vec<u8>]) {
+fn assert_equal_renditions(images: &[Vec<u8>]) {
     let pipeline = Pipeline::default();
-    let mut first: Option<DecodedPicture> = None;
-    for (index, picture) in pictures.iter().enumerate() {
-        let probed = pipeline.probe(picture, Extent::Whole).unwrap();
+    let mut first: Option<DecodedImage> = None;
+    for (index, image) in images.iter().enumerate() {
+        let probed = pipeline.probe(image, Extent::Whole).unwrap();
         assert_eq!(usize::from(u8::from(probed.orientation)), index + 1);
-        let rendered = pipeline.render(picture, Encoding::Jpeg).unwrap();
-        let decoded = DecodedPicture::of(rendered.last().unwrap());
+        let rendered = pipeline.render(image, Encoding::Jpeg).unwrap();
+        let decoded = DecodedImage::of(rendered.last().unwrap());
         if let Some(first) = &first {
             assert_eq!((decoded.width, decoded.height), (first.width, first.height));
             let distance = distance(&decoded.pixels, &first.pixels);
@@ -86,29 +85,29 @@ fn assert_equal_renditions(pictures: &[Vec<u8>]) {
 }
 
 #[test]
-fn all_eight_orientations_give_the_same_upright_picture() {
+fn all_eight_orientations_give_the_same_upright_image() {
     assert_equal_renditions(&landscapes());
 }
 
 #[test]
 fn generated_orientations_show_the_scene() {
-    let pictures = generated();
-    assert_equal_renditions(&pictures);
-    for picture in &pictures {
-        let rendered = Pipeline::default().render(picture, Encoding::Jpeg).unwrap();
-        assert!(DecodedPicture::of(&rendered[0]).distance_from_scene() < 4.0);
+    let images = generated();
+    assert_equal_renditions(&images);
+    for image in &images {
+        let rendered = Pipeline::default().render(image, Encoding::Jpeg).unwrap();
+        assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 4.0);
     }
 }
 
 #[test]
 #[should_panic(expected = "orientation 2")]
 fn a_wrong_orientation_is_detected() {
-    let mut pictures = generated();
+    let mut images = generated();
     let (pixels, width, height) = turned(4, 600, 450);
-    pictures[1] = jpeg_with(&pixels, width, height, |encoder| {
+    images[1] = jpeg_with(&pixels, width, height, |encoder| {
         encoder.add_exif_metadata(&exif(2)).unwrap();
     });
-    assert_equal_renditions(&pictures);
+    assert_equal_renditions(&images);
 }
 
 #[test]
@@ -133,15 +132,15 @@ fn the_orientation_of_png_and_webp_is_applied() {
         &[(b"VP8 ", coded(&webp)), (b"EXIF", exif(6))],
     );
     let pipeline = Pipeline::default();
-    for picture in [&png, &webp] {
-        let probed = pipeline.probe(picture, Extent::Whole).unwrap();
+    for image in [&png, &webp] {
+        let probed = pipeline.probe(image, Extent::Whole).unwrap();
         assert_eq!(probed.orientation, Orientation::Clockwise);
         assert_eq!(
             (probed.upright().width, probed.upright().height),
             (300, 200)
         );
-        let rendered = pipeline.render(picture, Encoding::Jpeg).unwrap();
-        assert!(DecodedPicture::of(&rendered[0]).distance_from_scene() < 6.0);
+        let rendered = pipeline.render(image, Encoding::Jpeg).unwrap();
+        assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 6.0);
     }
 }
 
@@ -149,10 +148,10 @@ fn the_orientation_of_png_and_webp_is_applied() {
 fn an_invalid_orientation_is_ignored() {
     let pipeline = Pipeline::default();
     for tag in [0, 9, 0xffff] {
-        let picture = jpeg_with(&scene(64, 48), 64, 48, |encoder| {
+        let image = jpeg_with(&scene(64, 48), 64, 48, |encoder| {
             encoder.add_exif_metadata(&exif(tag)).unwrap();
         });
-        let probed = pipeline.probe(&picture, Extent::Whole).unwrap();
+        let probed = pipeline.probe(&image, Extent::Whole).unwrap();
         assert_eq!(probed.orientation, Orientation::Upright);
     }
 }

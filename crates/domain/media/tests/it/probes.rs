@@ -1,8 +1,8 @@
-//! Properties of a picture in its header.
+//! Properties of an image in its header.
 
 use jpeg_encoder::ColorType;
 use stanchion_media::{
-    Channels, Extent, Format, MediaError, Orientation, PREFIX_BYTES, PictureInfo, Pipeline,
+    Channels, Extent, Format, ImageInfo, MediaError, Orientation, PREFIX_BYTES, Pipeline,
 };
 
 use crate::samples::{
@@ -10,21 +10,21 @@ use crate::samples::{
     transparent_webp, webp, zlib,
 };
 
-fn probe(picture: &[u8]) -> PictureInfo {
-    Pipeline::default().probe(picture, Extent::Whole).unwrap()
+fn probe(image: &[u8]) -> ImageInfo {
+    Pipeline::default().probe(image, Extent::Whole).unwrap()
 }
 
 #[test]
 fn each_format_is_detected() {
-    let pictures = [
+    let images = [
         (jpeg(40, 30), Format::Jpeg),
         (png(40, 30), Format::Png),
         (webp(40, 30), Format::Webp),
         (transparent_webp(40, 30), Format::Webp),
         (gif(40, 30, 1), Format::Gif),
     ];
-    for (picture, format) in pictures {
-        let probed = probe(&picture);
+    for (image, format) in images {
+        let probed = probe(&image);
         assert_eq!(
             (probed.format, probed.width, probed.height),
             (format, 40, 30)
@@ -37,14 +37,14 @@ fn each_format_is_detected() {
 }
 
 #[test]
-fn the_probe_returns_the_channels_of_the_decoded_picture() {
+fn the_probe_returns_the_channels_of_the_decoded_image() {
     let inks = vec![9; 40 * 30 * 4];
-    let eight = |colours, count: usize| {
+    let eight = |colors, count: usize| {
         png_of(
             &vec![9; 40 * 30 * count],
             40,
             30,
-            colours,
+            colors,
             png::BitDepth::Eight,
             |_| {},
         )
@@ -64,7 +64,7 @@ fn the_probe_returns_the_channels_of_the_decoded_picture() {
             },
         )
     };
-    let pictures = [
+    let images = [
         (jpeg(40, 30), Channels::Rgb),
         (
             jpeg_of(&inks[..1200], 40, 30, ColorType::Luma, |_| {}),
@@ -85,16 +85,16 @@ fn the_probe_returns_the_channels_of_the_decoded_picture() {
         (webp(40, 30), Channels::Rgb),
         (transparent_webp(40, 30), Channels::Rgba),
     ];
-    for (picture, channels) in pictures {
-        assert_eq!(probe(&picture).channels, channels);
+    for (image, channels) in images {
+        assert_eq!(probe(&image).channels, channels);
         Pipeline::default()
-            .render(&picture, stanchion_media::Encoding::Jpeg)
+            .render(&image, stanchion_media::Encoding::Jpeg)
             .unwrap();
     }
 }
 
 #[test]
-fn progressive_interlaced_and_animated_pictures_are_detected() {
+fn progressive_interlaced_and_animated_images_are_detected() {
     let progressive = jpeg_with(&scene(40, 30), 40, 30, |encoder| {
         encoder.set_progressive(true);
     });
@@ -129,7 +129,7 @@ fn progressive_interlaced_and_animated_pictures_are_detected() {
 #[test]
 fn a_prefix_gives_the_result_of_the_whole_or_is_too_short() {
     let pipeline = Pipeline::default();
-    for picture in [
+    for image in [
         jpeg(400, 300),
         png(400, 300),
         webp(400, 300),
@@ -137,16 +137,16 @@ fn a_prefix_gives_the_result_of_the_whole_or_is_too_short() {
         transparent_webp(400, 300),
         gif(40, 30, 1),
     ] {
-        let whole = probe(&picture);
+        let whole = probe(&image);
         let mut known = false;
-        for length in 0..picture.len().min(2000) {
-            match pipeline.probe(&picture[..length], Extent::Prefix) {
+        for length in 0..image.len().min(2000) {
+            match pipeline.probe(&image[..length], Extent::Prefix) {
                 Ok(probed) => {
                     known = true;
                     let memory_bytes = whole.memory_bytes;
                     assert!(probed.memory_bytes <= memory_bytes);
                     assert_eq!(
-                        PictureInfo {
+                        ImageInfo {
                             memory_bytes,
                             ..probed
                         },
@@ -163,31 +163,31 @@ fn a_prefix_gives_the_result_of_the_whole_or_is_too_short() {
 }
 
 #[test]
-fn a_large_colour_profile_fits_into_the_prefix() {
+fn a_large_color_profile_fits_into_the_prefix() {
     let profile = vec![7; 600_000];
-    let picture = jpeg_with(&scene(400, 300), 400, 300, |encoder| {
+    let image = jpeg_with(&scene(400, 300), 400, 300, |encoder| {
         encoder.add_icc_profile(&profile).unwrap();
     });
     let pipeline = Pipeline::default();
-    let early = pipeline.probe(&picture[..500_000], Extent::Prefix);
+    let early = pipeline.probe(&image[..500_000], Extent::Prefix);
     assert!(matches!(early, Err(MediaError::PrefixTooShort)));
-    let prefix = &picture[..picture.len().min(PREFIX_BYTES)];
+    let prefix = &image[..image.len().min(PREFIX_BYTES)];
     assert_eq!(pipeline.probe(prefix, Extent::Prefix).unwrap().width, 400);
 }
 
 #[test]
-fn bytes_after_the_end_of_a_picture_are_ignored() {
-    let mut picture = jpeg(40, 30);
-    picture.extend(b"PK\x03\x04 and a whole archive");
-    assert_eq!(probe(&picture).format, Format::Jpeg);
-    let mut picture = png(40, 30);
-    picture.extend(b"<script>alert(1)</script>");
-    assert_eq!(probe(&picture).format, Format::Png);
+fn bytes_after_the_end_of_an_image_are_ignored() {
+    let mut image = jpeg(40, 30);
+    image.extend(b"PK\x03\x04 and a whole archive");
+    assert_eq!(probe(&image).format, Format::Jpeg);
+    let mut image = png(40, 30);
+    image.extend(b"<script>alert(1)</script>");
+    assert_eq!(probe(&image).format, Format::Png);
 }
 
 #[test]
 fn the_probe_returns_all_properties() {
-    let expected = PictureInfo {
+    let expected = ImageInfo {
         format: Format::Jpeg,
         width: 40,
         height: 30,
@@ -207,10 +207,10 @@ fn png_of_every_depth_is_supported() {
         let rows = [&[0][..], &vec![0b0101_0101; row_bytes]]
             .concat()
             .repeat(30);
-        let picture = png_by_hand(40, 30, [depth, 0, 0, 0, 0], &[(b"IDAT", zlib(&rows))]);
-        assert_eq!(probe(&picture).bit_depth, depth);
+        let image = png_by_hand(40, 30, [depth, 0, 0, 0, 0], &[(b"IDAT", zlib(&rows))]);
+        assert_eq!(probe(&image).bit_depth, depth);
         Pipeline::default()
-            .render(&picture, stanchion_media::Encoding::Jpeg)
+            .render(&image, stanchion_media::Encoding::Jpeg)
             .unwrap();
     }
 }

@@ -63,7 +63,7 @@ proptest! {
     }
 
     #[test]
-    fn an_accepted_picture_is_within_the_limits(bytes in mutated()) {
+    fn an_accepted_image_is_within_the_limits(bytes in mutated()) {
         let pipeline = Pipeline::default();
         for extent in [Extent::Prefix, Extent::Whole] {
             if let Ok(probed) = pipeline.probe(&bytes, extent) {
@@ -94,7 +94,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
-    fn rendering_a_damaged_picture_never_panics(bytes in mutated()) {
+    fn rendering_a_damaged_image_never_panics(bytes in mutated()) {
         let mut pipeline = Pipeline::default();
         pipeline.limits.pixels = 100_000;
         if let Ok(rendered) = pipeline.render(&bytes, Encoding::Jpeg) {

@@ -6,26 +6,26 @@ use stanchion_media::{
 };
 
 use crate::samples::{
-    DecodedPicture, animated_webp, exif, gif, gif_of, half_invisible, interlaced_png, jpeg,
-    jpeg_of, jpeg_with, png, png_of, scene, transparent_webp, webp,
+    DecodedImage, animated_webp, exif, gif, gif_of, half_invisible, interlaced_png, jpeg, jpeg_of,
+    jpeg_with, png, png_of, scene, transparent_webp, webp,
 };
 
-fn sizes(pipeline: &Pipeline, picture: &[u8], encoding: Encoding) -> Vec<(u32, u32)> {
-    let rendered = pipeline.render(picture, encoding).unwrap();
-    let decoded = rendered.iter().map(DecodedPicture::of);
+fn sizes(pipeline: &Pipeline, image: &[u8], encoding: Encoding) -> Vec<(u32, u32)> {
+    let rendered = pipeline.render(image, encoding).unwrap();
+    let decoded = rendered.iter().map(DecodedImage::of);
     decoded
         .map(|decoded| (decoded.width, decoded.height))
         .collect()
 }
 
-pub(crate) fn assert_shows_scene(picture: &[u8], tolerance: f64) {
+pub(crate) fn assert_shows_scene(image: &[u8], tolerance: f64) {
     let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg];
     for jpeg_codec in codecs.into_iter().filter(|codec| codec.is_built()) {
         let mut pipeline = Pipeline::default();
         pipeline.recipe.jpeg_codec = jpeg_codec;
         for encoding in Encoding::ALL {
-            for rendered in pipeline.render(picture, encoding).unwrap() {
-                let mut decoded = DecodedPicture::of(&rendered);
+            for rendered in pipeline.render(image, encoding).unwrap() {
+                let mut decoded = DecodedImage::of(&rendered);
                 if decoded.channels == 4 {
                     decoded.pixels = decoded
                         .pixels
@@ -48,7 +48,7 @@ pub(crate) fn assert_shows_scene(picture: &[u8], tolerance: f64) {
 }
 
 #[test]
-fn a_wide_picture_has_three_renditions_with_its_proportions() {
+fn a_wide_image_has_three_renditions_with_its_proportions() {
     let pipeline = Pipeline::default();
     let expected = [(1200, 900), (600, 450), (200, 150)];
     for encoding in Encoding::ALL {
@@ -57,10 +57,10 @@ fn a_wide_picture_has_three_renditions_with_its_proportions() {
 }
 
 #[test]
-fn a_picture_can_be_longer_than_the_limit_of_webp() {
+fn an_image_can_be_longer_than_the_limit_of_webp() {
     let pipeline = Pipeline::default();
     for encoding in Encoding::ALL {
-        let sizes = |picture: Vec<u8>| sizes(&pipeline, &picture, encoding);
+        let sizes = |image: Vec<u8>| sizes(&pipeline, &image, encoding);
         assert_eq!(sizes(jpeg(40, 20_000)), [(32, 16_000)]);
         assert_eq!(sizes(png(1, 20_000)), [(1, 16_383)]);
         assert_eq!(sizes(png(20_000, 100)), [(1200, 6), (600, 3), (200, 1)]);
@@ -68,7 +68,7 @@ fn a_picture_can_be_longer_than_the_limit_of_webp() {
 }
 
 #[test]
-fn a_small_picture_is_not_enlarged() {
+fn a_small_image_is_not_enlarged() {
     let pipeline = Pipeline::default();
     assert_eq!(
         sizes(&pipeline, &jpeg(500, 700), Encoding::Jpeg),
@@ -79,7 +79,7 @@ fn a_small_picture_is_not_enlarged() {
 }
 
 #[test]
-fn a_picture_with_one_row_or_column_is_supported() {
+fn an_image_with_one_row_or_column_is_supported() {
     let pipeline = Pipeline::default();
     assert_eq!(
         sizes(&pipeline, &jpeg(5000, 1), Encoding::Jpeg),
@@ -111,17 +111,17 @@ fn every_kind_of_jpeg_shows_the_scene() {
         SamplingFactor::R_4_4_0,
         SamplingFactor::R_4_1_1,
     ] {
-        let picture = jpeg_with(&pixels, 701, 523, |encoder| {
+        let image = jpeg_with(&pixels, 701, 523, |encoder| {
             encoder.set_sampling_factor(sampling);
         });
-        assert_shows_scene(&picture, 5.0);
+        assert_shows_scene(&image, 5.0);
     }
     let restarting = jpeg_with(&pixels, 701, 523, |encoder| encoder.set_restart_interval(7));
     assert_shows_scene(&restarting, 4.0);
 }
 
 #[test]
-fn a_large_picture_that_is_scaled_down_by_its_decoder_shows_the_scene() {
+fn a_large_image_that_is_scaled_down_by_its_decoder_shows_the_scene() {
     assert_shows_scene(&jpeg(4801, 3203), 4.0);
     assert_shows_scene(&png(4801, 1203), 4.0);
     assert_shows_scene(&webp(4801, 603), 5.0);
@@ -155,8 +155,8 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
         .flat_map(|&[r, g, b]| [255 - r, 255 - g, 255 - b, 0])
         .collect();
     // The encoder writes the marker of Adobe and inverts the values.
-    for colours in [ColorType::Cmyk, ColorType::CmykAsYcck] {
-        let adobe = jpeg_of(&inks, 300, 200, colours, |_| {});
+    for colors in [ColorType::Cmyk, ColorType::CmykAsYcck] {
+        let adobe = jpeg_of(&inks, 300, 200, colors, |_| {});
         assert_eq!(
             Pipeline::default()
                 .probe(&adobe, Extent::Whole)
@@ -176,7 +176,7 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
 }
 
 #[test]
-fn a_picture_with_one_channel_is_grey() {
+fn an_image_with_one_channel_is_grey() {
     let grey: Vec<u8> = (0..60_000_u32)
         .map(|index| u8::try_from(index % 300 * 255 / 300).unwrap())
         .collect();
@@ -189,11 +189,9 @@ fn a_picture_with_one_channel_is_grey() {
         png::BitDepth::Eight,
         |_| {},
     );
-    for picture in [jpeg, png] {
-        let rendered = Pipeline::default()
-            .render(&picture, Encoding::Jpeg)
-            .unwrap();
-        let decoded = DecodedPicture::of(&rendered[0]);
+    for image in [jpeg, png] {
+        let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+        let decoded = DecodedImage::of(&rendered[0]);
         for (x, expected) in [(10, 8_u8), (150, 127), (290, 246)] {
             assert!(
                 decoded
@@ -226,12 +224,12 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
         png::BitDepth::Eight,
         |_| {},
     );
-    for picture in [png, transparent_webp(400, 300)] {
+    for image in [png, transparent_webp(400, 300)] {
         for light in [Light::Gamma, Light::Linear] {
             pipeline.recipe.light = light;
-            let jpeg = pipeline.render(&picture, Encoding::Jpeg).unwrap();
-            let webp = pipeline.render(&picture, Encoding::Webp).unwrap();
-            let (jpeg, webp) = (DecodedPicture::of(&jpeg[1]), DecodedPicture::of(&webp[1]));
+            let jpeg = pipeline.render(&image, Encoding::Jpeg).unwrap();
+            let webp = pipeline.render(&image, Encoding::Webp).unwrap();
+            let (jpeg, webp) = (DecodedImage::of(&jpeg[1]), DecodedImage::of(&webp[1]));
             let near = |decoded: &[u8], expected: &[u8]| {
                 decoded
                     .iter()
@@ -270,7 +268,7 @@ fn a_small_frame_has_its_position_on_the_canvas() {
     let frame = small.iter().position(|&byte| byte == 0x2c).unwrap();
     small[frame + 1..frame + 5].copy_from_slice(&[60, 0, 40, 0]);
     let rendered = Pipeline::default().render(&small, Encoding::Webp).unwrap();
-    let decoded = DecodedPicture::of(&rendered[0]);
+    let decoded = DecodedImage::of(&rendered[0]);
     assert_eq!(decoded.channels, 4);
     let shown = |x, y| decoded.at(x, y)[3] > 128;
     assert!(shown(62, 42) && shown(157, 87));
@@ -279,7 +277,7 @@ fn a_small_frame_has_its_position_on_the_canvas() {
 
 #[test]
 fn the_scale_of_the_decoder_hardly_changes_the_result() {
-    let picture = jpeg(2725, 2225);
+    let image = jpeg(2725, 2225);
     let render = |headroom_percent| {
         let recipe = Recipe {
             widths: vec![720],
@@ -290,8 +288,8 @@ fn the_scale_of_the_decoder_hardly_changes_the_result() {
             recipe,
             ..Pipeline::default()
         };
-        let rendered = pipeline.render(&picture, Encoding::Jpeg).unwrap();
-        let decoded = DecodedPicture::of(&rendered[0]);
+        let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
+        let decoded = DecodedImage::of(&rendered[0]);
         assert_eq!((decoded.width, decoded.height), (720, 588));
         decoded.pixels
     };
@@ -303,7 +301,7 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
     let lines: Vec<u8> = (0..300_u32)
         .flat_map(|_| (0..400_u32).flat_map(|x| [if x % 2 == 0 { 255 } else { 0 }; 3]))
         .collect();
-    let picture = png_of(
+    let image = png_of(
         &lines,
         400,
         300,
@@ -322,8 +320,8 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
             recipe,
             ..Pipeline::default()
         };
-        let rendered = pipeline.render(&picture, Encoding::Jpeg).unwrap();
-        DecodedPicture::of(&rendered[0]).at(100, 75)[0]
+        let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
+        DecodedImage::of(&rendered[0]).at(100, 75)[0]
     };
     assert!((120..136).contains(&brightness(Light::Gamma)));
     assert!((180..196).contains(&brightness(Light::Linear)));
@@ -331,15 +329,15 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
 
 #[test]
 fn renditions_contain_no_metadata() {
-    let picture = jpeg_with(&scene(300, 200), 300, 200, |encoder| {
+    let image = jpeg_with(&scene(300, 200), 300, 200, |encoder| {
         encoder.add_exif_metadata(&exif(1)).unwrap();
         encoder
             .add_app_segment(13, b"Photoshop and a name".to_vec())
             .unwrap();
     });
-    assert!(picture.windows(4).any(|window| window == b"GPS!"));
+    assert!(image.windows(4).any(|window| window == b"GPS!"));
     for encoding in Encoding::ALL {
-        for rendered in Pipeline::default().render(&picture, encoding).unwrap() {
+        for rendered in Pipeline::default().render(&image, encoding).unwrap() {
             for mark in [&b"GPS!"[..], b"Exif", b"EXIF", b"Photoshop", b"http:"] {
                 assert!(
                     !rendered
@@ -355,9 +353,9 @@ fn renditions_contain_no_metadata() {
 
 #[test]
 fn rendering_again_gives_the_same_bytes() {
-    let picture = jpeg(1000, 800);
+    let image = jpeg(1000, 800);
     for encoding in Encoding::ALL {
-        let render = || Pipeline::default().render(&picture, encoding).unwrap();
+        let render = || Pipeline::default().render(&image, encoding).unwrap();
         assert_eq!(render(), render());
     }
 }
@@ -418,13 +416,13 @@ fn chrominance_is_the_mean_of_neighbouring_pixels() {
         let rows = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
         let pixels: Vec<u8> = rows.flat_map(|(x, y)| at(x, y)).collect();
         let depth = png::BitDepth::Eight;
-        let picture = png_of(&pixels, width, height, png::ColorType::Rgb, depth, |_| {});
+        let image = png_of(&pixels, width, height, png::ColorType::Rgb, depth, |_| {});
         let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg];
         for jpeg_codec in codecs.into_iter().filter(|codec| codec.is_built()) {
             let mut pipeline = Pipeline::default();
             pipeline.recipe.jpeg_codec = jpeg_codec;
-            let rendered = pipeline.render(&picture, Encoding::Jpeg).unwrap();
-            let decoded = DecodedPicture::of(&rendered[0]);
+            let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
+            let decoded = DecodedImage::of(&rendered[0]);
             let sum = |channel: usize| {
                 let values = decoded.pixels.iter().skip(channel).step_by(3);
                 values.map(|&value| u32::from(value)).sum::<u32>()

@@ -1,4 +1,4 @@
-//! Pictures for the tests, made by independent encoders or byte by byte.
+//! Images for the tests, made by independent encoders or byte by byte.
 
 use std::borrow::Cow;
 use std::io::Cursor;
@@ -11,13 +11,13 @@ pub(crate) fn scene(width: u32, height: u32) -> Vec<u8> {
     let mut pixels = Vec::new();
     for y in 0..height {
         for x in 0..width {
-            pixels.extend_from_slice(&colour(x, y, width, height));
+            pixels.extend_from_slice(&color(x, y, width, height));
         }
     }
     pixels
 }
 
-pub(crate) fn colour(x: u32, y: u32, width: u32, height: u32) -> [u8; 3] {
+pub(crate) fn color(x: u32, y: u32, width: u32, height: u32) -> [u8; 3] {
     let part = |at: u32, of: u32| u8::try_from(at * 255 / of.max(1)).unwrap();
     let corner = x < width / 4 && y < height / 4;
     [
@@ -44,7 +44,7 @@ pub(crate) fn jpeg_of(
     pixels: &[u8],
     width: u32,
     height: u32,
-    colours: ColorType,
+    colors: ColorType,
     set: impl FnOnce(&mut Encoder<&mut Vec<u8>>),
 ) -> Vec<u8> {
     let mut bytes = Vec::new();
@@ -52,7 +52,7 @@ pub(crate) fn jpeg_of(
     encoder.set_sampling_factor(SamplingFactor::R_4_2_0);
     set(&mut encoder);
     let (width, height) = (width.try_into().unwrap(), height.try_into().unwrap());
-    encoder.encode(pixels, width, height, colours).unwrap();
+    encoder.encode(pixels, width, height, colors).unwrap();
     bytes
 }
 
@@ -85,13 +85,13 @@ pub(crate) fn png_of(
     data: &[u8],
     width: u32,
     height: u32,
-    colours: png::ColorType,
+    colors: png::ColorType,
     depth: png::BitDepth,
     set: impl FnOnce(&mut png::Encoder<'_, &mut Vec<u8>>),
 ) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut encoder = png::Encoder::new(&mut bytes, width, height);
-    encoder.set_color(colours);
+    encoder.set_color(colors);
     encoder.set_depth(depth);
     set(&mut encoder);
     encoder
@@ -180,7 +180,7 @@ pub(crate) fn interlaced_png(width: u32, height: u32) -> Vec<u8> {
         for y in (top..height).step_by(down) {
             data.push(0);
             for x in (left..width).step_by(across) {
-                data.extend(colour(x, y, width, height));
+                data.extend(color(x, y, width, height));
             }
         }
     }
@@ -275,7 +275,7 @@ pub(crate) fn animated_webp(width: u32, height: u32, frames: usize) -> Vec<u8> {
     extended_webp(0x02, width, height, &chunks)
 }
 
-/// Returns an animation. The first frame shows the scene in six levels of each colour, the others are black.
+/// Returns an animation. The first frame shows the scene in six levels of each color, the others are black.
 pub(crate) fn gif(width: u32, height: u32, frames: usize) -> Vec<u8> {
     let level = |value: u8| value / 43;
     let indices: Vec<u8> = scene(width, height)
@@ -332,14 +332,14 @@ pub(crate) fn gif_of(
 }
 
 /// Pixels of a rendition, decoded by independent libraries.
-pub(crate) struct DecodedPicture {
+pub(crate) struct DecodedImage {
     pub(crate) width: u32,
     pub(crate) height: u32,
     pub(crate) channels: usize,
     pub(crate) pixels: Vec<u8>,
 }
 
-impl DecodedPicture {
+impl DecodedImage {
     pub(crate) fn of(rendered: &EncodedRendition) -> Self {
         let decoded = if rendered.bytes.starts_with(b"RIFF") {
             Self::webp(&rendered.bytes)
@@ -392,7 +392,7 @@ impl DecodedPicture {
     }
 }
 
-/// Returns the mean difference between two pictures, 0 to 255.
+/// Returns the mean difference between two images, 0 to 255.
 pub(crate) fn distance(a: &[u8], b: &[u8]) -> f64 {
     assert_eq!(a.len(), b.len());
     let sum: u64 = a

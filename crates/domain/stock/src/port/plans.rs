@@ -23,14 +23,14 @@ pub(crate) async fn migrated(url: &str) -> Store {
     store
 }
 
-/// Creates a SQLite file with empty tables. Dropping the folder deletes it.
+/// Creates a SQLite file with empty tables. Dropping the directory deletes it.
 pub(crate) async fn sqlite() -> (Store, Sqlite, TempDir) {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("stock.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("stock.db").display());
     let store = migrated(&url).await;
     let Backend::Sqlite(sqlite) = store.backend() else {
         panic!("SQLite")
     };
     let sqlite = sqlite.clone();
-    (store, sqlite, folder)
+    (store, sqlite, directory)
 }

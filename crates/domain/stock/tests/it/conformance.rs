@@ -63,7 +63,7 @@ async fn slow_the_other_strategies_pass_all_cases() {
     ] {
         for case in CASES {
             eprintln!("{strategy:?}: {}", case.name);
-            let (subject, _folder) = crate::databases::sqlite(strategy).await;
+            let (subject, _directory) = crate::databases::sqlite(strategy).await;
             (case.examine)(subject).await;
             let (subject, _database) = crate::databases::postgres(strategy).await;
             (case.examine)(subject).await;

@@ -7,12 +7,12 @@ use tempfile::TempDir;
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
 
-/// An empty ledger on SQLite, opened by two servers, and the folder of its file.
+/// An empty ledger on SQLite, opened by two servers, and the directory of its file.
 pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, TempDir) {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("stock.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("stock.db").display());
     open(&url, 4).await.migrate(&MIGRATIONS).await.unwrap();
-    (subject(&url, strategy).await, folder)
+    (subject(&url, strategy).await, directory)
 }
 
 /// An empty ledger on the shared PostgreSQL server, opened by two servers.

@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
-use stanchion_shop::pictures::ImportArgs;
+use stanchion_shop::images::ImportArgs;
 
 /// Largest number of records in a notification. S3 sends one.
 const MAX_RECORDS: usize = 100;

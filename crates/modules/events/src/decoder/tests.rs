@@ -37,7 +37,7 @@ fn mail() -> Decoder {
 fn no_source_enqueues_internal_jobs_or_jobs_without_a_worker() {
     for section in [
         json!({"queue": "mail", "kinds": ["mail", "event.deliver"]}),
-        json!({"queue": "pictures", "format": "json", "kind": "picture.render"}),
+        json!({"queue": "renditions", "format": "json", "kind": "image.render"}),
         json!({"queue": "stanchion.events", "kinds": ["mail"]}),
         json!({"queue": "mail", "format": "s3"}),
         json!({"queue": "mail"}),

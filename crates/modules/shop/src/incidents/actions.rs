@@ -143,9 +143,9 @@ mod tests {
 
     #[tokio::test]
     async fn one_server_acts_and_cannot_end_the_mitigation_of_another() {
-        let folder = stanchion_testkit::TempDir::new().unwrap();
+        let directory = stanchion_testkit::TempDir::new().unwrap();
         let (clock, time) = Clock::manual(Timestamp::from_micros(1 << 50));
-        let config = StoreConfig::new(format!("sqlite:{}/test.db", folder.path().display()));
+        let config = StoreConfig::new(format!("sqlite:{}/test.db", directory.path().display()));
         let store = Store::open(config, clock.clone(), Entropy::system())
             .await
             .unwrap();

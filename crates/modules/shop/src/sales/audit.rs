@@ -3,14 +3,14 @@ use stanchion_stock::{Breach, Finding};
 use super::Sales;
 use crate::AppError;
 
-/// Number of SKUs that are compared with the catalogue at once.
+/// Number of SKUs that are compared with the catalog at once.
 const PAGE: u32 = 100;
 
 impl Sales {
     /// Audits the ledger, and finds pieces without a product. Returns up to `limit` findings.
     ///
     /// # Errors
-    /// Errors of the catalogue and of the stock.
+    /// Errors of the catalog and of the stock.
     pub async fn audit(&self, limit: u32) -> Result<Vec<Finding>, AppError> {
         let mut findings = self.stock.audit(limit).await?;
         let mut after = String::new();

@@ -10,7 +10,7 @@ const MAX_AGE: Duration = Duration::from_millis(500);
 /// Largest number of cached SKUs. The cache is emptied when it is full.
 const MAX_SKUS: usize = 10_000;
 
-/// Cache of product statuses by SKU, so that a popular product does not need a catalogue query for each reservation. Only active
+/// Cache of product statuses by SKU, so that a popular product does not need a catalog query for each reservation. Only active
 /// products are cached, so that a product can be sold as soon as it is created or activated.
 #[derive(Debug)]
 pub(super) struct StatusCache {

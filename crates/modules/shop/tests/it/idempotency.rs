@@ -34,7 +34,7 @@ async fn create(
         let created = shop.catalog.create(Some(tx), new_product(sku, "active"));
         created.await?;
         if fails {
-            return Err(AppError::TooManyPictures { max: 0 });
+            return Err(AppError::TooManyImages { max: 0 });
         }
         Ok(answer(sku))
     })

@@ -2,7 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod idempotency;
-mod pictures;
+mod images;
 mod redis_cache;
 mod sales;
 mod shop;

@@ -6,7 +6,7 @@ use serde_json::json;
 use stanchion_catalog::{Catalog, NewProduct, Product, ProductInput};
 use stanchion_jobs::Jobs;
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
-use stanchion_shop::{PictureSettings, Pictures, Sales};
+use stanchion_shop::{ImageSettings, Images, Sales};
 use stanchion_stock::{Stock, StockConfig};
 use stanchion_store::objects::Objects;
 use stanchion_store::{Store, StoreConfig};
@@ -23,19 +23,19 @@ pub(crate) struct Shop {
     pub(crate) sales: Sales,
     /// Clock of `sales`.
     pub(crate) sales_clock: ManualClock,
-    pub(crate) pictures: Pictures,
-    folder: TempDir,
+    pub(crate) images: Images,
+    directory: TempDir,
 }
 
 impl Shop {
     pub(crate) async fn open() -> Self {
-        Self::with(PictureSettings::default()).await
+        Self::with(ImageSettings::default()).await
     }
 
-    /// Opens a shop with these settings, except for the working folder.
-    pub(crate) async fn with(settings: PictureSettings) -> Self {
-        let folder = TempDir::new().unwrap();
-        let at = |name: &str| folder.path().join(name);
+    /// Opens a shop with these settings, except for the working directory.
+    pub(crate) async fn with(settings: ImageSettings) -> Self {
+        let directory = TempDir::new().unwrap();
+        let at = |name: &str| directory.path().join(name);
         std::fs::create_dir(at("work")).unwrap();
         let (clock, entropy) = (Clock::system(), Entropy::system());
         let config = StoreConfig::new(format!("sqlite:{}", at("shop.db").display()));
@@ -55,11 +55,11 @@ impl Shop {
         let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
         let media = format!("file:{}", at("media").display());
         let objects = Objects::open(&store, &media, &[]).unwrap();
-        let settings = PictureSettings {
-            folder: at("work"),
+        let settings = ImageSettings {
+            directory: at("work"),
             ..settings
         };
-        let pictures = Pictures::new(
+        let images = Images::new(
             store.clone(),
             catalog.clone(),
             jobs.clone(),
@@ -74,8 +74,8 @@ impl Shop {
             store,
             catalog,
             jobs,
-            pictures,
-            folder,
+            images,
+            directory,
         }
     }
 
@@ -97,8 +97,8 @@ impl Shop {
         self.files("work")
     }
 
-    fn files(&self, folder: &str) -> Vec<String> {
-        let entries = std::fs::read_dir(self.folder.path().join(folder));
+    fn files(&self, directory: &str) -> Vec<String> {
+        let entries = std::fs::read_dir(self.directory.path().join(directory));
         let entries = entries.into_iter().flatten().map(Result::unwrap);
         let names = entries.map(|entry| entry.file_name().into_string().unwrap());
         names.collect()

@@ -6,7 +6,7 @@ WHERE t.type = 'table' AND t.name LIKE 'stanchion_%' AND t.name NOT LIKE '%_migr
     AND (t.name, c.name) NOT IN (
         VALUES
             ('stanchion_catalog_products', 'number'),
-            ('stanchion_catalog_pictures', 'product'),
+            ('stanchion_catalog_images', 'product'),
             ('stanchion_store_instance', 'id')
     )
 GROUP BY t.name

@@ -2,7 +2,7 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_media::demo::picture;
+use stanchion_media::demo::product_image;
 
 use super::shop::{Shop, Webhook};
 use crate::program::new_key;
@@ -28,7 +28,11 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     .await;
     let (inbox, key) = (shop.directory.path().join("inbox"), "A-1/Grün 50% #1.jpg");
     std::fs::create_dir_all(inbox.join("A-1")).expect("a directory");
-    std::fs::write(inbox.join(key), picture(1, "lamps").expect("an image")).expect("a file");
+    std::fs::write(
+        inbox.join(key),
+        product_image(1, "lamps").expect("an image"),
+    )
+    .expect("a file");
     std::fs::write(inbox.join("A-1/notes.txt"), "These lines are not an image.").expect("a file");
 
     let early = enqueue(&shop, import("A-1", key)).await;
@@ -75,13 +79,13 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
 async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
     let shop = Shop::on_sqlite("media.inbox = 'file:inbox'").await;
     let post = async |path: &str, body: Value| shop.call(Method::POST, path, &body).await;
-    for kind in ["event.deliver", "message.invalid", "picture.render"] {
+    for kind in ["event.deliver", "message.invalid", "image.render"] {
         let job = json!({"kind": kind, "queue": "default"});
         assert_eq!(post("/v1/jobs", job.clone()).await.0, 403, "{kind}");
         let (_, bulk) = post("/v1/jobs/bulk", json!({"jobs": [job]})).await;
         assert_eq!(bulk["results"][0]["problem"]["status"], 403, "{bulk}");
     }
-    for queue in ["images", "pictures", "stanchion.events"] {
+    for queue in ["images", "renditions", "stanchion.events"] {
         assert_eq!(
             post(&format!("/v1/queues/{queue}/claim"), json!({"worker": "w"}))
                 .await

@@ -12,10 +12,10 @@ use crate::server::{Server, serve};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Python and PostgreSQL"]
 async fn the_example_copies_all_products_and_follows_their_changes() {
-    let folder = TempDir::new().expect("a folder");
-    succeed(stanchion(folder.path()).arg("migrate")).await;
-    let key = new_key(stanchion(folder.path()), "catalog:write,changes:read").await;
-    let server = Server::start(serve(folder.path())).await;
+    let directory = TempDir::new().expect("a directory");
+    succeed(stanchion(directory.path()).arg("migrate")).await;
+    let key = new_key(stanchion(directory.path()), "catalog:write,changes:read").await;
+    let server = Server::start(serve(directory.path())).await;
     let first: Value = server
         .create(&key, "FIRST")
         .await

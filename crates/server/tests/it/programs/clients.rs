@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use stanchion_testkit::{Program, TempDir};
 
-use crate::program::{folder_with_database, new_key, stanchion};
+use crate::program::{directory_with_database, new_key, stanchion};
 use crate::server::{Server, serve};
 
 /// Timeout for a step. The first build downloads libraries.
@@ -15,11 +15,11 @@ const JAVA_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
 /// Output of each example program.
 const EXPECTED: &str = "created TENT-1\nlisted 1\npatched 12900 EUR\nfiltered 1\nfiltered 0\nreserved held\nsold committed\n";
 
-/// A folder with the document of a running server.
+/// A directory with the document of a running server.
 struct Project {
     server: Server,
     key: String,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 fn installed(variable: &str) -> PathBuf {
@@ -40,24 +40,26 @@ fn command(line: &str) -> Program {
 }
 
 /// Imports each module of a Python package, which also finds undefined names in signatures.
-fn import_all(folder: &str, package: &str) -> Program {
+fn import_all(directory: &str, package: &str) -> Program {
     let script = format!(
         "import pkgutil, {package} as p\nfor m in pkgutil.walk_packages(p.__path__, '{package}.'): __import__(m.name)"
     );
-    command("python -c").arg(script).env("PYTHONPATH", folder)
+    command("python -c")
+        .arg(script)
+        .env("PYTHONPATH", directory)
 }
 
 impl Project {
     async fn new() -> Self {
-        let folder = folder_with_database().await;
-        let key = new_key(stanchion(folder.path()), "catalog:write,stock:write").await;
-        let server = Server::start(serve(folder.path())).await;
+        let directory = directory_with_database().await;
+        let key = new_key(stanchion(directory.path()), "catalog:write,stock:write").await;
+        let server = Server::start(serve(directory.path())).await;
         let document = server.text("/openapi.json").await;
-        std::fs::write(folder.path().join("openapi.json"), document).expect("a file");
+        std::fs::write(directory.path().join("openapi.json"), document).expect("a file");
         Self {
             server,
             key,
-            folder,
+            directory,
         }
     }
 
@@ -74,7 +76,7 @@ impl Project {
     /// Runs a program, expects success and returns its standard output and its standard error.
     async fn run(&self, program: Program) -> (String, String) {
         let program = program
-            .cwd(self.folder.path())
+            .cwd(self.directory.path())
             .env("JAVA_TOOL_OPTIONS", JAVA_OPTIONS);
         let running = program.start();
         let status = running.wait(BUILD).await;
@@ -87,7 +89,7 @@ impl Project {
         let program = program.env("BASE", &self.server.base).env("KEY", &self.key);
         assert_eq!(self.run(program).await.0, EXPECTED);
         let page = self.server.json("/v1/products?sku=TENT-1").await;
-        let attributes = serde_json::json!({"colour": "moss", "sleeping places": 2, "kg": 2.5, "vented": true, "poles": ["long", 1]});
+        let attributes = serde_json::json!({"color": "moss", "sleeping places": 2, "kg": 2.5, "vented": true, "poles": ["long", 1]});
         assert_eq!(page["items"][0]["attributes"], attributes);
     }
 }
@@ -96,14 +98,14 @@ impl Project {
 #[ignore = "needs the client generators"]
 async fn the_typescript_client_sells_a_product() {
     let project = Project::new().await;
-    let folder = project.folder.path();
+    let directory = project.directory.path();
     std::os::unix::fs::symlink(
         installed("STANCHION_NODE_MODULES"),
-        folder.join("node_modules"),
+        directory.join("node_modules"),
     )
     .expect("a link");
-    std::fs::copy(example("shop.mts"), folder.join("shop.mts")).expect("a copy");
-    std::fs::copy(example("tsconfig.json"), folder.join("tsconfig.json")).expect("a copy");
+    std::fs::copy(example("shop.mts"), directory.join("shop.mts")).expect("a copy");
+    std::fs::copy(example("tsconfig.json"), directory.join("tsconfig.json")).expect("a copy");
     project
         .run(command("openapi-typescript openapi.json -o schema.ts"))
         .await;

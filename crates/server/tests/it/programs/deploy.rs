@@ -21,8 +21,8 @@ const MARGIN: Duration = Duration::from_secs(5);
 
 /// Runs a program on a file with this text. Returns whether it accepts the file without a warning, and its output.
 fn check(command: &[&str], name: &str, text: &str) -> (bool, String) {
-    let folder = TempDir::new().expect("a folder");
-    let path = folder.path().join(name);
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path().join(name);
     std::fs::write(&path, text).expect("written");
     let run = Command::new(command[0])
         .args(&command[1..])
@@ -71,9 +71,9 @@ fn systemd_accepts_the_unit() {
 #[test]
 #[ignore = "needs the tools that check deployment files"]
 fn haproxy_accepts_its_configuration() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let certificate = Certificate::for_loopback();
-    let text = configuration(folder.path(), &certificate, [80, 443], [8080, 8081]);
+    let text = configuration(directory.path(), &certificate, [80, 443], [8080, 8081]);
     let wrong = ("balance leastconn", "balance fastest");
     accepts(&["haproxy", "-c", "-f"], "haproxy.cfg", &text, wrong);
 }
@@ -100,11 +100,11 @@ fn variables(container: &Value) -> Vec<(String, String)> {
         .collect()
 }
 
-/// The command of a container, with a local database and local pictures.
-fn program(container: &Value, folder: &Path, database: &str, pictures: &Path) -> Program {
+/// The command of a container, with a local database and local images.
+fn program(container: &Value, directory: &Path, database: &str, images: &Path) -> Program {
     let arguments = container["args"].as_array().expect("arguments").iter();
     Program::new(env!("CARGO_BIN_EXE_stanchion"))
-        .cwd(folder)
+        .cwd(directory)
         .args(arguments.map(|argument| argument.as_str().expect("a text")))
         .envs(variables(container))
         .env("STANCHION_SERVER__LISTEN", "127.0.0.1:0")
@@ -112,7 +112,7 @@ fn program(container: &Value, folder: &Path, database: &str, pictures: &Path) ->
         .env("STANCHION_DATABASE__URL", database)
         .env(
             "STANCHION_MEDIA__STORE",
-            format!("file:{}", pictures.display()),
+            format!("file:{}", images.display()),
         )
 }
 
@@ -121,13 +121,13 @@ fn program(container: &Value, folder: &Path, database: &str, pictures: &Path) ->
 async fn a_server_passes_the_probes_of_the_manifest_and_stops_in_time_on_postgres() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let (folder, pictures) = (
-        TempDir::new().expect("a folder"),
-        TempDir::new().expect("a folder"),
+    let (directory, images) = (
+        TempDir::new().expect("a directory"),
+        TempDir::new().expect("a directory"),
     );
     let pod = resource("Deployment", "stanchion")["spec"]["template"]["spec"].take();
     let container = &pod["containers"][0];
-    let program = |container| program(container, folder.path(), database.url(), pictures.path());
+    let program = |container| program(container, directory.path(), database.url(), images.path());
     succeed(program(&pod["initContainers"][0])).await;
     let server = Server::start(program(container)).await;
     let metrics = server.running.wait_for_line("/metrics", DEADLINE).await;
@@ -157,8 +157,13 @@ async fn a_server_passes_the_probes_of_the_manifest_and_stops_in_time_on_postgre
     eventually("the readiness probe fails", Duration::from_secs(3), fails).await;
     let exit = server.running.wait(Duration::from_secs(grace)).await;
     assert!(exit.success(), "{}", server.running.stderr());
-    let written = std::fs::read_dir(folder.path()).expect("a folder").count();
-    assert_eq!(written, 0, "the root folder of the container is read-only");
+    let written = std::fs::read_dir(directory.path())
+        .expect("a directory")
+        .count();
+    assert_eq!(
+        written, 0,
+        "the root directory of the container is read-only"
+    );
 }
 
 #[test]

@@ -10,7 +10,7 @@ use stanchion_testkit::{Certificate, Program, Running, eventually, free_port};
 use tokio_util::task::TaskTracker;
 
 use crate::alerts::read;
-use crate::program::{DEADLINE, folder_with_database, new_key, stanchion};
+use crate::program::{DEADLINE, directory_with_database, new_key, stanchion};
 use crate::server::{Server, product};
 
 const CLIENTS: usize = 4;
@@ -22,12 +22,12 @@ const SHUTDOWN_DELAY_MS: &str = "2000";
 
 /// Returns the example configuration with local addresses.
 pub(super) fn configuration(
-    folder: &Path,
+    directory: &Path,
     certificate: &Certificate,
     [http, https]: [u16; 2],
     servers: [u16; 2],
 ) -> String {
-    let path = folder.join("shop.pem");
+    let path = directory.join("shop.pem");
     let pem = format!("{}{}", certificate.certificate, certificate.key);
     std::fs::write(&path, pem).expect("written");
     let mut text = read("deploy/haproxy/haproxy.cfg");
@@ -44,8 +44,8 @@ pub(super) fn configuration(
     text
 }
 
-fn start_proxy(folder: &Path, configuration: &str) -> Running {
-    let path = folder.join("haproxy.cfg");
+fn start_proxy(directory: &Path, configuration: &str) -> Running {
+    let path = directory.join("haproxy.cfg");
     std::fs::write(&path, configuration).expect("written");
     Program::new("haproxy")
         .args(["-db", "-f"])
@@ -53,9 +53,9 @@ fn start_proxy(folder: &Path, configuration: &str) -> Running {
         .start()
 }
 
-async fn start_server(folder: &Path, port: u16) -> Server {
+async fn start_server(directory: &Path, port: u16) -> Server {
     let address = format!("127.0.0.1:{port}");
-    let program = stanchion(folder).args(["serve", "--listen", &address]);
+    let program = stanchion(directory).args(["serve", "--listen", &address]);
     Server::start(program.env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", SHUTDOWN_DELAY_MS)).await
 }
 
@@ -120,21 +120,21 @@ impl Load {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs HAProxy"]
 async fn a_rolling_restart_behind_haproxy_fails_no_request() {
-    let folder = folder_with_database().await;
-    let folder = folder.path();
-    let key = new_key(stanchion(folder), "catalog:write").await;
+    let directory = directory_with_database().await;
+    let directory = directory.path();
+    let key = new_key(stanchion(directory), "catalog:write").await;
     let certificate = Certificate::for_loopback();
     let (ports, https) = ([free_port(), free_port()], free_port());
     let mut servers = [
-        start_server(folder, ports[0]).await,
-        start_server(folder, ports[1]).await,
+        start_server(directory, ports[0]).await,
+        start_server(directory, ports[1]).await,
     ];
-    let mut text = configuration(folder, &certificate, [free_port(), https], ports);
+    let mut text = configuration(directory, &certificate, [free_port(), https], ports);
     for (from, to) in STRICT {
         assert!(text.contains(from), "{from}");
         text = text.replace(from, to);
     }
-    let proxy = start_proxy(folder, &text);
+    let proxy = start_proxy(directory, &text);
     let load = Arc::new(Load::new(&certificate, https, key));
     let is_ready = || async { load.read().await.is_ok() };
     eventually("the proxy has a ready server", DEADLINE, is_ready).await;
@@ -146,7 +146,7 @@ async fn a_rolling_restart_behind_haproxy_fails_no_request() {
     for (server, port) in servers.iter_mut().zip(ports) {
         server.running.terminate();
         assert!(server.running.wait(DEADLINE).await.success());
-        *server = start_server(folder, port).await;
+        *server = start_server(directory, port).await;
     }
     load.has_ended.store(true, Ordering::Relaxed);
     clients.close();

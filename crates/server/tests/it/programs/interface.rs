@@ -15,15 +15,15 @@ const SEED: &str = "20261124";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Schemathesis"]
 async fn generated_requests_get_documented_statuses_and_no_5xx() {
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     // Claims would otherwise wait for jobs until their timeout.
-    let program = serve(folder.path()).arg("--demo");
+    let program = serve(directory.path()).arg("--demo");
     let program = program.env("STANCHION_JOBS__CLAIM_WAIT_MS", "50");
     let server = Server::start_demo(program).await;
     // The routes of single keys could revoke the key of this test. Switches come last, because they cause 503 on other routes.
     generate(
         &server,
-        folder.path(),
+        directory.path(),
         [
             "--exclude-path-regex",
             "^/v1/(keys/|mitigations/|switches/|drill)",
@@ -32,7 +32,7 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
     .await;
     generate(
         &server,
-        folder.path(),
+        directory.path(),
         [
             "--include-path-regex",
             "^/v1/(mitigations/|switches/|drill)",
@@ -41,7 +41,7 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
     .await;
 }
 
-async fn generate(server: &Server, folder: &Path, paths: [&str; 2]) {
+async fn generate(server: &Server, directory: &Path, paths: [&str; 2]) {
     let mut command = Command::new("schemathesis");
     command
         .arg("run")
@@ -59,7 +59,7 @@ async fn generate(server: &Server, folder: &Path, paths: [&str; 2]) {
         ])
         .args(["--seed", SEED, "--no-color"])
         .args(paths)
-        .current_dir(folder);
+        .current_dir(directory);
     let run = tokio::task::spawn_blocking(move || command.output())
         .await
         .expect("no panic");

@@ -68,8 +68,8 @@ fn common(mode: &str, delta: i64) -> Vec<String> {
 #[ignore = "needs PostgreSQL, Python and Java"]
 async fn concurrent_changes_in_three_languages_lose_no_update() {
     let database = Postgres::shared().await.empty_database().await;
-    let folder = TempDir::new().expect("a folder");
-    let program = || stanchion(folder.path()).env("STANCHION_DATABASE__URL", database.url());
+    let directory = TempDir::new().expect("a directory");
+    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     succeed(program().arg("migrate")).await;
     let key = new_key(program(), "catalog:write,stock:write").await;
     let server = Server::start(program().args(["serve", "--listen", "127.0.0.1:0"])).await;
@@ -118,14 +118,14 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL, Python and Java"]
-async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() {
+async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     let text = read("docs/locking.md") + &read("docs/locking-orm.md");
     let blocks = text.split("<!-- tested -->\n```sh\n").skip(1);
     let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
-    // Maven prints colour codes even if it is quiet.
+    // Maven prints color codes even if it is quiet.
     let setup = r#"
         stanchion() { "$PROGRAM" "$@"; }
         mvn() { command mvn --batch-mode "$@" >&2; }
@@ -133,7 +133,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
     let url = reqwest::Url::parse(database.url()).expect("a URL");
     let shell = Program::new("sh")
         .args(["-ec", &format!("{setup}\n{commands}")])
-        .cwd(folder.path())
+        .cwd(directory.path())
         .env("PROGRAM", env!("CARGO_BIN_EXE_stanchion"))
         .env("SOURCE", in_repository("."))
         .env("PGHOST", "127.0.0.1")
@@ -163,9 +163,9 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_folder() 
 async fn both_programs_end_at_their_deadline_on_a_silent_network() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let folder = TempDir::new().expect("a folder");
+    let directory = TempDir::new().expect("a directory");
     succeed(
-        stanchion(folder.path())
+        stanchion(directory.path())
             .env("STANCHION_DATABASE__URL", database.url())
             .arg("migrate"),
     )

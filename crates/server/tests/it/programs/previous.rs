@@ -15,10 +15,10 @@ async fn slow_the_server_of_the_previous_tag_runs_on_the_new_schema() {
         eprintln!("no tag exists, so there is no previous release");
         return;
     };
-    let folder = TempDir::new().expect("a folder");
-    let binary = build(&tag, folder.path());
-    let data = folder.path().join("run");
-    std::fs::create_dir(&data).expect("a folder");
+    let directory = TempDir::new().expect("a directory");
+    let binary = build(&tag, directory.path());
+    let data = directory.path().join("run");
+    std::fs::create_dir(&data).expect("a directory");
     let new = Server::start(serve(&data)).await;
     new.running.terminate();
     new.running.wait(crate::program::DEADLINE).await;
@@ -54,13 +54,13 @@ fn previous_tag() -> Option<String> {
 }
 
 /// Builds the server of a tag, unless the build directory has it from an earlier run.
-fn build(tag: &str, folder: &Path) -> std::path::PathBuf {
+fn build(tag: &str, directory: &Path) -> std::path::PathBuf {
     let commit = git(&["rev-parse", tag]).expect("the tag exists");
     let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("stanchion-{commit}"));
     if kept.exists() {
         return kept;
     }
-    let tree = folder.join("tree");
+    let tree = directory.join("tree");
     let worktree = tree.to_string_lossy();
     git(&["worktree", "add", "--detach", &worktree, tag]).expect("a worktree of the tag");
     let built = Command::new(env!("CARGO"))

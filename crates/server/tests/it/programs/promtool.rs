@@ -8,10 +8,10 @@ use crate::alerts::{Alert, FILES, alerts, in_repository, read};
 
 /// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and their output.
 fn test_rules(file: &str, rules: &str) -> (bool, String) {
-    let folder = TempDir::new().expect("a folder");
-    let tests = folder.path().join(format!("{file}.test.yml"));
+    let directory = TempDir::new().expect("a directory");
+    let tests = directory.path().join(format!("{file}.test.yml"));
     let text = read(&format!("deploy/prometheus/{file}.test.yml"));
-    std::fs::write(folder.path().join(format!("{file}.rules.yml")), rules).expect("written");
+    std::fs::write(directory.path().join(format!("{file}.rules.yml")), rules).expect("written");
     std::fs::write(&tests, text).expect("written");
     let run = Command::new("promtool")
         .args(["test", "rules"])
@@ -64,7 +64,10 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
 #[test]
 #[ignore = "needs promtool"]
 fn the_queries_of_the_runbook_are_valid_and_documented() {
-    let (chapter, folder) = (read("docs/incidents.md"), TempDir::new().expect("a folder"));
+    let (chapter, directory) = (
+        read("docs/incidents.md"),
+        TempDir::new().expect("a directory"),
+    );
     let rules = stanchion_incident::ingest::Scraper::queries()
         .enumerate()
         .map(|(number, query)| {
@@ -73,7 +76,7 @@ fn the_queries_of_the_runbook_are_valid_and_documented() {
         });
     let file =
         serde_json::json!({"groups": [{"name": "runbook", "rules": rules.collect::<Vec<_>>()}]});
-    let path = folder.path().join("rules.yml");
+    let path = directory.path().join("rules.yml");
     std::fs::write(&path, file.to_string()).expect("written");
     let run = Command::new("promtool")
         .args(["check", "rules"])

@@ -9,8 +9,8 @@ use stanchion_jobs::{
     Enqueued, Job as _, JobId, Kind, NewJob, Priority, QueueName, Traceparent, Unique, UniqueScope,
 };
 use stanchion_kernel::Timestamp;
+use stanchion_shop::images::ImportImage;
 use stanchion_shop::job_input::{JobRequest, PolicyInput, Refusal, is_internal};
-use stanchion_shop::pictures::ImportImage;
 use utoipa::ToSchema;
 
 use crate::app::App;

@@ -58,7 +58,7 @@ pub(crate) struct JobView {
     /// Arguments of the job.
     #[schema(value_type = serde_json::Value)]
     args: Box<RawValue>,
-    /// Hash that a quarantine applies to. Only jobs that process the same content, such as a picture, share it.
+    /// Hash that a quarantine applies to. Only jobs that process the same content, such as an image, share it.
     #[schema(pattern = "^[0-9a-f]{64}$")]
     input: String,
     policy: PolicyView,

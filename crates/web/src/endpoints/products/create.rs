@@ -16,7 +16,7 @@ use crate::problem::Problem;
 /// Create a product
 ///
 /// With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
-#[utoipa::path(post, path = "/v1/products", tag = "catalogue", request_body = ProductInput,
+#[utoipa::path(post, path = "/v1/products", tag = "catalog", request_body = ProductInput,
     params(IdempotencyKey),
     responses(
         (status = 201, description = "The product", body = Product, headers(

@@ -18,7 +18,7 @@ use crate::problem::Problem;
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
 /// database fails during the export, the connection is closed, so that the client can detect an incomplete export.
-#[utoipa::path(get, path = "/v1/products/export", tag = "catalogue",
+#[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
         `GET /v1/products/{id}`. An import ignores the additional members")),
     responses(

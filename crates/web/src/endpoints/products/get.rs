@@ -19,7 +19,7 @@ use crate::problem::{Problem, ProblemKind};
 ///
 /// Callers without `catalog:write` see only active products. The response can come from the cache of the server, which contains all
 /// writes that this server has acknowledged. With `Cache-Control: no-cache`, it contains the writes of all servers.
-#[utoipa::path(get, path = "/v1/products/{id}", tag = "catalogue",
+#[utoipa::path(get, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
         ("If-None-Match" = Option<String>, Header, description = "Entity tags of cached versions",

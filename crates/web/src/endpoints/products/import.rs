@@ -55,7 +55,7 @@ type Outcome = Result<ImportSummary, ImportError>;
 /// The body has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
 /// changes only the members that it contains. A line with a new SKU creates a product. The response is a stream: read it while
 /// sending the request. It has one line for each rejected line and ends with a line that contains the `summary`.
-#[utoipa::path(post, path = "/v1/products/import", tag = "catalogue",
+#[utoipa::path(post, path = "/v1/products/import", tag = "catalog",
     request_body(
         content((JsonLines = "application/x-ndjson"), (JsonLines = "application/octet-stream")),
         description = "Members of one `ProductInput` per line",

@@ -46,7 +46,7 @@ impl ToSchema for SortName {}
 /// pages. With `sort=popular`, this applies until the next calculation of the order, which takes place every 10 minutes. A page ends
 /// early after about 1 MB. Callers without `catalog:write` see only active products, and can get a page that is up to `cache.list_ms` old,
 /// unless they send `Cache-Control: no-cache`.
-#[utoipa::path(get, path = "/v1/products", tag = "catalogue",
+#[utoipa::path(get, path = "/v1/products", tag = "catalog",
     params(
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 50", minimum = 1, maximum = 200),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same query"),

@@ -49,7 +49,7 @@ fn patch_of<T: PartialSchema>() -> ObjectBuilder {
 ///
 /// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
 /// this SKU, unless pieces are reserved.
-#[utoipa::path(patch, path = "/v1/products/{id}", tag = "catalogue",
+#[utoipa::path(patch, path = "/v1/products/{id}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
     params(

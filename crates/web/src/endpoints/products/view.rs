@@ -12,7 +12,7 @@ use crate::problem::Problem;
 ///
 /// Send this request when a customer opens the page of a product. `GET` requests are not counted, because crawlers and caches would
 /// distort the numbers. `sort=popular` sorts products by their views. The response follows the commit. A retry can count a view twice.
-#[utoipa::path(post, path = "/v1/products/{id}/views", tag = "catalogue",
+#[utoipa::path(post, path = "/v1/products/{id}/views", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the product")),
     responses((status = 204, description = "Counted"), ViewProblems))]
 pub(crate) async fn count_product_view(

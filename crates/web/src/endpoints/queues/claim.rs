@@ -103,7 +103,7 @@ pub(crate) struct ClaimedView {
 ///
 /// Waits until a job is available or the wait time is over. The shares of the priorities decide which jobs are returned. Each job
 /// has a lease: extend it with heartbeats, and end the job with `complete` or `fail`. Both require its `attempt` and `lease`.
-/// The server's own queues `images`, `pictures` and `stanchion.events` get 403.
+/// The server's own queues `images`, `renditions` and `stanchion.events` get 403.
 #[utoipa::path(post, path = "/v1/queues/{queue}/claim", tag = "jobs", request_body = ClaimInput,
     params(("queue" = String, Path, description = "Name of the queue", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "Claimed jobs; empty if none was available", body = Claims), ClaimProblems))]

@@ -103,7 +103,7 @@ async fn jobs_are_enqueued_together_with_a_result_for_each(client: Client) {
         job(json!({"args": {"name": "Ann"}})),
         job(json!({"kind": "Greet"})),
         job(json!({"args": "x".repeat(70_000)})),
-        job(json!({"colour": "red"})),
+        job(json!({"color": "red"})),
         job(unique.clone()),
         job(unique),
     ];
@@ -112,7 +112,7 @@ async fn jobs_are_enqueued_together_with_a_result_for_each(client: Client) {
     for (at, name, pointer) in [
         (1, "validation", json!("/kind")),
         (2, "payload-too-large", Value::Null),
-        (3, "validation", json!("/colour")),
+        (3, "validation", json!("/color")),
     ] {
         let problem = &results[at]["problem"];
         assert_eq!(problem["type"], format!("/problems/{name}"));

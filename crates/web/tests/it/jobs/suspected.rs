@@ -26,17 +26,17 @@ async fn a_job_is_quarantined_after_two_dead_workers(client: Client) {
     let id = client
         .enqueue(json!({"policy": {"max_lost_leases": 1}}))
         .await;
-    let neighbour = client.enqueue(json!({"args": "healthy"})).await;
+    let neighbor = client.enqueue(json!({"args": "healthy"})).await;
     let both = client.claim(json!({"max": 2, "lease_seconds": 1})).await;
     assert_eq!(both.len(), 2);
-    let healthy = both.iter().find(|job| job["id"] == neighbour).unwrap();
+    let healthy = both.iter().find(|job| job["id"] == neighbor).unwrap();
     client.report(healthy, "complete", fence(healthy)).await;
     client.rescued(&id, "waiting").await;
     client.take(json!({"lease_seconds": 1})).await;
     client.rescued(&id, "dead").await;
     let dead = client.job(&id).await;
     assert_eq!(dead["reason"], "poison");
-    assert_eq!(client.job(&neighbour).await["state"], "completed");
+    assert_eq!(client.job(&neighbor).await["state"], "completed");
     let more = client.enqueue(json!({})).await;
     assert_eq!(
         client.take(json!({})).await["id"],

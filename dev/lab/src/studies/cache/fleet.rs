@@ -8,7 +8,7 @@ use crate::connection::request;
 use crate::server::{Binary, Server, get_body};
 use crate::studies::catalog::reads::ids;
 
-/// Servers with the demo catalogue on one PostgreSQL database.
+/// Servers with the demo catalog on one PostgreSQL database.
 pub(super) struct Fleet {
     pub(super) servers: Vec<Server>,
     pub(super) key: String,

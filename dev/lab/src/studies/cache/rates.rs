@@ -32,7 +32,7 @@ struct Bench<'a> {
     cached: Server,
     uncached: Server,
     key: String,
-    folder: TempDir,
+    directory: TempDir,
     seconds: u32,
     report: &'a mut Report,
 }
@@ -42,17 +42,17 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
     let postgres = Postgres::start(PostgresOptions::default()).await;
     pgbench::initialise(&postgres)?;
     for database in Database::ALL {
-        let folder = tempfile::tempdir()?;
-        let products = folder.path().join("products.ndjson");
+        let directory = tempfile::tempdir()?;
+        let products = directory.path().join("products.ndjson");
         generate(&products, options.products)?;
-        let empty = database.empty(&postgres, folder.path()).await?;
+        let empty = database.empty(&postgres, directory.path()).await?;
         binary.import(&empty.url, &products).await?;
         let mut bench = Bench {
             database,
             cached: binary.serve(&empty.url, &[]).await?,
             uncached: binary.serve_with(&empty.url, &[], &NO_CACHE).await?,
             key: binary.create_key(&empty.url, "catalog:read").await?,
-            folder,
+            directory,
             seconds: options.seconds,
             report,
         };
@@ -161,7 +161,7 @@ impl Bench<'_> {
     }
 
     fn script(&self, text: &str) -> anyhow::Result<std::path::PathBuf> {
-        let path = self.folder.path().join("requests.lua");
+        let path = self.directory.path().join("requests.lua");
         std::fs::write(&path, text)?;
         Ok(path)
     }

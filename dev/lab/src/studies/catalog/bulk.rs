@@ -66,9 +66,9 @@ pub(super) async fn measure(
     Ok(())
 }
 
-/// Copies the imported rows into an empty catalogue. Returns the products per second.
+/// Copies the imported rows into an empty catalog. Returns the products per second.
 async fn copy_rate(bench: &Bench, products: usize) -> anyhow::Result<f64> {
-    let copy = COPY.replace("{folder}", &bench.postgres.folder().to_string_lossy());
+    let copy = COPY.replace("{directory}", &bench.postgres.directory().to_string_lossy());
     let [save, load] = ["TO", "FROM"].map(|direction| copy.replace("{direction}", direction));
     bench.postgres.psql(&save).await;
     let empty = bench.postgres.empty_database().await;

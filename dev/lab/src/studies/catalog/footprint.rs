@@ -19,7 +19,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     bench.report.row(
         "start time until the first response, existing database",
         format!("{:.0} ms", again.0),
-        format!("with a new demo catalogue: {:.0} ms", first.0),
+        format!("with a new demo catalog: {:.0} ms", first.0),
         "≤ 300 ms",
         Some(again.0 <= START_TARGET_MS),
     );

@@ -139,7 +139,7 @@ fn median(mut loads: Vec<Load>) -> Load {
 /// Ids of the products on a page.
 pub(crate) fn ids(page: &str) -> anyhow::Result<Vec<String>> {
     let ids: Vec<String> = texts(&items(page)?, "/id");
-    ensure!(!ids.is_empty(), "the catalogue is empty");
+    ensure!(!ids.is_empty(), "the catalog is empty");
     Ok(ids)
 }
 
@@ -155,10 +155,10 @@ fn texts(items: &[serde_json::Value], pointer: &str) -> Vec<String> {
     found.collect()
 }
 
-/// Categories, colours and words of existing products, for filters and searches.
+/// Categories, colors and words of existing products, for filters and searches.
 pub(crate) struct Sample {
     categories: Vec<String>,
-    colours: Vec<String>,
+    colors: Vec<String>,
     pub(crate) words: Vec<String>,
 }
 
@@ -170,7 +170,7 @@ impl Sample {
             .filter(|word| word.len() >= 4);
         Self {
             categories: texts(items, "/category"),
-            colours: texts(items, "/attributes/colour"),
+            colors: texts(items, "/attributes/color"),
             words: words.map(str::to_owned).collect(),
         }
     }
@@ -178,7 +178,7 @@ impl Sample {
     pub(crate) fn fill(&self, script: &str) -> String {
         [
             ("CATEGORIES", &self.categories),
-            ("COLOURS", &self.colours),
+            ("COLORS", &self.colors),
             ("WORDS", &self.words),
         ]
         .iter()

@@ -23,8 +23,8 @@ pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
 }
 
 async fn search(shop: &Shop) -> anyhow::Result<Success> {
-    let folder = tempfile::tempdir()?;
-    let url = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let directory = tempfile::tempdir()?;
+    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
     let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await?;
     store
         .migrate(&[stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS])

@@ -1,4 +1,4 @@
-//! Time of a check in the process, and processor time of a rejected request.
+//! Time of a check in the process, and CPU time of a rejected request.
 
 use std::hint::black_box;
 use std::io::Write as _;
@@ -100,7 +100,7 @@ async fn rejections(report: &mut Report) -> anyhow::Result<()> {
     }
     let ratio = ratio(&rejections, &reads);
     report.row(
-        "processor time of a rejection",
+        "CPU time of a rejection",
         format!("{:.1} µs", median(&rejections)),
         format!(
             "{ratio:.2} × {:.1} µs of a cached product; a minimal server needs {:.1} µs",
@@ -113,7 +113,7 @@ async fn rejections(report: &mut Report) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Processor time of a server for one request.
+/// CPU time of a server for one request.
 fn microseconds(
     (base, pid): (&str, u32),
     path: &str,

@@ -35,8 +35,8 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         ("STANCHION_AUTH__AUDIENCE", "lab"),
     ];
     let server = shop.serve(&variables).await?;
-    let picture = format!("r-{}.jpg", "0".repeat(64));
-    let pipe = shop.pictures.path().join(&picture);
+    let image = format!("r-{}.jpg", "0".repeat(64));
+    let pipe = shop.images.path().join(&image);
     ensure!(
         Command::new("mkfifo").arg(pipe).status()?.success(),
         "mkfifo"
@@ -55,7 +55,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         warm_up: Duration::ZERO,
         seconds: options.seconds * 3 / 2,
     };
-    let download = request("GET", &format!("/media/{picture}"), key, "");
+    let download = request("GET", &format!("/media/{image}"), key, "");
     for (name, request, timeout_ms) in [
         (
             "key server",

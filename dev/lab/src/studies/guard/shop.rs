@@ -17,23 +17,23 @@ pub(super) struct Shop {
     pub(super) searches: Vec<Vec<u8>>,
     pub(super) reservations: Vec<Vec<u8>>,
     pub(super) database: Empty,
-    /// Folder of the pictures.
-    pub(super) pictures: TempDir,
+    /// Directory of the images.
+    pub(super) images: TempDir,
     binary: Binary,
     _homes: (TempDir, Postgres),
 }
 
 impl Shop {
     pub(super) async fn new(database: Database, products: usize) -> anyhow::Result<Self> {
-        let (binary, folder) = (Binary::build()?, TempDir::new()?);
+        let (binary, directory) = (Binary::build()?, TempDir::new()?);
         let postgres = Postgres::start(PostgresOptions {
             fsync: true,
             ..PostgresOptions::default()
         })
         .await;
-        let file = folder.path().join("products.ndjson");
+        let file = directory.path().join("products.ndjson");
         generate(&file, products)?;
-        let database = database.empty(&postgres, folder.path()).await?;
+        let database = database.empty(&postgres, directory.path()).await?;
         binary.import(&database.url, &file).await?;
         if let Some(database) = &database.database {
             // This work would otherwise begin during one of the measurements.
@@ -80,15 +80,15 @@ impl Shop {
             reservations,
             key,
             database,
-            pictures: TempDir::new()?,
+            images: TempDir::new()?,
             binary,
-            _homes: (folder, postgres),
+            _homes: (directory, postgres),
         })
     }
 
     pub(super) async fn serve(&self, variables: &[(&str, &str)]) -> anyhow::Result<Server> {
-        let pictures = format!("file:{}", self.pictures.path().display());
-        let variables = [variables, &[("STANCHION_MEDIA__STORE", &pictures)]].concat();
+        let images = format!("file:{}", self.images.path().display());
+        let variables = [variables, &[("STANCHION_MEDIA__STORE", &images)]].concat();
         self.binary
             .serve_with(&self.database.url, &[], &variables)
             .await

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.logging.FileHandler;
 import java.util.logging.Logger;
 
-/** A client of the catalogue with three faults. Arguments: its port, and the URL of a product. */
+/** A client of the catalog with three faults. Arguments: its port, and the URL of a product. */
 public class Storefront {
     static final Logger LOG = Logger.getLogger("storefront");
     static final List<Object> CARTS = new LinkedList<>();

@@ -248,8 +248,8 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
 
 fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
     let case = |name: String| {
-        let folder = data.join("petshop").join(&name);
-        let target = json(&folder.join("target.json"))?;
+        let directory = data.join("petshop").join(&name);
+        let target = json(&directory.join("target.json"))?;
         Ok(Case {
             set: format!(
                 "PetShop {}",
@@ -261,7 +261,7 @@ fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
                 .context("no cause")?
                 .to_owned(),
             sources: Sources {
-                paths: vec![folder],
+                paths: vec![directory],
                 ..Sources::default()
             },
         })

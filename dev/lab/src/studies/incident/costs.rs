@@ -1,4 +1,4 @@
-//! Rate of received spans, and processor time of the own telemetry.
+//! Rate of received spans, and CPU time of the own telemetry.
 
 use std::hint::black_box;
 use std::net::Ipv4Addr;
@@ -44,7 +44,7 @@ pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
         format!("{share:.2} % of each request, and {periodic:.2} % of a core periodically");
     let beside = format!("{record_ns:.0} ns of {read_ns:.0} ns for a cached read");
     report.row(
-        "processor time of the own telemetry",
+        "CPU time of the own telemetry",
         measured,
         beside,
         "≤ 2 %",

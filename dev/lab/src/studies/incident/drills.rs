@@ -75,9 +75,9 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
                         .position(|candidate| candidate.kind == expected);
                     places.extend(place.filter(|_| incident.cause.is_some()));
                     delays.push(delay.as_secs_f64());
-                    if let Some(folder) = &options.reports {
+                    if let Some(directory) = &options.reports {
                         std::fs::write(
-                            folder.join(format!("{name}.md")),
+                            directory.join(format!("{name}.md")),
                             report::markdown(&incident),
                         )?;
                     }

@@ -36,7 +36,7 @@ pub(super) async fn run(drill: Drill, binary: &Binary) -> Found {
         }
         Drill::PoolExhaustion => exhausted_pooler(binary).await,
         Drill::SlowDependency => slow_redis(binary).await,
-        Drill::PoisonJobs => poison_pictures(binary).await,
+        Drill::PoisonJobs => poison_images(binary).await,
         Drill::CpuLoad => {
             observe(
                 &Shop::start(binary, None, &[]).await?,
@@ -164,14 +164,14 @@ async fn slow_redis(binary: &Binary) -> Found {
     observe(&shop, NO_FAULT, delay(&proxy)).await
 }
 
-/// Large pictures exceed the timeout of the rendering, and delay the small ones.
-async fn poison_pictures(binary: &Binary) -> Found {
+/// Large images exceed the timeout of the rendering, and delay the small ones.
+async fn poison_images(binary: &Binary) -> Found {
     let shop = Shop::start(
         binary,
         None,
         &[
             ("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250"),
-            // Otherwise the upload rejects these pictures, and no job fails.
+            // Otherwise the upload rejects these images, and no job fails.
             ("STANCHION_MEDIA__DECODE_UPLOADS", "false"),
             ("STANCHION_MEDIA__MAX_PIXELS", "50000000"),
         ],
@@ -201,7 +201,7 @@ async fn poison_pictures(binary: &Binary) -> Found {
     };
     let poison = upload(jpeg(6_000)?, 4);
     beside(upload(jpeg(64)?, 2), async {
-        // The long waits of the demo pictures must leave the baseline of the queue, which has 60 points.
+        // The long waits of the demo images must leave the baseline of the queue, which has 60 points.
         sleep(Duration::from_secs(80)).await;
         observe(&shop, NO_FAULT, poison).await
     })
@@ -259,13 +259,13 @@ async fn enabled_search(binary: &Binary) -> Found {
     .await
 }
 
-/// A Java service calls the catalogue, and sends its telemetry with the OpenTelemetry agent.
+/// A Java service calls the catalog, and sends its telemetry with the OpenTelemetry agent.
 async fn storefront(drill: Drill, binary: &Binary) -> Found {
     let shop = Shop::start(binary, None, &[]).await?;
-    let (folder, port) = (shop.folder.path(), free_port().to_string());
-    build_storefront(folder)?;
+    let (directory, port) = (shop.directory.path(), free_port().to_string());
+    build_storefront(directory)?;
     let java = Program::new("java")
-        .cwd(folder)
+        .cwd(directory)
         .args([
             "-javaagent:opentelemetry-javaagent.jar",
             "-Xms320m",
@@ -317,9 +317,9 @@ async fn storefront(drill: Drill, binary: &Binary) -> Found {
     beside(visitors, observe(&shop, NO_FAULT, fault)).await
 }
 
-fn build_storefront(folder: &std::path::Path) -> anyhow::Result<()> {
+fn build_storefront(directory: &std::path::Path) -> anyhow::Result<()> {
     std::fs::write(
-        folder.join("Storefront.java"),
+        directory.join("Storefront.java"),
         include_str!("Storefront.java"),
     )?;
     let copy = [
@@ -327,14 +327,14 @@ fn build_storefront(folder: &std::path::Path) -> anyhow::Result<()> {
         "-B",
         "dependency:copy",
         "-Dmdep.stripVersion",
-        &format!("-DoutputDirectory={}", folder.display()),
+        &format!("-DoutputDirectory={}", directory.display()),
         &format!("-Dartifact={AGENT}"),
     ];
     for (program, arguments) in [("mvn", &copy[..]), ("javac", &["Storefront.java"])] {
         ensure!(
             Command::new(program)
                 .args(arguments)
-                .current_dir(folder)
+                .current_dir(directory)
                 .status()?
                 .success(),
             "{program} has failed"

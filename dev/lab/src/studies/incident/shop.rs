@@ -18,7 +18,7 @@ pub(super) struct Shop {
     pub(super) otlp: String,
     /// Ids and SKUs of the products that the traffic of a drill reads.
     pub(super) products: Vec<(String, String)>,
-    pub(super) folder: TempDir,
+    pub(super) directory: TempDir,
 }
 
 impl Shop {
@@ -28,10 +28,10 @@ impl Shop {
         database: Option<&str>,
         variables: &[(&str, &str)],
     ) -> anyhow::Result<Self> {
-        let (folder, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
-        let sqlite = format!("sqlite:{}/shop.db", folder.path().display());
+        let (directory, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
+        let sqlite = format!("sqlite:{}/shop.db", directory.path().display());
         let database = database.unwrap_or(&sqlite);
-        // The server rejects the demo pictures, because their rendering would disturb the baseline.
+        // The server rejects the demo images, because their rendering would disturb the baseline.
         let defaults = [
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", &*otlp),
             ("STANCHION_MEDIA__MAX_PIXELS", "1"),
@@ -69,7 +69,7 @@ impl Shop {
             key,
             otlp,
             products,
-            folder,
+            directory,
         })
     }
 

@@ -101,7 +101,7 @@ pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Re
     Ok(())
 }
 
-/// Measures the rate and the processor time per job.
+/// Measures the rate and the CPU time per job.
 async fn rate(
     bench: &Bench,
     database: Database,
@@ -137,7 +137,7 @@ async fn rate(
     let jobs = (completed - first).max(1.0);
     let micros = |before: f64, after: f64| 1e6 * (after - before) / jobs;
     let cost = format!(
-        "{:.0} µs of processor time per job in the server, {:.0} µs in Node.js",
+        "{:.0} µs of CPU time per job in the server, {:.0} µs in Node.js",
         micros(before.0, after.0),
         micros(before.1, after.1)
     );

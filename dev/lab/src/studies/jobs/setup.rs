@@ -39,7 +39,7 @@ pub(super) struct Setup {
 
 impl Setup {
     pub(super) async fn open(bench: &Bench, database: Database) -> anyhow::Result<Self> {
-        let empty = database.empty(&bench.postgres, bench.folder.path());
+        let empty = database.empty(&bench.postgres, bench.directory.path());
         let Empty { url, database } = empty.await?;
         let store = open(&url).await?;
         store.migrate(&MIGRATIONS).await?;
@@ -60,7 +60,7 @@ impl Setup {
         self.url.strip_prefix("sqlite:").map(PathBuf::from)
     }
 
-    /// Starts to measure processor time.
+    /// Starts to measure CPU time.
     pub(super) fn cost(&self) -> Cost {
         let (here, server) = used(self.server);
         Cost {
@@ -107,16 +107,16 @@ pub(super) struct Cost {
 }
 
 impl Cost {
-    /// Returns the processor time for each of `jobs`. It is much the same on a busy machine.
+    /// Returns the CPU time for each of `jobs`. It is much the same on a busy machine.
     pub(super) fn per_job(&self, jobs: u64) -> String {
         let (here, server) = used(self.pid);
         let micros = |seconds: f64| 1e6 * seconds / number(jobs.max(1));
         let (here, server) = (micros(here - self.here), micros(server - self.server));
         match self.pid {
             Some(_) => {
-                format!("{here:.0} µs of processor time per job here, {server:.0} µs in PostgreSQL")
+                format!("{here:.0} µs of CPU time per job here, {server:.0} µs in PostgreSQL")
             }
-            None => format!("{here:.0} µs of processor time per job"),
+            None => format!("{here:.0} µs of CPU time per job"),
         }
     }
 }

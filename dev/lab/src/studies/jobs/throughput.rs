@@ -108,7 +108,7 @@ async fn produce(
     Ok(())
 }
 
-/// Measures the rate and the processor time per job, in a new database with this number of waiting jobs.
+/// Measures the rate and the CPU time per job, in a new database with this number of waiting jobs.
 pub(super) async fn sustained(
     bench: &Bench,
     database: Database,

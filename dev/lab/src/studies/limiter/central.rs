@@ -134,13 +134,13 @@ async fn rounds(
     })
 }
 
-/// Returns the processor time of Redis in microseconds.
+/// Returns the CPU time of Redis in microseconds.
 async fn cpu_us(server: &Server) -> anyhow::Result<f64> {
     let info = server.command(&["INFO", "cpu"]).await;
     let field = |name: &str| -> anyhow::Result<f64> {
         let line = info.lines().find_map(|line| line.strip_prefix(name));
         Ok(line
-            .context("`INFO` has no processor time")?
+            .context("`INFO` has no CPU time")?
             .trim()
             .parse()?)
     };
@@ -163,7 +163,7 @@ fn row(bench: &mut Bench, measured: &Measured, shape: Shape) {
         Some(ratio >= 0.8),
     );
     bench.report.row(
-        "the same, latency and processor time of Redis",
+        "the same, latency and CPU time of Redis",
         format!("{:.1} µs of Redis a check", measured.redis_us_per_check),
         format!(
             "p50 {:.2} ms, p99 {:.2} ms",
@@ -176,7 +176,7 @@ fn row(bench: &mut Bench, measured: &Measured, shape: Shape) {
 
 /// Measures the latency at half of the rate of redis-benchmark.
 async fn at_half(bench: &mut Bench, server: &Server, peer: f64) -> anyhow::Result<()> {
-    // The text conversion rounds to a whole number.
+    // The text conversion rounds to an integer.
     let per_second = format!("{:.0}", peer / 2.0).parse()?;
     let plan = Plan {
         store: StoreAddress::Single(server.url()),

@@ -34,22 +34,22 @@ struct Measured {
 pub(crate) struct Service {
     client: Arc<Client>,
     _server: Server,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl Service {
     pub(crate) async fn start(binary: &Binary) -> anyhow::Result<Self> {
-        let folder = tempfile::tempdir()?;
+        let directory = tempfile::tempdir()?;
         let listen = format!("127.0.0.1:{}", stanchion_testkit::free_port());
-        let config = folder.path().join("stanchion.toml");
+        let config = directory.path().join("stanchion.toml");
         std::fs::write(&config, CONFIG.replace("LISTEN", &listen))?;
-        let url = format!("sqlite:{}", folder.path().join("envoy.db").display());
+        let url = format!("sqlite:{}", directory.path().join("envoy.db").display());
         let options = ["--config", &config.to_string_lossy()];
         let server = binary.serve(&url, &options).await?;
         Ok(Self {
             client: Client::connect(&listen).await?,
             _server: server,
-            _folder: folder,
+            _directory: directory,
         })
     }
 

@@ -11,8 +11,8 @@ use crate::figure::{self, Line, Panel};
 const SIZE: (u32, u32) = (1500, 450);
 const MOST_SERVERS: f64 = 9.0;
 
-/// Colours of the ways.
-const COLOURS: [(Way, RGBColor); 4] = [
+/// Colors of the ways.
+const COLORS: [(Way, RGBColor); 4] = [
     (Way::Central, RGBColor(31, 119, 180)),
     (Way::Cluster, RGBColor(255, 127, 14)),
     (Way::Leases, RGBColor(44, 160, 44)),
@@ -46,12 +46,12 @@ const PANELS: [Content; 3] = [
 /// Draws all panels.
 pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
     let panels = PANELS.map(|(title, load, range, value)| {
-        let line = |(way, colour): (Way, RGBColor)| {
+        let line = |(way, color): (Way, RGBColor)| {
             let row = cells.row(way, load).into_iter();
             let points = row.map(|(servers, measured)| (servers.into(), value(measured)));
             Line {
                 name: way.title(),
-                colour,
+                color,
                 // A logarithmic axis has no zero.
                 points: points.filter(|(_, value)| *value > 0.0).collect(),
             }
@@ -60,7 +60,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
             title: title.to_owned(),
             x: ("servers", MOST_SERVERS),
             y: ("", range),
-            lines: COLOURS.map(line).into(),
+            lines: COLORS.map(line).into(),
         }
     });
     figure::draw(path, SIZE, (1, PANELS.len()), &panels)
@@ -86,8 +86,8 @@ mod tests {
             };
             cells.add(cell, measured);
         }
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("limiter.svg");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("limiter.svg");
         draw(&cells, &path).unwrap();
         let svg = std::fs::read_to_string(path).unwrap();
         assert!(svg.starts_with("<svg") && svg.contains("p99 below the rate"));

@@ -23,7 +23,7 @@ const GRACE: Duration = Duration::from_secs(30);
 pub(super) struct Fleet {
     plan: Plan,
     workers: Vec<Worker>,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 struct Worker {
@@ -48,7 +48,7 @@ pub(super) struct FleetResult {
 impl Fleet {
     /// Starts a worker for each plan. All begin at the same time, shortly later.
     pub(super) fn start(plans: Vec<Plan>) -> anyhow::Result<Self> {
-        let folder = tempfile::tempdir()?;
+        let directory = tempfile::tempdir()?;
         let lead = LEAST_START + START * u32::try_from(plans.len())?;
         let begins = Clock::system().boot() + lead;
         let mut workers = Vec::new();
@@ -56,7 +56,7 @@ impl Fleet {
         for (n, mut plan) in plans.into_iter().enumerate() {
             plan.begins = begins;
             plan.index = u16::try_from(n)?;
-            plan.log = folder.path().join(format!("{n}.log"));
+            plan.log = directory.path().join(format!("{n}.log"));
             let words = ["limiter-worker", "--plan", &serde_json::to_string(&plan)?];
             let running = Program::new(std::env::current_exe()?).args(words).start();
             workers.push(Worker {
@@ -69,7 +69,7 @@ impl Fleet {
         Ok(Self {
             plan: last.context("there is no plan")?,
             workers,
-            _folder: folder,
+            _directory: directory,
         })
     }
 

@@ -27,8 +27,8 @@ impl Source {
         }
     }
 
-    /// Returns the number of pictures in a round for a number of JPEG pictures.
-    fn pictures(self, jpegs: u32) -> u32 {
+    /// Returns the number of images in a round for a number of JPEG images.
+    fn images(self, jpegs: u32) -> u32 {
         match self {
             Self::Jpeg => jpegs,
             Self::Png | Self::Webp => (jpegs / 5).max(1),
@@ -77,7 +77,7 @@ pub(super) struct Measured {
     pub(super) cpu_ms: f64,
     pub(super) bytes: usize,
     pub(super) ssim: f64,
-    pub(super) colours_db: f64,
+    pub(super) colors_db: f64,
 }
 
 pub(super) fn measure(bench: &Bench) -> anyhow::Result<Vec<(Cell, Measured)>> {
@@ -106,7 +106,7 @@ pub(super) fn measure(bench: &Bench) -> anyhow::Result<Vec<(Cell, Measured)>> {
                     cpu_ms: median(std::mem::take(&mut times[index])),
                     bytes: rendered[index].len(),
                     ssim: similarity::ssim(&reference, &pixels, WIDTH as usize),
-                    colours_db: similarity::colours_db(&reference, &pixels),
+                    colors_db: similarity::colors_db(&reference, &pixels),
                 };
                 eprintln!("{source:?} {encoding:?} {tool}: {measured:?}");
                 let cell = Cell {
@@ -121,13 +121,13 @@ pub(super) fn measure(bench: &Bench) -> anyhow::Result<Vec<(Cell, Measured)>> {
     Ok(cells)
 }
 
-/// Renders a round of pictures. Returns the CPU time of one picture in milliseconds, and the rendition.
+/// Renders a round of images. Returns the CPU time of one image in milliseconds, and the rendition.
 fn round(bench: &Bench, cell: Cell) -> anyhow::Result<(f64, Vec<u8>)> {
     let file = bench.path(cell.source.file());
-    let pictures = cell.source.pictures(bench.pictures);
+    let images = cell.source.images(bench.images);
     let codec = match cell.tool {
         Tool::Sharp => {
-            return bench.sharp.render(&file, WIDTH, cell.encoding, pictures);
+            return bench.sharp.render(&file, WIDTH, cell.encoding, images);
         }
         Tool::Rust => JpegCodec::Rust,
         Tool::Turbojpeg => JpegCodec::Turbojpeg,
@@ -135,7 +135,7 @@ fn round(bench: &Bench, cell: Cell) -> anyhow::Result<(f64, Vec<u8>)> {
     let sent = std::fs::read(file)?;
     let pipeline = pipeline(codec, vec![WIDTH]);
     let mut bytes = Vec::new();
-    let time = cpu_ms(pictures, || {
+    let time = cpu_ms(images, || {
         bytes = pipeline.render(&sent, cell.encoding)?.swap_remove(0).bytes;
         Ok(())
     })?;
@@ -163,7 +163,7 @@ pub(super) fn median(mut values: Vec<f64>) -> f64 {
 
 pub(super) fn table(cells: &[(Cell, Measured)]) -> String {
     let mut text = String::from(
-        "| source | rendition | tool | CPU ms | pictures/s per core | bytes | SSIM | colour PSNR, dB |\n|---|---|---|---|---|---|---|---|\n",
+        "| source | rendition | tool | CPU ms | images/s per core | bytes | SSIM | color PSNR, dB |\n|---|---|---|---|---|---|---|---|\n",
     );
     for (cell, measured) in cells {
         let _ = writeln!(
@@ -176,9 +176,9 @@ pub(super) fn table(cells: &[(Cell, Measured)]) -> String {
             1000.0 / measured.cpu_ms,
             measured.bytes,
             measured.ssim,
-            measured.colours_db,
+            measured.colors_db,
         );
     }
-    text + "\nThe pictures are scaled from 2725 × 2225 to 720 × 588 pixels, with quality 80 for JPEG and 75 for WebP, on one thread. \
-            SSIM compares the brightness and PSNR the colours with a reference, which sharp resizes from all pixels."
+    text + "\nThe images are scaled from 2725 × 2225 to 720 × 588 pixels, with quality 80 for JPEG and 75 for WebP, on one thread. \
+            SSIM compares the brightness and PSNR the colors with a reference, which sharp resizes from all pixels."
 }

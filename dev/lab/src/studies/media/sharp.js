@@ -22,18 +22,18 @@ const commands = {
     fs.writeFileSync(to, await sharp(from).removeAlpha().raw().toBuffer());
   },
 
-  async render(from, to, width, format, quality, pictures) {
+  async render(from, to, width, format, quality, images) {
     const original = fs.readFileSync(from);
     const render = () =>
       sharp(original).rotate().resize(Number(width)).toFormat(format, { quality: Number(quality) }).toBuffer();
     let rendered = await render();
     const before = process.cpuUsage();
-    for (let count = 0; count < Number(pictures); count += 1) {
+    for (let count = 0; count < Number(images); count += 1) {
       rendered = await render();
     }
     const used = process.cpuUsage(before);
     fs.writeFileSync(to, rendered);
-    console.log((used.user + used.system) / 1000 / Number(pictures));
+    console.log((used.user + used.system) / 1000 / Number(images));
   },
 };
 

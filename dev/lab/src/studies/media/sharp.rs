@@ -13,16 +13,16 @@ const PACKAGE: &str = "sharp@0.35";
 const SCRIPT: &str = include_str!("sharp.js");
 
 pub(super) struct Sharp {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Sharp {
-    /// Installs sharp into `folder`. This needs node and npm.
-    pub(super) fn install(folder: &Path) -> anyhow::Result<Self> {
-        npm(folder, PACKAGE)?;
-        std::fs::write(folder.join("sharp.js"), SCRIPT)?;
+    /// Installs sharp into `directory`. This needs node and npm.
+    pub(super) fn install(directory: &Path) -> anyhow::Result<Self> {
+        npm(directory, PACKAGE)?;
+        std::fs::write(directory.join("sharp.js"), SCRIPT)?;
         Ok(Self {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
         })
     }
 
@@ -44,49 +44,49 @@ impl Sharp {
         .map(drop)
     }
 
-    /// Returns the pixels of a picture that is decoded at full size and resized with a Lanczos filter.
-    pub(super) fn reference(&self, picture: &Path, width: u32) -> anyhow::Result<Vec<u8>> {
-        let raw = self.folder.join("reference.raw");
+    /// Returns the pixels of an image that is decoded at full size and resized with a Lanczos filter.
+    pub(super) fn reference(&self, image: &Path, width: u32) -> anyhow::Result<Vec<u8>> {
+        let raw = self.directory.join("reference.raw");
         let width = width.to_string();
         self.call(&[
             OsStr::new("reference"),
-            picture.as_ref(),
+            image.as_ref(),
             raw.as_ref(),
             width.as_ref(),
         ])?;
         Ok(std::fs::read(raw)?)
     }
 
-    /// Returns the pixels of an encoded picture.
+    /// Returns the pixels of an encoded image.
     pub(super) fn pixels(&self, bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
-        let (encoded, raw) = (self.folder.join("encoded"), self.folder.join("pixels.raw"));
+        let (encoded, raw) = (self.directory.join("encoded"), self.directory.join("pixels.raw"));
         std::fs::write(&encoded, bytes)?;
         self.call(&[OsStr::new("pixels"), encoded.as_ref(), raw.as_ref()])?;
         Ok(std::fs::read(raw)?)
     }
 
-    /// Renders a picture repeatedly. Returns the mean CPU time in milliseconds, and the rendition.
+    /// Renders an image repeatedly. Returns the mean CPU time in milliseconds, and the rendition.
     pub(super) fn render(
         &self,
-        picture: &Path,
+        image: &Path,
         width: u32,
         encoding: Encoding,
-        pictures: u32,
+        images: u32,
     ) -> anyhow::Result<(f64, Vec<u8>)> {
-        let out = self.folder.join("rendered");
+        let out = self.directory.join("rendered");
         let (format, quality) = match encoding {
             Encoding::Jpeg => ("jpeg", "80"),
             Encoding::Webp => ("webp", "75"),
         };
-        let (width, pictures) = (width.to_string(), pictures.to_string());
+        let (width, images) = (width.to_string(), images.to_string());
         let printed = self.call(&[
             OsStr::new("render"),
-            picture.as_ref(),
+            image.as_ref(),
             out.as_ref(),
             width.as_ref(),
             format.as_ref(),
             quality.as_ref(),
-            pictures.as_ref(),
+            images.as_ref(),
         ])?;
         let cpu_ms = printed.trim().parse().context("sharp.js prints a number")?;
         Ok((cpu_ms, std::fs::read(out)?))
@@ -94,7 +94,7 @@ impl Sharp {
 
     fn call(&self, arguments: &[&OsStr]) -> anyhow::Result<String> {
         let output = Command::new("node")
-            .arg(self.folder.join("sharp.js"))
+            .arg(self.directory.join("sharp.js"))
             .args(arguments)
             .output()
             .context("node is missing; install nodejs")?;

@@ -3,7 +3,7 @@ const WINDOW: usize = 8;
 /// Distance between windows in pixels.
 const STEP: usize = 4;
 
-/// Returns the mean structural similarity (SSIM) of the brightness of two RGB pictures. Equal pictures have 1.
+/// Returns the mean structural similarity (SSIM) of the brightness of two RGB images. Equal images have 1.
 pub(super) fn ssim(a: &[u8], b: &[u8], width: usize) -> f64 {
     let (a, b) = (brightness(a), brightness(b));
     if a.len() != b.len() || width == 0 {
@@ -23,8 +23,8 @@ pub(super) fn ssim(a: &[u8], b: &[u8], width: usize) -> f64 {
     sum / count
 }
 
-/// Returns the peak signal-to-noise ratio (PSNR) of the chrominance of two RGB pictures, in decibels. More is better.
-pub(super) fn colours_db(a: &[u8], b: &[u8]) -> f64 {
+/// Returns the peak signal-to-noise ratio (PSNR) of the chrominance of two RGB images, in decibels. More is better.
+pub(super) fn colors_db(a: &[u8], b: &[u8]) -> f64 {
     let (a, b) = (a.as_chunks().0, b.as_chunks().0);
     let errors = a.iter().zip(b).flat_map(|(&a, &b)| {
         let ((a_blue, a_red), (b_blue, b_red)) = (chrominance(a), chrominance(b));
@@ -72,21 +72,21 @@ mod tests {
 
     #[test]
     fn noise_reduces_the_similarity() {
-        let picture: Vec<u8> = (0..32 * 32 * 3_u32)
+        let image: Vec<u8> = (0..32 * 32 * 3_u32)
             .map(|at| (at * 7 % 251) as u8)
             .collect();
-        let noisy: Vec<u8> = picture.iter().map(|value| value ^ 24).collect();
-        assert!((ssim(&picture, &picture, 32) - 1.0).abs() < 1e-9);
-        assert!(ssim(&picture, &noisy, 32) < 0.99);
-        assert!(ssim(&picture, &noisy[..300], 32) < 1e-9);
+        let noisy: Vec<u8> = image.iter().map(|value| value ^ 24).collect();
+        assert!((ssim(&image, &image, 32) - 1.0).abs() < 1e-9);
+        assert!(ssim(&image, &noisy, 32) < 0.99);
+        assert!(ssim(&image, &noisy[..300], 32) < 1e-9);
     }
 
     #[test]
-    fn only_colours_affect_the_signal_to_noise_ratio() {
+    fn only_colors_affect_the_signal_to_noise_ratio() {
         let grey = [128; 300];
         let (lighter, tinted) = ([138; 300], [138, 125, 118].repeat(100));
-        assert!(colours_db(&grey, &lighter) > 100.0);
-        let ratio = colours_db(&grey, &tinted);
+        assert!(colors_db(&grey, &lighter) > 100.0);
+        let ratio = colors_db(&grey, &tinted);
         assert!((30.0..40.0).contains(&ratio), "{ratio}");
     }
 }

@@ -24,12 +24,12 @@ const GRAPHILE_WORKER: &str = "graphile-worker@0.18";
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     let mut peers = Vec::new();
     if bench.wants("river") {
-        peers.push(("River 0.51", vec![RIVER.build(bench.folder.path())?]));
+        peers.push(("River 0.51", vec![RIVER.build(bench.directory.path())?]));
     }
     if bench.wants("graphile-worker") {
-        let folder = bench.folder.path().join("graphile-worker");
-        npm(&folder, GRAPHILE_WORKER)?;
-        let script = folder.join("worker.mjs");
+        let directory = bench.directory.path().join("graphile-worker");
+        npm(&directory, GRAPHILE_WORKER)?;
+        let script = directory.join("worker.mjs");
         std::fs::write(&script, include_str!("graphile_worker.mjs"))?;
         peers.push(("graphile-worker 0.18", vec!["node".into(), script]));
     }

@@ -65,7 +65,7 @@ struct Gubernator {
 
 impl Gubernator {
     async fn start(bench: &Bench) -> anyhow::Result<Self> {
-        let program = GUBERNATOR.build(bench.folder.path())?;
+        let program = GUBERNATOR.build(bench.directory.path())?;
         let [grpc, http, members] = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
         let running = Program::new(program)
             .env("GUBER_GRPC_ADDRESS", &grpc)

@@ -56,7 +56,7 @@ impl Api {
             Operation::Page => (format!("{}{}20", self.products, self.page), ""),
             Operation::Create => (self.products.clone(), CREATE),
         };
-        let script = bench.folder.path().join("peers.lua");
+        let script = bench.directory.path().join("peers.lua");
         std::fs::write(&script, text)?;
         let load = wrk::run(&Plan {
             url: &url,
@@ -81,8 +81,8 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     if !bench.wants("pocketbase") {
         return Ok(());
     }
-    let program = POCKETBASE.build(bench.folder.path())?;
-    let products = bench.folder.path().join("products.ndjson");
+    let program = POCKETBASE.build(bench.directory.path())?;
+    let products = bench.directory.path().join("products.ndjson");
     generate(&products, bench.products)?;
     let (_pocketbase, theirs) = pocketbase(bench, &program, &products).await?;
     let (_stanchion, ours) = stanchion(bench, &products).await?;
@@ -107,7 +107,7 @@ async fn pocketbase(
     products: &Path,
 ) -> anyhow::Result<(Running, Api)> {
     let address = format!("127.0.0.1:{}", free_port());
-    let data = bench.folder.path().join("pocketbase-data");
+    let data = bench.directory.path().join("pocketbase-data");
     let running = Program::new(program)
         .args(["serve", "--http", &address, "--dir"])
         .arg(data)
@@ -120,7 +120,7 @@ async fn pocketbase(
 }
 
 async fn stanchion(bench: &Bench, products: &Path) -> anyhow::Result<(Server, Api)> {
-    let url = format!("sqlite:{}", bench.folder.path().join("peers.db").display());
+    let url = format!("sqlite:{}", bench.directory.path().join("peers.db").display());
     bench.binary.import(&url, products).await?;
     let server = bench.binary.serve(&url, &[]).await?;
     let scopes = "catalog:read,catalog:write";

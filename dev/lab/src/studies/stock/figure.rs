@@ -14,7 +14,7 @@ const MOST_CLIENTS: f64 = 80.0;
 /// The range of the rate axis.
 const RATES: (f64, f64) = (20.0, 200_000.0);
 
-/// The methods and their colours.
+/// The methods and their colors.
 const LINES: [(Method, RGBColor); 6] = [
     (Method::Ours(Strategy::Optimistic), RGBColor(214, 39, 40)),
     (Method::Ours(Strategy::Pessimistic), RGBColor(255, 127, 14)),
@@ -33,9 +33,9 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
         x: ("clients", MOST_CLIENTS),
         y: ("reservations per second", RATES),
         lines: LINES
-            .map(|(method, colour)| Line {
+            .map(|(method, color)| Line {
                 name: method.title(),
-                colour,
+                color,
                 points: points(cells, database, spread, method),
             })
             .into(),
@@ -80,8 +80,8 @@ mod tests {
             };
             cells.add(cell, measured);
         }
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("stock.svg");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("stock.svg");
         draw(&cells, &path).unwrap();
         let svg = std::fs::read_to_string(path).unwrap();
         assert!(svg.starts_with("<svg") && svg.contains("100 SKUs, zipf"));

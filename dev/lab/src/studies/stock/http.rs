@@ -26,7 +26,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         .create_key(database.url(), "catalog:write,stock:write")
         .await?;
     stock_up(&server, &key).await?;
-    let script = bench.folder.path().join("reserve.lua");
+    let script = bench.directory.path().join("reserve.lua");
     std::fs::write(&script, SCRIPT)?;
     let plan = |seconds| Plan {
         url: &server.base,
@@ -112,9 +112,9 @@ fn report(bench: &mut Bench, load: &Load, used: &Times) {
         line("wrk", used.wrk),
         line("together", total),
     ];
-    let head = "| process | processor time | share | per reservation |\n|---|---|---|---|\n";
+    let head = "| process | CPU time | share | per reservation |\n|---|---|---|---|\n";
     let text = head.to_owned() + &table.concat();
     bench
         .report
-        .section("Processor time of the HTTP measurement", &text);
+        .section("CPU time of the HTTP measurement", &text);
 }

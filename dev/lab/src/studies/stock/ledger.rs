@@ -33,7 +33,7 @@ impl Ledger {
         database: Database,
         spread: Spread,
     ) -> anyhow::Result<Self> {
-        let empty = database.empty(&bench.postgres, bench.folder.path());
+        let empty = database.empty(&bench.postgres, bench.directory.path());
         let Empty { url, database } = empty.await?;
         let ledger = Self {
             url,

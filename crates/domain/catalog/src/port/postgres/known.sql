@@ -1,4 +1,4 @@
--- Reads products by their SKUs, without their pictures. The ids of missing products are NULL.
+-- Reads products by their SKUs, without their images. The ids of missing products are NULL.
 -- LIMIT forces a lookup for each SKU. During an import the statistics are old, and a hash join would read the whole table for each batch.
 SELECT p.id, {selected}, p.popularity, p.version, p.created_at, p.updated_at, NULL::text AS images
 FROM unnest(:skus::text[]) WITH ORDINALITY AS wanted (sku, place)

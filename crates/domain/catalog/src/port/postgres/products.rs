@@ -7,7 +7,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
 use stanchion_store::{Statement, StoreError, Tx};
 
-use super::{PostgresCatalog, matching, pictures, statement};
+use super::{PostgresCatalog, images, matching, statement};
 use crate::CatalogError;
 use crate::cursor::Position;
 use crate::model::{Category, Product, Revision, Status};
@@ -202,7 +202,7 @@ impl Port for PostgresCatalog {
                     version: row.try_get(0)?,
                     updated_at: Timestamp::from_datetime(row.try_get(1)?),
                 };
-                pictures::orphan(connection, *id).await?;
+                images::orphan(connection, *id).await?;
                 append_postgres(connection, &deleted(&current, revision.version)).await?;
                 Ok(revision)
             })

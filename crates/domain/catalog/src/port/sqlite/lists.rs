@@ -188,8 +188,8 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn every_list_uses_its_index() {
-        let folder = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", folder.path().join("plans.db").display());
+        let directory = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}", directory.path().join("plans.db").display());
         let (store, _catalog) = plans::filled(&url).await;
         for (query, index) in plans::ordered() {
             for after in [&[][..], &["after"]] {

@@ -2,4 +2,4 @@ p.number, p.id, {selected}, p.popularity, p.version, p.created_at_us AS created_
     (SELECT json_group_array(json_object(
         'id', lower(hex(i.id)), 'state', i.state, 'position', i.position, 'media_type', i.media_type,
         'width', i.width, 'height', i.height, 'renditions', json(i.renditions)) ORDER BY i.position)
-     FROM stanchion_catalog_pictures AS i WHERE i.product = p.number) AS images
+     FROM stanchion_catalog_images AS i WHERE i.product = p.number) AS images

@@ -9,7 +9,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append_sqlite;
 use stanchion_store::{Statement, StoreError, Tx};
 
-use super::{SqliteCatalog, one, pictures, statement};
+use super::{SqliteCatalog, images, one, statement};
 use crate::CatalogError;
 use crate::cursor::Position;
 use crate::model::{Category, Product, Revision, Status};
@@ -205,7 +205,7 @@ impl Port for SqliteCatalog {
             let (revision, number) =
                 delete.query_row(row, |row| Ok((revision(row)?, row.get::<_, i64>(2)?)))?;
             connection.prepare_cached(UNINDEX)?.execute([number])?;
-            pictures::orphan(connection, number)?;
+            images::orphan(connection, number)?;
             append_sqlite(connection, now, &deleted(&current, revision.version))?;
             Ok(revision)
         });

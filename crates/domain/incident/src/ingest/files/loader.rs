@@ -14,7 +14,7 @@ use crate::{Batch, FileError, Micros, Name};
 const MAX_FILE_BYTES: u64 = 2 << 30;
 /// Largest number of spans, points and log lines from tables.
 const MAX_ITEMS: usize = 20_000_000;
-/// Number of folder levels that are read.
+/// Number of directory levels that are read.
 const MAX_DEPTH: u32 = 2;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
@@ -56,7 +56,7 @@ impl Loader {
         };
         if !path.is_dir() {
             let is_known = self.read_file(path).map_err(failed)?;
-            // A folder can contain other files.
+            // A directory can contain other files.
             return match is_known || (depth > 0 && !path.ends_with("anomalous.csv")) {
                 true => Ok(()),
                 false => Err(failed(
@@ -74,15 +74,18 @@ impl Loader {
             .try_for_each(|entry| self.visit(entry, depth + 1))
     }
 
-    /// Lists the entries of a folder that can contain telemetry of the incident.
-    fn entries(&mut self, folder: &Path, depth: u32) -> Result<Vec<PathBuf>, Failure> {
-        let (anomalous, target) = (folder.join("anomalous.csv"), folder.join("target.json"));
+    /// Lists the entries of a directory that can contain telemetry of the incident.
+    fn entries(&mut self, directory: &Path, depth: u32) -> Result<Vec<PathBuf>, Failure> {
+        let (anomalous, target) = (
+            directory.join("anomalous.csv"),
+            directory.join("target.json"),
+        );
         let has_case = self.is_anomalous || self.symptom.is_some();
         if (depth > 0 || has_case) && (anomalous.exists() || target.exists()) {
-            return Err("it is a case of its own: name the folder of one case".into());
+            return Err("it is a case of its own: name the directory of one case".into());
         }
         if anomalous.exists() {
-            self.baseline.push(folder.join("normal.csv"));
+            self.baseline.push(directory.join("normal.csv"));
             self.is_anomalous = true;
             return Ok(vec![anomalous]);
         }
@@ -97,16 +100,16 @@ impl Loader {
             let shared = |name: &str| {
                 [".", "..", "../.."]
                     .into_iter()
-                    .map(|up| folder.join(up).join(name))
+                    .map(|up| directory.join(up).join(name))
                     .find(|path| path.exists())
             };
             self.baseline.extend(shared("noissue/metrics.csv"));
             return Ok(shared("graph.csv")
                 .into_iter()
-                .chain([folder.join("metrics.csv")])
+                .chain([directory.join("metrics.csv")])
                 .collect());
         }
-        let mut entries = std::fs::read_dir(folder)?
+        let mut entries = std::fs::read_dir(directory)?
             .map(|entry| Ok(entry?.path()))
             .collect::<std::io::Result<Vec<_>>>()?;
         entries.retain(|path| {

@@ -1,6 +1,6 @@
 //! Layout of the Nezha data set (Yu et al., FSE 2023).
 //!
-//! Its folders contain a whole day with a fault every few minutes. With a known onset, only the rows near it are read.
+//! Its directories contain a whole day with a fault every few minutes. With a known onset, only the rows near it are read.
 
 use csv::StringRecord;
 

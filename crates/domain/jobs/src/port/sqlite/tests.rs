@@ -83,8 +83,8 @@ fn statements() -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_is_served_by_an_index() {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("plans.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
     let store = migrated(&url).await;
     let Backend::Sqlite(sqlite) = store.backend() else {
         panic!("SQLite")
@@ -115,8 +115,8 @@ async fn every_statement_is_served_by_an_index() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn due_jobs_are_found_in_the_order_of_their_index() {
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("plans.db").display());
+    let directory = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
     let store = migrated(&url).await;
     let Backend::Sqlite(sqlite) = store.backend() else {
         panic!("SQLite")

@@ -10,7 +10,7 @@ use stanchion_jobs::{
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Store, StoreConfig, StoreError};
 
-/// Behaviour of a job.
+/// Behavior of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Plan {
     Succeeds,

@@ -22,7 +22,7 @@ use crate::processes::{self, stop_on_sigterm, variable};
 use crate::worker::bench::queue;
 
 const URL: &str = "STANCHION_TEST_FLEET_URL";
-const FOLDER: &str = "STANCHION_TEST_FLEET_FOLDER";
+const DIRECTORY: &str = "STANCHION_TEST_FLEET_DIRECTORY";
 const INDEX: &str = "STANCHION_TEST_FLEET_INDEX";
 const PARENT: &str = "STANCHION_TEST_FLEET_PARENT";
 /// Number of jobs that a worker runs at the same time.
@@ -61,25 +61,25 @@ pub(super) fn config(rules: Rules) -> FleetConfig {
     }
 }
 
-/// Creates a fleet whose workers write log files to `folder`.
+/// Creates a fleet whose workers write log files to `directory`.
 pub(super) fn fleet(
     ledger: &Arc<dyn Ledger>,
     config: FleetConfig,
     url: &str,
-    folder: &Path,
+    directory: &Path,
 ) -> Fleet {
     let clock = Clock::system();
-    Fleet::new(Arc::clone(ledger), config, clock, starter(url, folder))
+    Fleet::new(Arc::clone(ledger), config, clock, starter(url, directory))
 }
 
-fn starter(url: &str, folder: &Path) -> impl Starter {
-    let (url, folder) = (url.to_owned(), folder.to_owned());
+fn starter(url: &str, directory: &Path) -> impl Starter {
+    let (url, directory) = (url.to_owned(), directory.to_owned());
     move |index: u32| {
-        let output = File::create(folder.join(format!("output-{index}")))?;
+        let output = File::create(directory.join(format!("output-{index}")))?;
         let child = Command::new(std::env::current_exe()?)
             .args(processes::arguments("fleet::process::a_worker_process"))
             .env(URL, &url)
-            .env(FOLDER, &folder)
+            .env(DIRECTORY, &directory)
             .env(INDEX, index.to_string())
             .env(PARENT, std::process::id().to_string())
             .stdout(output.try_clone()?)
@@ -95,10 +95,10 @@ fn name(index: u32) -> Worker {
 }
 
 /// Returns a program that runs a fleet of two workers.
-pub(super) fn supervisor(url: &str, folder: &Path) -> Program {
+pub(super) fn supervisor(url: &str, directory: &Path) -> Program {
     processes::program("fleet::process::a_supervisor_process")
         .env(URL, url)
-        .env(FOLDER, folder)
+        .env(DIRECTORY, directory)
 }
 
 /// Entries of all log files: process ids, and for each job how often it started and ended.
@@ -109,9 +109,9 @@ pub(super) struct Logs {
 }
 
 impl Logs {
-    pub(super) fn read(folder: &Path) -> Self {
+    pub(super) fn read(directory: &Path) -> Self {
         let mut logs = Self::default();
-        for entry in fs::read_dir(folder).unwrap() {
+        for entry in fs::read_dir(directory).unwrap() {
             let entry = entry.unwrap();
             let name = entry.file_name().into_string().unwrap();
             let Ok(pid) = name.parse() else { continue };
@@ -144,12 +144,12 @@ async fn run_job(log: &Path, millis: u64, context: Context) -> Result<(), Failur
 
 #[tokio::test]
 async fn a_worker_process() {
-    let (Some(url), Some(folder)) = (variable(URL), variable(FOLDER)) else {
+    let (Some(url), Some(directory)) = (variable(URL), variable(DIRECTORY)) else {
         return;
     };
     let stop = stop_on_sigterm();
     end_with_parent(variable(PARENT).unwrap().parse().unwrap()).unwrap();
-    let log = Path::new(&folder).join(std::process::id().to_string());
+    let log = Path::new(&directory).join(std::process::id().to_string());
     write(&log, "alive").unwrap();
     let store = open(&url).await;
     store.ready().await.unwrap();
@@ -186,7 +186,7 @@ async fn a_worker_process() {
 
 #[tokio::test]
 async fn a_supervisor_process() {
-    let (Some(url), Some(folder)) = (variable(URL), variable(FOLDER)) else {
+    let (Some(url), Some(directory)) = (variable(URL), variable(DIRECTORY)) else {
         return;
     };
     let stop = stop_on_sigterm();
@@ -198,6 +198,6 @@ async fn a_supervisor_process() {
         ..Rules::default()
     };
     let ledger = stanchion_jobs::open(&store);
-    let fleet = fleet(&ledger, config(rules), &url, Path::new(&folder));
+    let fleet = fleet(&ledger, config(rules), &url, Path::new(&directory));
     fleet.run(stop).await.unwrap();
 }

@@ -105,7 +105,7 @@ pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Sub
 pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: Subject) {
     // A worker dies while it runs two jobs, and then six times while it runs one of them alone.
     let poison = enqueue(&subject, "poison").await;
-    let neighbour = enqueue(&subject, "neighbour").await;
+    let neighbor = enqueue(&subject, "neighbor").await;
     crash(&subject, 2).await;
     for _ in 0..6 {
         let alone = holder(&subject, AT_ONCE);
@@ -130,7 +130,7 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
     });
     let letter = becomes(&subject, poison, State::Dead).await;
     assert_eq!(letter.reason, Some(Reason::Poison));
-    becomes(&subject, neighbour, State::Completed).await;
+    becomes(&subject, neighbor, State::Completed).await;
     let letter = becomes(&subject, reported, State::Dead).await;
     assert_eq!((letter.reason, letter.attempt), (Some(Reason::Poison), 2));
     assert_eq!(letter.attempts[0].reason, Reason::Crash);

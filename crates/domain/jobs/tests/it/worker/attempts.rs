@@ -59,14 +59,14 @@ pub(super) async fn a_failing_job_is_retried_and_becomes_a_dead_letter(subject: 
 
 pub(super) async fn a_panic_does_not_affect_other_jobs(subject: Subject) {
     let worker = works(&subject, |what: String, _context: Context| async move {
-        assert!(what != "panics", "no such picture");
+        assert!(what != "panics", "no such image");
         Ok(())
     });
     let panics = enqueue(&subject, "panics").await;
     let others = enqueue_several(&subject, 20).await;
     let letter = becomes(&subject, panics, State::Dead).await;
     assert_eq!(reasons(&letter), [Reason::Panic; 3]);
-    assert!(letter.message.unwrap().contains("no such picture"));
+    assert!(letter.message.unwrap().contains("no such image"));
     for id in others {
         assert_eq!(becomes(&subject, id, State::Completed).await.attempt, 1);
     }

@@ -58,7 +58,7 @@ pub(super) async fn progress_is_visible_while_the_job_runs(subject: Subject) {
             Ok(())
         }
     });
-    let id = enqueue(&subject, "picture").await;
+    let id = enqueue(&subject, "image").await;
     let is_visible = || async {
         let progress = row(&subject, id).await.progress;
         progress.is_some_and(|progress| (progress.percent, &*progress.message) == (40, "decoded"))

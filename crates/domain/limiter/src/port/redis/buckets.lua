@@ -10,7 +10,7 @@
 -- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens of a full bucket.
 -- At its first mention, the initial content and the history of its limit follow; see origin.rs.
 -- A settled lease is its id, its epoch and its unspent tokens.
--- Returns the epoch and a list of whole numbers for each operation.
+-- Returns the epoch and a list of integers for each operation.
 
 local clock = redis.call('TIME')
 local now = tonumber(clock[1]) * 1e6 + tonumber(clock[2])

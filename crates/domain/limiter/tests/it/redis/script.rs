@@ -69,7 +69,7 @@ impl TimedScript<'_> {
             .arg(now_us / 1_000_000)
             .arg(now_us % 1_000_000);
         let answer: Vec<Value> = call.invoke(self.connection).expect("the script runs");
-        redis::from_redis_value(answer[1].clone()).expect("whole numbers")
+        redis::from_redis_value(answer[1].clone()).expect("integers")
     }
 }
 

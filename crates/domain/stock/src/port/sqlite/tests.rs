@@ -16,7 +16,7 @@ ANALYZE;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_uses_an_index() {
-    let (_store, sqlite, _folder) = plans::sqlite().await;
+    let (_store, sqlite, _directory) = plans::sqlite().await;
     let fill = |connection: &Connection| {
         let filled = connection.execute_batch(&FILL.replace(":rows", &ROWS.to_string()));
         filled.map_err(StoreError::from)
@@ -47,7 +47,7 @@ async fn every_statement_uses_an_index() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_audit_joins_no_tables() {
-    let (_store, sqlite, _folder) = plans::sqlite().await;
+    let (_store, sqlite, _directory) = plans::sqlite().await;
     let explain = |connection: &Connection| plan(connection, AUDIT);
     let plan = sqlite.read("explain", explain).await.unwrap();
     assert!(plan.contains("MATERIALIZE balance"), "{plan}");

@@ -5,9 +5,9 @@ use crate::command::Action;
 use crate::port::plans;
 use crate::port::sqlite::SqliteLedger;
 
-/// An engine with one queue, and the folder of its database.
+/// An engine with one queue, and the directory of its database.
 async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
-    let (store, sqlite, folder) = plans::sqlite().await;
+    let (store, sqlite, directory) = plans::sqlite().await;
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let ids = Ids::new(clock.clone(), entropy.clone());
     let config = StockConfig {
@@ -16,7 +16,7 @@ async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
     };
     let port = Arc::new(SqliteLedger::new(store, sqlite, config.deadline));
     let engine = Engine::new(port, ids, clock, entropy, config);
-    (Arc::new(engine), folder)
+    (Arc::new(engine), directory)
 }
 
 fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Answer>) {
@@ -33,7 +33,7 @@ fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Answer>) {
 
 #[tokio::test]
 async fn a_finished_worker_leaves_the_commands_of_the_next_worker_alone() {
-    let (engine, _folder) = engine().await;
+    let (engine, _directory) = engine().await;
     let (first, _answered) = offer(&engine);
     assert!(matches!(first, Offer::Start));
     let mut worker = Worker::new(&engine, 0);
@@ -49,7 +49,7 @@ async fn a_finished_worker_leaves_the_commands_of_the_next_worker_alone() {
 
 #[tokio::test]
 async fn waiting_callers_get_an_error_if_the_worker_ends_early() {
-    let (engine, _folder) = engine().await;
+    let (engine, _directory) = engine().await;
     let (first, _answered) = offer(&engine);
     assert!(matches!(first, Offer::Start));
     let mut worker = Worker::new(&engine, 0);

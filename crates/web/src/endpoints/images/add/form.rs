@@ -1,4 +1,4 @@
-//! Reads the pictures of a form as streams.
+//! Reads the images of a form as streams.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,17 +9,17 @@ use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt as _, TryStreamExt as _};
 use multer::{Constraints, Multipart, SizeLimit};
 
-use super::PictureBytes;
+use super::ImageBytes;
 use crate::body::{BodyError, Drainable};
 use crate::problem::{Problem, ProblemKind};
 
-/// Maximum size of all fields except the pictures, and of the headers of a part.
+/// Maximum size of all fields except the images, and of the headers of a part.
 const FORM_BYTES: u64 = 64 << 10;
 /// Size that each of these fields counts in addition to its content, which bounds their number.
 const FIELD_BYTES: u64 = 64;
-/// Maximum size of a form, in pictures of the maximum size.
-const FULL_PICTURES: u64 = 8;
-/// Name of the form fields with pictures.
+/// Maximum size of a form, in images of the maximum size.
+const FULL_IMAGES: u64 = 8;
+/// Name of the form fields with images.
 const PART: &str = "file";
 
 /// A form that is being received.
@@ -27,7 +27,7 @@ pub(super) struct Form {
     parts: Multipart<'static>,
     /// Set whenever the parser returns data.
     has_progress: Arc<AtomicBool>,
-    has_picture: bool,
+    has_image: bool,
     field_bytes: u64,
     max_bytes: u64,
 }
@@ -36,14 +36,14 @@ impl Form {
     pub(super) fn new(
         headers: &HeaderMap,
         body: &Drainable,
-        picture_bytes: u64,
+        image_bytes: u64,
     ) -> Result<Self, Problem> {
         let boundary = headers
             .get(CONTENT_TYPE)
             .and_then(|kind| multer::parse_boundary(kind.to_str().ok()?).ok())
             .ok_or_else(|| malformed("the form has no boundary"))?;
-        let max_bytes = picture_bytes
-            .saturating_mul(FULL_PICTURES)
+        let max_bytes = image_bytes
+            .saturating_mul(FULL_IMAGES)
             .saturating_add(FORM_BYTES);
         let constraints = Constraints::new().size_limit(SizeLimit::new().whole_stream(max_bytes));
         let has_progress = Arc::default();
@@ -51,25 +51,25 @@ impl Form {
         Ok(Self {
             parts: Multipart::with_constraints(pieces, boundary, constraints),
             has_progress,
-            has_picture: false,
+            has_image: false,
             field_bytes: 0,
             max_bytes,
         })
     }
 
     /// Returns the content of the next field `file`. The previous one must be read and dropped. A form without any is an error.
-    pub(super) async fn next_picture(&mut self) -> Result<Option<PictureBytes>, Problem> {
+    pub(super) async fn next_image(&mut self) -> Result<Option<ImageBytes>, Problem> {
         let max_bytes = self.max_bytes;
         let problem = move |error| form_problem(error, max_bytes);
         while let Some(part) = self.parts.next_field().await.map_err(problem)? {
             // A browser sends an empty name for an input without a chosen file.
-            let is_picture = part.name() == Some(PART) && part.file_name() != Some("");
+            let is_image = part.name() == Some(PART) && part.file_name() != Some("");
             let has_progress = Arc::clone(&self.has_progress);
             has_progress.store(true, Ordering::Release);
             let bytes = part.inspect(move |_| has_progress.store(true, Ordering::Release));
             let mut bytes = bytes.map_err(problem).fuse().boxed();
-            if is_picture {
-                self.has_picture = true;
+            if is_image {
+                self.has_image = true;
                 return Ok(Some(bytes));
             }
             self.field_bytes += FIELD_BYTES;
@@ -82,7 +82,7 @@ impl Form {
                 return Err(too_much_text());
             }
         }
-        if self.has_picture {
+        if self.has_image {
             Ok(None)
         } else {
             Err(malformed("the form has no part `file`"))
@@ -156,7 +156,7 @@ mod tests {
     const SOON: Duration = Duration::from_secs(10);
     const MAX_BYTES: u64 = 8 << 20;
 
-    /// Parses a form whose pieces are all available immediately. Returns the picture and the number of bytes that were read.
+    /// Parses a form whose pieces are all available immediately. Returns the image and the number of bytes that were read.
     async fn found(whole: &[u8], piece_bytes: usize) -> (Result<Vec<u8>, ProblemKind>, u64) {
         let kind = HeaderValue::from_static("multipart/form-data; boundary=border");
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, kind)]);
@@ -174,8 +174,8 @@ mod tests {
         });
         let body = Drainable::new(Body::from_stream(pieces), SOON);
         let mut form = Form::new(&headers, &body, MAX_BYTES).unwrap();
-        let taken = match form.next_picture().await {
-            Ok(picture) => picture.unwrap().try_collect::<Vec<Bytes>>().await,
+        let taken = match form.next_image().await {
+            Ok(image) => image.unwrap().try_collect::<Vec<Bytes>>().await,
             Err(problem) => Err(problem),
         };
         let taken = taken.map(|pieces| pieces.concat());
@@ -189,27 +189,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_picture_after_small_fields_is_found_with_any_size_of_pieces() {
-        let picture: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
+    async fn an_image_after_small_fields_is_found_with_any_size_of_pieces() {
+        let image: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
         let title = part("title", &[b'a'; 40_000]);
         let whole = [
             title,
             part("tag", b"a").repeat(9),
-            part("file", &picture),
+            part("file", &image),
             b"--border--\r\n".to_vec(),
         ]
         .concat();
         for piece_bytes in [100, 16 << 10, 64 << 10, 100_000, whole.len()] {
             let (found, _) = found(&whole, piece_bytes).await;
             assert!(
-                found.is_ok_and(|found| found == picture),
+                found.is_ok_and(|found| found == image),
                 "in pieces of {piece_bytes} bytes"
             );
         }
     }
 
     #[tokio::test]
-    async fn a_form_without_a_picture_is_not_read_to_its_end() {
+    async fn a_form_without_an_image_is_not_read_to_its_end() {
         let filler = vec![b'a'; 4 << 20];
         for start in [
             "",
@@ -227,9 +227,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn large_fields_before_the_picture_are_rejected() {
+    async fn large_fields_before_the_image_are_rejected() {
         let title = part("title", &[b'a'; 200_000]);
-        let whole = [title, part("file", b"a picture")].concat();
+        let whole = [title, part("file", b"an image")].concat();
         let (found, _) = found(&whole, 16 << 10).await;
         assert_eq!(found, Err(ProblemKind::BadRequest));
     }

@@ -1,0 +1,1 @@
+DELETE FROM stanchion_catalog.images WHERE id = $1 AND state = 'orphaned'

@@ -1,0 +1,1 @@
+UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1

@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog.pictures SET state = 'orphaned' WHERE product_id = $1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog.pictures WHERE id = $1

@@ -1,0 +1,1 @@
+UPDATE stanchion_catalog_images SET state = 'orphaned' WHERE product = ?1

@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog_pictures SET state = 'orphaned' WHERE product = ?1

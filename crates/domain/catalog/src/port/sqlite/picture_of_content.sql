@@ -1,3 +1,0 @@
-SELECT i.id
-FROM stanchion_catalog_products AS p JOIN stanchion_catalog_pictures AS i ON i.product = p.number
-WHERE p.id = ?1 AND i.content_hash = ?2

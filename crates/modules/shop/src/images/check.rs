@@ -1,0 +1,58 @@
+//! Check of a complete upload.
+
+use std::path::Path;
+
+use stanchion_jobs::Failure;
+use stanchion_media::{ContentHash, Encoding, Extent, ImageInfo, Pipeline, RenderTask};
+
+use super::{Images, sandbox};
+use crate::AppError;
+
+/// Memory for the concurrent checks of a server. An image that needs more is checked alone.
+pub(super) const MEMORY_BYTES: u64 = 256 << 20;
+/// Width of the trial rendition. The decoder reads all pixels for any width.
+const TRIAL_WIDTH: u32 = 200;
+
+impl Images {
+    /// Probes the whole original in `directory`, and decodes it in a separate process.
+    pub(super) async fn check(
+        &self,
+        directory: &Path,
+        original: ContentHash,
+        bytes: u64,
+    ) -> Result<ImageInfo, AppError> {
+        let mut trial = self.settings.pipeline.clone();
+        trial.recipe.widths = vec![TRIAL_WIDTH];
+        let reserved = self.checks.reserve(bytes).await;
+        let probed = probe(&self.settings.pipeline, directory).await?;
+        if !self.settings.decode_uploads {
+            return Ok(probed);
+        }
+        let needed = probe(&trial, directory).await?.memory_bytes;
+        drop(reserved);
+        let _reserved = self.checks.reserve(needed).await;
+        let task = RenderTask {
+            original,
+            encoding: Encoding::Jpeg,
+            recipe: trial.recipe,
+        };
+        match sandbox::render(&self.settings, &task, directory).await {
+            Ok(_) => {}
+            Err(Failure::Permanent(reason)) => {
+                return Err(AppError::Undecodable(reason.to_string()));
+            }
+            // The machine can be the cause. The job has retries and a quarantine.
+            Err(_) => tracing::warn!("an upload is accepted although its decoder did not finish"),
+        }
+        Ok(probed)
+    }
+}
+
+/// Reads and probes the original in `directory`.
+pub(super) async fn probe(pipeline: &Pipeline, directory: &Path) -> Result<ImageInfo, AppError> {
+    let (pipeline, path) = (pipeline.clone(), directory.join(sandbox::ORIGINAL));
+    let probe = move || Ok(pipeline.probe(&std::fs::read(path)?, Extent::Whole)?);
+    tokio::task::spawn_blocking(probe)
+        .await
+        .map_err(std::io::Error::from)?
+}

@@ -1,0 +1,60 @@
+//! Reasons and restarts of failed images.
+
+use stanchion_catalog::ImageState;
+use stanchion_jobs::{JobId, NewJob, Reason, State};
+use stanchion_kernel::Uuid;
+
+use super::Images;
+use crate::AppError;
+
+impl Images {
+    /// Returns the reason why an image has failed. Messages of transient errors are left out, because they can name servers.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn failure(&self, image: Uuid) -> Result<String, AppError> {
+        let Some(job) = self.jobs.ledger().job(JobId(image)).await? else {
+            return Ok("the job of the image ended without a result and was deleted".to_owned());
+        };
+        let reason = match (job.state, job.reason, job.message) {
+            (State::Dead, Some(Reason::Permanent), Some(message)) => return Ok(message),
+            (State::Dead, Some(Reason::Timeout), _) => "rendering took too long",
+            (State::Dead, Some(Reason::OutOfMemory), _) => "rendering needed too much memory",
+            (State::Dead, Some(Reason::Crash | Reason::Poison | Reason::Panic), _) => {
+                "rendering crashed"
+            }
+            (State::Dead, ..) => {
+                "all attempts failed with errors of the server; the job has the details"
+            }
+            (State::Cancelled, ..) => "the job of the image was cancelled",
+            (State::Completed, ..) => "the job of the image was completed without a rendition",
+            _ => "an earlier attempt failed; the job was started again",
+        };
+        Ok(reason.to_owned())
+    }
+
+    /// Starts the job of an image without renditions again if it has ended. `job` replaces a deleted one.
+    ///
+    /// Returns `false` for a cancelled or completed job, which cannot run again.
+    pub(super) async fn restart(&self, image: Uuid, job: NewJob) -> Result<bool, AppError> {
+        let state = self.jobs.ledger().job(job.id).await?.map(|job| job.state);
+        if state == Some(State::Dead) {
+            self.jobs.requeue_paced(&[job.id], None, 1).await?;
+        }
+        let mut tx = self.store.begin().await?;
+        let current = self.catalog.lock_image(&mut tx, image).await?;
+        let is_stuck = current.state != ImageState::Ready
+            && matches!(state, Some(State::Cancelled | State::Completed));
+        if current.state == ImageState::Failed && !is_stuck {
+            let pending = ImageState::Pending;
+            self.catalog
+                .settle_image(Some(&mut tx), image, pending, current.renditions)
+                .await?;
+            if state.is_none() {
+                self.jobs.enqueue_all(Some(&mut tx), vec![job]).await?;
+            }
+        }
+        tx.commit().await?;
+        Ok(!is_stuck)
+    }
+}

@@ -1,0 +1,315 @@
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::TryStreamExt as _;
+use metrics::{counter, histogram};
+use serde::{Deserialize, Serialize};
+use stanchion_catalog::{CatalogError, ImageState, Rendition};
+use stanchion_jobs::{
+    Context, Failure, Handlers, InputHash, Invalid, Job, JobId, JobsError, NewJob, Policy,
+    Priority, Traceparent, Weight,
+};
+use stanchion_kernel::Uuid;
+use stanchion_media::{ContentHash, Encoding, Key, RenderTask};
+use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted};
+use tokio::io::AsyncWriteExt as _;
+use tokio_util::io::StreamReader;
+use tracing::Instrument as _;
+
+use super::leftovers::RENDER_PREFIX;
+use super::sandbox::{self, RenderedFile};
+use super::{Images, ImportImage, check, object_key};
+
+/// Queue for the jobs of images.
+pub const QUEUE: &str = "renditions";
+/// Time limit for reading the original and storing the renditions.
+pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(90);
+/// Priority of all encodings after the first one.
+const LOW_PRIORITY: u8 = 7;
+/// Memory that a worker plans for an image before it knows its size.
+const USUAL_MEMORY_BYTES: u64 = 450_000_000;
+
+/// Job that renders an image in one encoding.
+#[derive(Clone, Copy, Debug)]
+pub struct RenderImage;
+
+/// Arguments of [`RenderImage`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RenderArgs {
+    /// Id of the image.
+    pub image: Uuid,
+    /// Original, encoding and sizes.
+    pub task: RenderTask,
+}
+
+/// The job names an original that does not belong to its image.
+#[derive(Debug, thiserror::Error)]
+#[error("the original belongs to another image")]
+struct ForeignOriginal;
+
+impl Job for RenderImage {
+    const KIND: &'static str = "image.render";
+    type Args = RenderArgs;
+
+    fn queue() -> &'static str {
+        QUEUE
+    }
+
+    fn policy() -> Policy {
+        Policy {
+            max_attempts: 5,
+            ..Policy::default()
+        }
+    }
+
+    fn weight() -> Weight {
+        Weight {
+            cpu_millis: 1_000,
+            memory_bytes: USUAL_MEMORY_BYTES,
+        }
+    }
+
+    fn input(args: &RenderArgs) -> Option<InputHash> {
+        Some(InputHash(*args.task.original.as_bytes()))
+    }
+}
+
+impl Images {
+    /// Adds the handlers of [`RenderImage`] and [`ImportImage`] to the handlers of a worker.
+    ///
+    /// # Errors
+    /// Those of [`Handlers::with`].
+    pub fn handlers(&self, handlers: Handlers) -> Result<Handlers, Invalid> {
+        let images = self.clone();
+        let handlers = handlers.with::<ImportImage>(move |args, context: Context| {
+            let images = images.clone();
+            async move { images.import(args, &context).await }
+        })?;
+        let images = self.clone();
+        handlers.with::<RenderImage>(move |args: RenderArgs, context: Context| {
+            let images = images.clone();
+            async move {
+                let encoding = args.task.encoding.extension();
+                let clock = images.store.clock();
+                let started = clock.monotonic();
+                let rendered = images.render(args, &context).await;
+                let seconds = clock.monotonic().saturating_sub(started);
+                let outcome = if rendered.is_ok() { "rendered" } else { "failed" };
+                counter!("stanchion_images_renders_total", "encoding" => encoding, "outcome" => outcome)
+                    .increment(1);
+                histogram!("stanchion_images_render_seconds", "encoding" => encoding).record(seconds);
+                rendered
+            }
+        })
+    }
+
+    /// The job for the first encoding. It has the id of the image.
+    pub(super) fn first_job(
+        &self,
+        image: Uuid,
+        original: ContentHash,
+        trace: Option<Traceparent>,
+    ) -> Result<NewJob, JobsError> {
+        let first = self.settings.encodings.first().copied();
+        let job = self.job(image, original, first.unwrap_or(Encoding::Jpeg), trace)?;
+        Ok(NewJob {
+            id: JobId(image),
+            ..job
+        })
+    }
+
+    fn job(
+        &self,
+        image: Uuid,
+        original: ContentHash,
+        encoding: Encoding,
+        trace: Option<Traceparent>,
+    ) -> Result<NewJob, Invalid> {
+        let recipe = self.settings.pipeline.recipe.clone();
+        let task = RenderTask {
+            original,
+            encoding,
+            recipe,
+        };
+        let args = RenderArgs { image, task };
+        let mut job = self.jobs.job::<RenderImage>(&args)?;
+        job.traceparent = trace;
+        job.policy.timeout = self.settings.render_timeout + TRANSFER_TIMEOUT;
+        Ok(job)
+    }
+
+    async fn render(&self, args: RenderArgs, context: &Context) -> Result<(), Failure> {
+        let RenderArgs { image, task } = args;
+        // The recipe of the server. Otherwise a client with the scope for jobs could publish renditions of any size.
+        let task = RenderTask {
+            recipe: self.settings.pipeline.recipe.clone(),
+            ..task
+        };
+        if !self.is_current(image, task.original).await? {
+            return Ok(());
+        }
+        let directory = tempfile::Builder::new()
+            .prefix(RENDER_PREFIX)
+            .tempdir_in(&self.settings.directory)?;
+        let fetch = self.fetch(task.original, directory.path());
+        fetch.instrument(tracing::info_span!("fetch")).await?;
+        let render = async {
+            // The process reports the errors of the probe.
+            let probed = check::probe(&self.settings.pipeline, directory.path()).await;
+            let needed = probed.map_or(0, |probed| probed.memory_bytes);
+            let _reserved = self.renderings.reserve(needed).await;
+            sandbox::render(&self.settings, &task, directory.path()).await
+        };
+        let rendered = tokio::select! {
+            rendered = render.instrument(tracing::info_span!("render")) => rendered?,
+            // The process is killed when its future is dropped.
+            () = context.cancelled() => return Err(Failure::Cancelled),
+        };
+        let with_key = |file: RenderedFile| {
+            let key = task.recipe.key(&task.original, &file.rendition);
+            Ok((file, object_key(key)?))
+        };
+        let files: Result<Vec<_>, Failure> = rendered.into_iter().map(with_key).collect();
+        let files = files?;
+        if !self.add_references(image, &files, context).await? {
+            return Ok(());
+        }
+        let put = async {
+            for (file, key) in &files {
+                self.objects
+                    .put_file(key, &directory.path().join(&file.name))
+                    .await?;
+            }
+            Ok::<(), ObjectsError>(())
+        };
+        put.instrument(tracing::info_span!("put")).await?;
+        self.publish(image, files, &task, context).await
+    }
+
+    /// Returns whether the image still exists.
+    ///
+    /// Fails if the image has another original, which must never be published under it.
+    async fn is_current(&self, image: Uuid, original: ContentHash) -> Result<bool, Failure> {
+        let mut tx = self.store.begin().await?;
+        let original = object_key(Key::Original(original))?;
+        let is_referenced = Objects::refers(&mut tx, image, &original).await?;
+        tx.rollback().await?;
+        if is_referenced {
+            return Ok(true);
+        }
+        match self.catalog.product_of_image(image).await? {
+            Some(_) => Err(Failure::permanent(ForeignOriginal)),
+            None => Ok(false),
+        }
+    }
+
+    /// Copies the original from the object store to the file `original` in `directory`.
+    async fn fetch(&self, original: ContentHash, directory: &Path) -> Result<(), Failure> {
+        let key = object_key(Key::Original(original))?;
+        let found = match self.objects.get(&key, Wanted::All).await {
+            Ok(found) => found,
+            Err(error @ ObjectsError::NotFound) => return Err(Failure::permanent(error)),
+            Err(error) => return Err(error.into()),
+        };
+        let mut reader = StreamReader::new(found.stream.map_err(std::io::Error::other));
+        let mut file = tokio::fs::File::create(directory.join(sandbox::ORIGINAL)).await?;
+        tokio::io::copy(&mut reader, &mut file).await?;
+        file.flush().await?;
+        Ok(())
+    }
+
+    /// Adds references to the renditions before they are stored, so that they are not collected.
+    ///
+    /// Returns `false` and completes the job if the image was deleted.
+    async fn add_references(
+        &self,
+        image: Uuid,
+        files: &[(RenderedFile, ObjectKey)],
+        context: &Context,
+    ) -> Result<bool, Failure> {
+        let mut tx = self.store.begin().await?;
+        context.hold(&mut tx).await?;
+        let exists = match self.catalog.lock_image(&mut tx, image).await {
+            Ok(_) => true,
+            Err(CatalogError::NotFound) => false,
+            Err(error) => return Err(error.into()),
+        };
+        if exists {
+            let keys: Vec<ObjectKey> = files.iter().map(|(_, key)| key.clone()).collect();
+            Objects::hold(&mut tx, image, &keys).await?;
+        } else {
+            context.complete(&mut tx).await?;
+        }
+        tx.commit().await?;
+        Ok(exists)
+    }
+
+    /// Adds the renditions to the image, completes the job and enqueues the next encoding, in one transaction.
+    async fn publish(
+        &self,
+        image: Uuid,
+        files: Vec<(RenderedFile, ObjectKey)>,
+        task: &RenderTask,
+        context: &Context,
+    ) -> Result<(), Failure> {
+        let mut tx = self.store.begin().await?;
+        context.complete(&mut tx).await?;
+        match self.catalog.lock_image(&mut tx, image).await {
+            Ok(current) => {
+                let renditions = merged(current.renditions, files, task.encoding);
+                let ready = ImageState::Ready;
+                let updated = self
+                    .catalog
+                    .settle_image(Some(&mut tx), image, ready, renditions);
+                updated.await?;
+                let next = self.next_job(image, task, context)?;
+                let next = next.into_iter().collect();
+                self.jobs.enqueue_all(Some(&mut tx), next).await?;
+            }
+            Err(CatalogError::NotFound) => {}
+            Err(error) => return Err(error.into()),
+        }
+        tx.commit().await?;
+        Ok(())
+    }
+
+    /// The job for the next encoding, in the same trace and with a lower priority.
+    fn next_job(
+        &self,
+        image: Uuid,
+        task: &RenderTask,
+        context: &Context,
+    ) -> Result<Option<NewJob>, Failure> {
+        let mut encodings = self.settings.encodings.iter();
+        encodings.find(|encoding| **encoding == task.encoding);
+        let Some(next) = encodings.next() else {
+            return Ok(None);
+        };
+        let trace = context.traceparent().cloned();
+        let mut job = self.job(image, task.original, *next, trace)?;
+        job.priority = Priority::new(LOW_PRIORITY)?;
+        Ok(Some(job))
+    }
+}
+
+/// Replaces the renditions of one encoding. The result has JPEG before WebP, and wide renditions before narrow ones.
+fn merged(
+    mut renditions: Vec<Rendition>,
+    files: Vec<(RenderedFile, ObjectKey)>,
+    encoding: Encoding,
+) -> Vec<Rendition> {
+    let format = match encoding {
+        Encoding::Jpeg => "jpeg",
+        Encoding::Webp => "webp",
+    };
+    renditions.retain(|rendition| rendition.format != format);
+    renditions.extend(files.into_iter().map(|(file, key)| Rendition {
+        width: file.rendition.width.into(),
+        height: file.rendition.height.into(),
+        format: format.to_owned(),
+        bytes: i64::try_from(file.bytes).unwrap_or(i64::MAX),
+        url: format!("/media/{key}"),
+    }));
+    renditions.sort_by(|a, b| (&a.format, b.width).cmp(&(&b.format, a.width)));
+    renditions
+}

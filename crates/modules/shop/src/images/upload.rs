@@ -1,0 +1,214 @@
+use std::os::unix::fs::OpenOptionsExt as _;
+
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::stream::BoxStream;
+use stanchion_catalog::{CatalogError, ImageState, NewImage};
+use stanchion_jobs::{JobId, Traceparent};
+use stanchion_kernel::Uuid;
+use stanchion_media::{ContentHash, Extent, Hasher, ImageInfo, Key, MediaError, PREFIX_BYTES};
+use stanchion_store::Tx;
+use stanchion_store::objects::Objects;
+use tempfile::TempDir;
+use tokio::io::AsyncWriteExt as _;
+
+use super::leftovers::UPLOAD_PREFIX;
+use super::sandbox::ORIGINAL;
+use super::{Images, object_key};
+use crate::AppError;
+
+/// A checked image in the working directory. It is deleted on drop.
+#[derive(Debug)]
+pub struct Upload {
+    directory: TempDir,
+    hash: ContentHash,
+    bytes: u64,
+    probed: ImageInfo,
+}
+
+impl Images {
+    /// Stores an image of a product and enqueues its rendering. The job has the returned id of the image.
+    ///
+    /// A second upload of the same bytes returns the id of the existing image, and starts it again if it has failed.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] for an unknown product, [`AppError::TooManyImages`], [`AppError::Media`],
+    /// [`AppError::Undecodable`], [`AppError::File`], [`AppError::OriginalDeleted`], errors of `bytes`, of the object store and of
+    /// the database.
+    pub async fn upload<E: From<AppError>>(
+        &self,
+        product: Uuid,
+        bytes: BoxStream<'_, Result<Bytes, E>>,
+        trace: Option<Traceparent>,
+    ) -> Result<Uuid, E> {
+        let upload = self.receive(product, bytes).await?;
+        Ok(self.add(product, &[upload], trace).await?[0])
+    }
+
+    /// Writes an image to the working directory and checks it. A wrong header ends the upload after the first megabyte.
+    ///
+    /// # Errors
+    /// As for [`Images::upload`].
+    pub async fn receive<E: From<AppError>>(
+        &self,
+        product: Uuid,
+        mut bytes: BoxStream<'_, Result<Bytes, E>>,
+    ) -> Result<Upload, E> {
+        // Checked first, so that a client with a wrong id does not have to send the whole file.
+        let found = self.catalog.product(product).await;
+        if found.map_err(AppError::from)?.is_none() {
+            return Err(AppError::from(CatalogError::NotFound).into());
+        }
+        let pipeline = &self.settings.pipeline;
+        let (mut file, directory) = self.create_file().await.map_err(AppError::from)?;
+        let mut hasher = Hasher::default();
+        let mut prefix = Vec::new();
+        let mut length = 0_u64;
+        while let Some(piece) = bytes.next().await {
+            let piece = piece?;
+            length += piece.len() as u64;
+            if length > pipeline.limits.bytes {
+                let max_bytes = pipeline.limits.bytes;
+                return Err(AppError::from(MediaError::TooManyBytes { max_bytes }).into());
+            }
+            hasher.update(&piece);
+            let room = PREFIX_BYTES.saturating_sub(prefix.len());
+            prefix.extend_from_slice(&piece[..room.min(piece.len())]);
+            if room > 0 && prefix.len() == PREFIX_BYTES {
+                match pipeline.probe(&prefix, Extent::Prefix) {
+                    Ok(_) | Err(MediaError::PrefixTooShort) => {}
+                    Err(error) => return Err(AppError::from(error).into()),
+                }
+            }
+            file.write_all(&piece).await.map_err(AppError::from)?;
+        }
+        file.flush().await.map_err(AppError::from)?;
+        let hash = hasher.finish();
+        let probed = self.check(directory.path(), hash, length).await?;
+        Ok(Upload {
+            directory,
+            hash,
+            bytes: length,
+            probed,
+        })
+    }
+
+    async fn create_file(&self) -> std::io::Result<(tokio::fs::File, TempDir)> {
+        let parent = self.settings.directory.clone();
+        let create = move || {
+            let directory = TempDir::with_prefix_in(UPLOAD_PREFIX, parent)?;
+            let file = std::fs::File::options()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(directory.path().join(ORIGINAL))?;
+            Ok((file.into(), directory))
+        };
+        tokio::task::spawn_blocking(create).await?
+    }
+
+    /// Stores the originals, then adds all images to the product in one transaction. Returns their ids in the same order.
+    ///
+    /// A known image keeps its id, and starts again if it has failed. It is replaced if its job was cancelled or completed.
+    ///
+    /// # Errors
+    /// As for [`Images::upload`].
+    pub async fn add(
+        &self,
+        product: Uuid,
+        uploads: &[Upload],
+        trace: Option<Traceparent>,
+    ) -> Result<Vec<Uuid>, AppError> {
+        for upload in uploads {
+            let original = object_key(Key::Original(upload.hash))?;
+            self.objects.stage(&original).await?;
+            self.objects
+                .put_file(&original, &upload.directory.path().join(ORIGINAL))
+                .await?;
+        }
+        let mut tx = self.store.begin().await?;
+        let mut recorded = Vec::new();
+        for upload in uploads {
+            recorded.push(self.record(&mut tx, product, upload, trace.clone()).await?);
+        }
+        tx.commit().await?;
+        let mut ids = Vec::new();
+        for (upload, (mut id, may_have_failed)) in uploads.iter().zip(recorded) {
+            // An earlier copy in the same call may have replaced the image.
+            if let Some(copy) = uploads[..ids.len()]
+                .iter()
+                .position(|other| other.hash == upload.hash)
+            {
+                id = ids[copy];
+            } else if may_have_failed
+                && !self
+                    .restart(id, self.first_job(id, upload.hash, trace.clone())?)
+                    .await?
+            {
+                let mut tx = self.store.begin().await?;
+                self.catalog.remove_image(Some(&mut tx), id).await?;
+                let (new, _) = self.record(&mut tx, product, upload, trace.clone()).await?;
+                Objects::release(&mut tx, id).await?;
+                tx.commit().await?;
+                id = new;
+            }
+            ids.push(id);
+        }
+        Ok(ids)
+    }
+
+    /// Writes an image, the reference to its original and its job. Returns its id, and whether it is known and not ready.
+    async fn record(
+        &self,
+        tx: &mut Tx,
+        product: Uuid,
+        upload: &Upload,
+        trace: Option<Traceparent>,
+    ) -> Result<(Uuid, bool), AppError> {
+        let JobId(id) = self.jobs.next_id();
+        let size = upload.probed.upright();
+        let image = NewImage {
+            id,
+            product_id: product,
+            content_hash: *upload.hash.as_bytes(),
+            media_type: upload.probed.format.media_type().to_owned(),
+            bytes: i64::try_from(upload.bytes).unwrap_or(i64::MAX),
+            width: size.width.into(),
+            height: size.height.into(),
+        };
+        let added = self.catalog.add_image(Some(&mut *tx), image).await?;
+        let images = &added.product.images;
+        if added.id != id {
+            let is_ready = images
+                .iter()
+                .any(|image| image.id == added.id && image.state == ImageState::Ready);
+            return Ok((added.id, !is_ready));
+        }
+        let max = self.settings.max_per_product;
+        if images.len() > max {
+            return Err(AppError::TooManyImages { max });
+        }
+        if !Objects::adopt(tx, id, &object_key(Key::Original(upload.hash))?).await? {
+            return Err(AppError::OriginalDeleted);
+        }
+        let job = self.first_job(id, upload.hash, trace)?;
+        self.jobs.enqueue_all(Some(tx), vec![job]).await?;
+        Ok((id, false))
+    }
+
+    /// Deletes an image and returns the id of its product. Its renditions can be read until they are collected.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`], errors of the database.
+    pub async fn delete(&self, image: Uuid) -> Result<Uuid, AppError> {
+        let mut tx = self.store.begin().await?;
+        let product = self.catalog.remove_image(Some(&mut tx), image).await?;
+        Objects::release(&mut tx, image).await?;
+        tx.commit().await?;
+        // A failure is harmless: the job finds no image and ends.
+        if let Err(error) = self.jobs.ledger().cancel(JobId(image)).await {
+            tracing::debug!(%error, %image, "cannot cancel the job of a deleted image");
+        }
+        Ok(product.id)
+    }
+}

@@ -1,0 +1,182 @@
+//! Images in a running server: upload, rendering, delivery and deletion.
+
+mod client;
+mod copies;
+mod faults;
+mod fleet;
+mod process;
+mod rejected;
+#[path = "../../../domain/media/tests/it/samples.rs"]
+#[expect(
+    clippy::unwrap_used,
+    dead_code,
+    reason = "this module belongs to the tests of `stanchion-media`"
+)]
+mod samples;
+#[cfg(feature = "otlp")]
+mod traces;
+mod uploads;
+
+use reqwest::{Method, StatusCode};
+use serde_json::json;
+use stanchion_media::demo::product_image;
+use stanchion_testkit::{Azure, Postgres, Program, S3, eventually};
+
+use crate::program::DEADLINE;
+use client::ImagesClient;
+
+/// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
+async fn assert_life_cycle(client: &ImagesClient) {
+    let product = client.product("A-1").await;
+    let taken = client
+        .upload(&product, product_image(1, "lamps").expect("an image"))
+        .await;
+    let image = taken["image_id"].as_str().expect("an id");
+    let ready = client.rendered(image, 6).await;
+    assert_eq!(ready["media_type"], "image/jpeg");
+    assert_eq!(
+        (&ready["width"], &ready["height"]),
+        (&json!(800), &json!(600))
+    );
+    let sizes = ready["renditions"].as_array().expect("renditions").iter();
+    let sizes = sizes.map(|one| {
+        (
+            one["format"].clone(),
+            one["width"].clone(),
+            one["height"].clone(),
+        )
+    });
+    let expected = ["jpeg", "webp"].into_iter().flat_map(|format| {
+        [(800, 600), (600, 450), (200, 150)].map(|(w, h)| (json!(format), json!(w), json!(h)))
+    });
+    assert!(sizes.eq(expected), "{ready}");
+    for rendition in ready["renditions"].as_array().expect("renditions") {
+        client.assert_served(rendition).await;
+    }
+    let shown = client.get(&format!("/v1/products/{product}")).await;
+    assert_eq!(
+        shown["images"],
+        json!([ready]),
+        "the image is part of its product"
+    );
+    let job = client
+        .get(&format!(
+            "/v1/jobs/{}",
+            taken["job_id"].as_str().expect("an id")
+        ))
+        .await;
+    assert_eq!(
+        (&job["state"], &job["attempt"]),
+        (&json!("completed"), &json!(1))
+    );
+
+    // A second upload of the same bytes returns the same image, also from a form.
+    let bytes = product_image(1, "lamps").expect("an image");
+    assert_eq!(client.upload(&product, bytes.clone()).await, taken);
+    assert_eq!(client.upload_form(&product, bytes).await, taken);
+
+    let removed = client
+        .send(Method::DELETE, &format!("/v1/images/{image}"))
+        .await;
+    assert_eq!(removed.status(), StatusCode::NO_CONTENT);
+    client.is_gone(&format!("/v1/images/{image}")).await;
+    let url = ready["renditions"][0]["url"].as_str().expect("a URL");
+    assert_deleted(client, url).await;
+}
+
+/// Waits until a rendition is deleted. A client with a cached copy gets 404, too.
+async fn assert_deleted(client: &ImagesClient, url: &str) {
+    eventually("the rendition is deleted", DEADLINE, || async {
+        client.send(Method::GET, url).await.status() == StatusCode::NOT_FOUND
+    })
+    .await;
+    let tag = url.replace("/media/", "\"") + "\"";
+    let cached = client.request(Method::GET, url);
+    let cached = cached.header("if-none-match", tag).send().await;
+    let cached = cached.expect("an answer");
+    assert_eq!(cached.status(), StatusCode::NOT_FOUND);
+}
+
+#[tokio::test]
+async fn an_image_is_rendered_and_delivered_until_it_is_deleted() {
+    let client = ImagesClient::open().await;
+    assert_life_cycle(&client).await;
+    eventually("no file is left", DEADLINE, || async {
+        client.stored().is_empty() && client.temporary_files().is_empty()
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and moto (S3)"]
+async fn images_can_be_stored_on_s3_and_postgres() {
+    let (database, cloud) = (Postgres::shared().await, S3::start().await);
+    let database = database.empty_database().await;
+    let program = |program: Program| {
+        let program = program
+            .env("STANCHION_DATABASE__URL", database.url())
+            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+        ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings())
+    };
+    assert_life_cycle(&ImagesClient::with(program).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Azurite"]
+async fn images_can_be_stored_on_azure() {
+    let cloud = Azure::start().await;
+    let program =
+        |program: Program| ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings());
+    assert_life_cycle(&ImagesClient::with(program).await).await;
+}
+
+#[tokio::test]
+async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
+    let client = ImagesClient::open().await;
+    let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
+    let bytes = product_image(2, "lamps").expect("an image");
+    let mut images = Vec::new();
+    for product in [&kept, &deleted] {
+        let taken = client.upload(product, bytes.clone()).await;
+        images.push(taken["image_id"].as_str().expect("an id").to_owned());
+    }
+    let ready = client.rendered(&images[0], 6).await;
+    client.rendered(&images[1], 6).await;
+    let other = client
+        .upload(&deleted, product_image(3, "lamps").expect("an image"))
+        .await;
+    client
+        .rendered(other["image_id"].as_str().expect("an id"), 6)
+        .await;
+    assert_eq!(
+        client.stored().len(),
+        14,
+        "two originals with six renditions each"
+    );
+    client.delete_product(&deleted).await;
+    eventually(
+        "only the files of the other product are left",
+        DEADLINE,
+        || async { client.stored().len() == 7 },
+    )
+    .await;
+    client.is_gone(&format!("/v1/images/{}", images[1])).await;
+    for rendition in ready["renditions"].as_array().expect("renditions") {
+        client.assert_served(rendition).await;
+    }
+}
+
+#[tokio::test]
+async fn renditions_are_upright_for_every_orientation() {
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    for (number, (bytes, is_wide)) in client::oriented().into_iter().enumerate() {
+        let taken = client.upload(&product, bytes).await;
+        let ready = client
+            .rendered(taken["image_id"].as_str().expect("an id"), 3)
+            .await;
+        let largest = &ready["renditions"][0];
+        let (width, height) = (largest["width"].as_i64(), largest["height"].as_i64());
+        assert_eq!(width > height, is_wide, "{number}: {ready}");
+    }
+}

@@ -1,0 +1,318 @@
+//! A server with its images in a directory, and a client with a key for all requests on images.
+
+use std::path::{Path, PathBuf};
+
+use reqwest::header::{CONTENT_TYPE, ETAG, IF_NONE_MATCH, IF_RANGE, RANGE};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion_jobs::Jobs;
+use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::{Program, TempDir, eventually};
+
+use super::samples::{exif, jpeg_with, scene};
+use crate::program::{DEADLINE, new_key, stanchion};
+use crate::server::{Server, serve};
+use crate::work::work;
+
+pub(super) struct ImagesClient {
+    pub(super) server: Server,
+    pub(super) key: String,
+    directory: TempDir,
+}
+
+impl ImagesClient {
+    pub(super) async fn open() -> Self {
+        Self::with(|program| program).await
+    }
+
+    /// Starts the server and creates a key, both with a changed configuration.
+    pub(super) async fn with(change: impl Fn(Program) -> Program) -> Self {
+        let directory = TempDir::new().expect("a directory");
+        let server = Server::start(change(Self::program(directory.path()))).await;
+        let scopes = "catalog:read,catalog:write,jobs:admin,jobs:work";
+        let key = new_key(change(stanchion(directory.path())), scopes).await;
+        Self {
+            server,
+            key,
+            directory,
+        }
+    }
+
+    /// Stores the images of the server in a cloud.
+    pub(super) fn in_cloud(
+        program: Program,
+        url: String,
+        settings: Vec<(String, String)>,
+    ) -> Program {
+        let program = program.env("STANCHION_MEDIA__STORE", url);
+        let with = |program: Program, (name, value): (String, String)| program.env(name, value);
+        settings.into_iter().fold(program, with)
+    }
+
+    /// The server with short intervals, so that it soon deletes files and retries the jobs of dead workers.
+    fn program(directory: &Path) -> Program {
+        Self::quick(serve(directory))
+    }
+
+    /// Returns the command of a supervisor whose workers render the images of this server.
+    pub(super) fn work(&self) -> Program {
+        Self::quick(work(self.directory.path()))
+    }
+
+    fn quick(program: Program) -> Program {
+        program
+            .env("STANCHION_MEDIA__STORE", "file:media")
+            .env("STANCHION_MEDIA__DIRECTORY", "work")
+            .env("STANCHION_MEDIA__SWEEP_MS", "100")
+            .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
+            .env("STANCHION_JOBS__LEASE_MS", "1000")
+            .env("STANCHION_JOBS__SCAN_MS", "100")
+    }
+
+    /// Returns a command that uses another database with the images of this server.
+    pub(super) fn with_database(&self, url: &str, arguments: &[&str]) -> Program {
+        let program = Self::quick(stanchion(self.directory.path()));
+        program.env("STANCHION_DATABASE__URL", url).args(arguments)
+    }
+
+    /// Copies the database of this server to the file `name`.
+    pub(super) fn copy_database(&self, name: &str) {
+        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
+        let copy = self.directory.path().join(name).display().to_string();
+        let copied = database
+            .expect("a database")
+            .execute("VACUUM INTO ?1", [copy]);
+        copied.expect("a copy");
+    }
+
+    /// Starts the server again in the same directory.
+    pub(super) async fn restart(&mut self) {
+        self.server = Server::start(Self::program(self.directory.path())).await;
+    }
+
+    pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.server.with(&self.key, method, path)
+    }
+
+    pub(super) async fn send(&self, method: Method, path: &str) -> Response {
+        self.request(method, path).send().await.expect("an answer")
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Value {
+        let answer = self.send(Method::GET, path).await;
+        assert_eq!(answer.status(), StatusCode::OK, "{path}");
+        answer.json().await.expect("JSON")
+    }
+
+    pub(super) async fn is_gone(&self, path: &str) {
+        assert_eq!(
+            self.send(Method::GET, path).await.status(),
+            StatusCode::NOT_FOUND,
+            "{path}"
+        );
+    }
+
+    /// Creates an active product and returns its id.
+    pub(super) async fn product(&self, sku: &str) -> String {
+        let product = json!({
+            "sku": sku, "name": "Lamp", "category": "lamps", "status": "active",
+            "price": {"amount": 100, "currency": "EUR"},
+        });
+        let request = self.request(Method::POST, "/v1/products").json(&product);
+        let answer = request.send().await.expect("an answer");
+        let made: Value = answer.json().await.expect("JSON");
+        made["id"].as_str().expect("an id").to_owned()
+    }
+
+    pub(super) async fn delete_product(&self, id: &str) {
+        let request = self.request(Method::DELETE, &format!("/v1/products/{id}"));
+        let answer = request.header("if-match", "*").send().await;
+        assert_eq!(answer.expect("an answer").status(), StatusCode::NO_CONTENT);
+    }
+
+    /// Sends an upload with these bytes as its body.
+    pub(super) async fn send_image(&self, product: &str, bytes: Vec<u8>) -> Response {
+        let path = format!("/v1/products/{product}/images");
+        let request = self.request(Method::POST, &path).body(bytes);
+        let request = request.header(CONTENT_TYPE, "application/octet-stream");
+        request.send().await.expect("an answer")
+    }
+
+    pub(super) async fn upload(&self, product: &str, bytes: Vec<u8>) -> Value {
+        accepted(self.send_image(product, bytes).await).await
+    }
+
+    /// Uploads a form with other fields before and after the image.
+    pub(super) async fn upload_form(&self, product: &str, bytes: Vec<u8>) -> Value {
+        let body = form(&[("title", b"A lamp"), ("file", &bytes), ("note", b"none")]);
+        let path = format!("/v1/products/{product}/images");
+        let request = self.request(Method::POST, &path).body(body);
+        let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
+        accepted(request.send().await.expect("an answer")).await
+    }
+
+    /// Opens the job queue directly, because the API keeps callers away from the jobs of images.
+    pub(super) async fn jobs(&self) -> Jobs {
+        let url = format!("sqlite:{}", self.directory.path().join("shop.db").display());
+        let store = Store::open(StoreConfig::new(&url), Clock::system(), Entropy::system()).await;
+        let ledger = stanchion_jobs::open(&store.expect("a database"));
+        Jobs::new(ledger, Ids::new(Clock::system(), Entropy::system()))
+    }
+
+    /// Waits until an image has `count` renditions, and returns it.
+    pub(super) async fn rendered(&self, image: &str, count: usize) -> Value {
+        let path = format!("/v1/images/{image}");
+        eventually("the image is rendered", DEADLINE, || async {
+            let image = self.get(&path).await;
+            assert_ne!(image["state"], "failed", "{image}");
+            image["renditions"]
+                .as_array()
+                .is_some_and(|all| all.len() >= count)
+        })
+        .await;
+        let image = self.get(&path).await;
+        assert_eq!(image["state"], "ready");
+        image
+    }
+
+    /// Waits until a job has this state, and returns it.
+    pub(super) async fn job_is(&self, job: &str, state: &str) -> Value {
+        let path = format!("/v1/jobs/{job}");
+        eventually("the job has the expected state", DEADLINE, || async {
+            self.get(&path).await["state"] == state
+        })
+        .await;
+        self.get(&path).await
+    }
+
+    pub(super) async fn image_is(&self, image: &str, state: &str) {
+        let path = format!("/v1/images/{image}");
+        eventually("the image has the expected state", DEADLINE, || async {
+            self.get(&path).await["state"] == state
+        })
+        .await;
+    }
+
+    /// Downloads a rendition without a key: completely, in part, and with a cached copy.
+    pub(super) async fn assert_served(&self, rendition: &Value) {
+        let url = rendition["url"].as_str().expect("a URL");
+        let get = || self.server.anonymous(Method::GET, url);
+        let whole = get().send().await.expect("an answer");
+        assert_eq!(whole.status(), StatusCode::OK, "{rendition}");
+        let headers = whole.headers().clone();
+        let kind = format!("image/{}", rendition["format"].as_str().expect("a format"));
+        assert_eq!(headers[CONTENT_TYPE], kind.as_str());
+        assert_eq!(
+            headers["cache-control"],
+            "public, max-age=31536000, immutable"
+        );
+        assert_eq!(headers["accept-ranges"], "bytes");
+        let tag = headers[ETAG].to_str().expect("a tag").to_owned();
+        let bytes = whole.bytes().await.expect("bytes");
+        assert_eq!(json!(bytes.len()), rendition["bytes"]);
+
+        let part = get()
+            .header(RANGE, "bytes=2-5")
+            .header(IF_RANGE, &tag)
+            .send()
+            .await;
+        let part = part.expect("an answer");
+        assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
+        let range = format!("bytes 2-5/{}", bytes.len());
+        assert_eq!(part.headers()["content-range"], range.as_str());
+        assert_eq!(part.bytes().await.expect("bytes"), bytes[2..6]);
+        let beyond = get()
+            .header(RANGE, format!("bytes={}-", bytes.len()))
+            .send()
+            .await;
+        let beyond = beyond.expect("an answer");
+        assert_eq!(beyond.status(), StatusCode::RANGE_NOT_SATISFIABLE);
+        let size = format!("bytes */{}", bytes.len());
+        assert_eq!(beyond.headers()["content-range"], size.as_str());
+        let known = get()
+            .header(IF_NONE_MATCH, &tag)
+            .send()
+            .await
+            .expect("an answer");
+        assert_eq!(known.status(), StatusCode::NOT_MODIFIED);
+        let head = self
+            .server
+            .anonymous(Method::HEAD, url)
+            .header(RANGE, "bytes=2-5")
+            .send()
+            .await
+            .expect("an answer");
+        assert_eq!(head.status(), StatusCode::OK);
+        assert_eq!(
+            head.headers()["content-length"],
+            bytes.len().to_string().as_str()
+        );
+    }
+
+    /// Returns the files in the object store, without those that describe its owner.
+    pub(super) fn stored(&self) -> Vec<PathBuf> {
+        let mut files = files(&self.directory.path().join("media"));
+        files.retain(|file| !file.ends_with("OWNER") && !file.ends_with("HEARTBEAT"));
+        files
+    }
+
+    /// Returns the files in the working directory.
+    pub(super) fn temporary_files(&self) -> Vec<PathBuf> {
+        files(&self.directory.path().join("work"))
+    }
+
+    pub(super) fn assert_no_temporary_files(&self) {
+        let files = self.temporary_files();
+        assert!(files.is_empty(), "{files:?}");
+    }
+}
+
+async fn accepted(answer: Response) -> Value {
+    let status = answer.status();
+    let body: Value = answer.json().await.expect("JSON");
+    assert_eq!(status, StatusCode::ACCEPTED, "{body}");
+    body
+}
+
+/// Returns a form with these parts.
+pub(super) fn form(parts: &[(&str, &[u8])]) -> Vec<u8> {
+    let mut body = Vec::new();
+    for (name, content) in parts {
+        let head = format!("--border\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n");
+        body.extend_from_slice(head.as_bytes());
+        body.extend_from_slice(content);
+        body.extend_from_slice(b"\r\n");
+    }
+    body.extend_from_slice(b"--border--\r\n");
+    body
+}
+
+/// Returns images with all eight orientations, each with whether its upright form is wider than high.
+///
+/// They are from the data set, or generated with a changed tag.
+pub(super) fn oriented() -> Vec<(Vec<u8>, bool)> {
+    let directory = std::env::var_os("STANCHION_DATA").map(PathBuf::from);
+    let directory = directory.map(|data| data.join("images/exif-orientation"));
+    if let Some(directory) = directory.filter(|directory| directory.is_dir()) {
+        eprintln!("images: {}", directory.display());
+        let read = |tag| std::fs::read(directory.join(format!("Landscape_{tag}.jpg")));
+        return (1..=8)
+            .map(|tag| (read(tag).expect("a file"), true))
+            .collect();
+    }
+    eprintln!("images: generated");
+    let image = |tag| {
+        jpeg_with(&scene(800, 600), 800, 600, |encoder| {
+            encoder.add_exif_metadata(&exif(tag)).expect("metadata");
+        })
+    };
+    (1..=8).map(|tag| (image(tag), tag < 5)).collect()
+}
+
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten();
+    entries
+        .map(|entry| entry.expect("an entry").path())
+        .collect()
+}

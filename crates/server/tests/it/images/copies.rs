@@ -1,0 +1,78 @@
+//! A copy of a database that uses the images of the original, and a server that uses another store.
+
+use std::time::Duration;
+
+use stanchion_media::demo::product_image;
+use stanchion_testkit::{eventually, hold};
+
+use super::client::ImagesClient;
+use crate::program::{DEADLINE, fail, succeed};
+use crate::server::Server;
+
+#[tokio::test]
+async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let bytes = product_image(1, "lamps").expect("an image");
+    let taken = client.upload(&product, bytes).await;
+    let image = taken["image_id"].as_str().expect("an id");
+    let ready = client.rendered(image, 6).await;
+    let stored = client.stored().len();
+
+    client.copy_database("copy.db");
+    let serve = ["serve", "--listen", "127.0.0.1:0"];
+    let copy = Server::start(client.with_database("sqlite:copy.db", &serve)).await;
+    let line = copy
+        .running
+        .wait_for_line("unused images are not deleted", DEADLINE)
+        .await;
+    assert!(line.contains("stanchion media adopt"), "{line}");
+    let path = format!("/v1/products/{product}");
+    let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
+    let deleted = delete.header("if-match", "*").send().await;
+    assert_eq!(deleted.expect("an answer").status(), 204);
+    let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
+    let refusal = fail(adopt()).await;
+    assert!(refusal.contains("--force"), "{refusal}");
+    // The server deletes its own unused images within 1.1 s.
+    hold("the copy could delete files", Duration::from_secs(3)).await;
+    assert_eq!(client.stored().len(), stored);
+    client.assert_served(&ready["renditions"][0]).await;
+
+    let printed = succeed(adopt().arg("--force")).await;
+    assert!(printed.contains("the previous owner was"), "{printed}");
+    eventually("the files are deleted", DEADLINE, || async {
+        client.stored().is_empty()
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_server_that_deletes_no_images_owns_its_store_too() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__COLLECT", "false")).await;
+    let other = |arguments| client.with_database("sqlite:other.db", arguments);
+    succeed(other(&["migrate"])).await;
+    let refusal = fail(other(&["media", "adopt"])).await;
+    assert!(refusal.contains("--force"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_process_with_another_image_store_does_not_start() {
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let bytes = product_image(1, "lamps").expect("an image");
+    client.upload(&product, bytes).await;
+    let elsewhere = |arguments: &[&str]| {
+        let program = client.with_database("sqlite:shop.db", arguments);
+        program.env("STANCHION_MEDIA__STORE", "file:elsewhere")
+    };
+    let serve = ["serve", "--listen", "127.0.0.1:0"];
+    for command in [&serve[..], &["work"]] {
+        let complaint = fail(elsewhere(command)).await;
+        let expected = "none of the newest images: set `media.store`";
+        assert!(complaint.contains(expected), "{command:?}: {complaint}");
+    }
+    succeed(elsewhere(&["media", "adopt"])).await;
+    Server::start(elsewhere(&serve)).await.stop().await;
+}

@@ -1,0 +1,239 @@
+//! Failures of workers, render processes and the object store.
+
+use std::fs;
+
+use jpeg_encoder::{ColorType, Encoder};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_jobs::port::{Claim, Holder, Quota};
+use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
+use stanchion_media::demo::product_image;
+use stanchion_shop::images::{QUEUE, RenderImage};
+use stanchion_testkit::{Program, S3, eventually};
+
+use super::client::ImagesClient;
+use crate::program::{DEADLINE, succeed};
+
+/// Returns an image that takes some seconds to render.
+///
+/// Call it before the first request: the server closes idle connections, which a blocked client does not notice.
+fn large(seed: u8) -> Vec<u8> {
+    let (width, height) = (6_000_u16, 4_000_u16);
+    let pixels = usize::from(width) * usize::from(height) * 3;
+    let pixels: Vec<u8> = (0..pixels)
+        .map(|n| (n % 251) as u8 ^ (n / 18_000) as u8 ^ seed)
+        .collect();
+    let mut bytes = Vec::new();
+    let encoder = Encoder::new(&mut bytes, 90);
+    encoder
+        .encode(&pixels, width, height, ColorType::Rgb)
+        .expect("encoded");
+    bytes
+}
+
+/// Returns the process ids of the render processes of a server.
+fn renderers(server: u32) -> Vec<u32> {
+    let tasks = fs::read_dir(format!("/proc/{server}/task"))
+        .into_iter()
+        .flatten();
+    let children =
+        tasks.filter_map(|task| fs::read_to_string(task.ok()?.path().join("children")).ok());
+    let children: String = children.collect();
+    children
+        .split_whitespace()
+        .filter_map(|pid| pid.parse().ok())
+        .collect()
+}
+
+/// Waits for a render process.
+async fn renderer(server: u32) -> u32 {
+    eventually("an image is being rendered", DEADLINE, || async {
+        !renderers(server).is_empty()
+    })
+    .await;
+    renderers(server)[0]
+}
+
+async fn kill(pid: u32) {
+    succeed(Program::new("kill").args(["-9", &pid.to_string()])).await;
+}
+
+#[tokio::test]
+async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
+    let bytes = large(1);
+    let mut client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let taken = client.upload(&product, bytes).await;
+    let image = taken["image_id"].as_str().expect("an id");
+    let child = renderer(client.server.running.pid()).await;
+    let limits = || fs::read_to_string(format!("/proc/{child}/limits")).expect("limits");
+    eventually("the process has set its limits", DEADLINE, || async {
+        !limits().contains("Max address space         unlimited")
+    })
+    .await;
+    let limits = limits();
+    for (name, most) in [
+        ("Max address space", 2_000_000_000),
+        ("Max cpu time", 32),
+        ("Max file size", 64 << 20),
+        ("Max core file size", 0),
+        ("Max open files", 32),
+    ] {
+        let line = limits
+            .lines()
+            .find(|line| line.starts_with(name))
+            .expect("a limit");
+        let hard = line[name.len()..]
+            .split_whitespace()
+            .nth(1)
+            .expect("a number");
+        let hard: u64 = hard.parse().unwrap_or_else(|_| panic!("{line}"));
+        assert!(hard <= most, "{line}");
+    }
+    client.server.running.kill9();
+    eventually("the render process has ended", DEADLINE, || async {
+        !fs::exists(format!("/proc/{child}/stat")).is_ok_and(|is_there| is_there)
+    })
+    .await;
+    client.restart().await;
+    client.rendered(image, 6).await;
+    let job = client.get(&format!("/v1/jobs/{image}")).await;
+    assert_eq!(job["lost_leases"], 1, "{job}");
+}
+
+#[tokio::test]
+async fn an_image_that_crashes_two_processes_is_quarantined() {
+    let bytes = large(2);
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let taken = client.upload(&product, bytes).await;
+    let image = taken["image_id"].as_str().expect("an id");
+    let server = client.server.running.pid();
+    let first = renderer(server).await;
+    kill(first).await;
+    eventually("the next attempt renders", DEADLINE, || async {
+        renderers(server).first().is_some_and(|pid| *pid != first)
+    })
+    .await;
+    kill(renderers(server)[0]).await;
+    let dead = client.job_is(image, "dead").await;
+    assert_eq!(dead["reason"], "poison", "{dead}");
+    assert_eq!(dead["attempts"][0]["reason"], "crash", "{dead}");
+    client.image_is(image, "failed").await;
+    let good = client
+        .upload(&product, product_image(6, "lamps").expect("an image"))
+        .await;
+    client
+        .rendered(good["image_id"].as_str().expect("an id"), 3)
+        .await;
+    // The image is valid, so it is rendered when its job is requeued.
+    let requeue = client.request(Method::POST, "/v1/dead-letters/replay");
+    let requeue = requeue.json(&json!({"filter": {"queue": "renditions", "reason": "poison"}}));
+    let requeued = requeue.send().await.expect("an answer");
+    assert!(requeued.status().is_success(), "{}", requeued.status());
+    client.image_is(image, "ready").await;
+    client.rendered(image, 6).await;
+}
+
+#[tokio::test]
+async fn an_image_fails_if_its_job_is_completed_without_rendering() {
+    let client = ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+    let product = client.product("A-1").await;
+    let taken = client
+        .upload(&product, product_image(7, "lamps").expect("an image"))
+        .await;
+    let image = taken["image_id"].as_str().expect("an id");
+    let jobs = client.jobs().await;
+    let holder = Holder {
+        worker: "other".parse().expect("a name"),
+        lease: LeaseId(jobs.next_id().0),
+        lease_for: DEADLINE,
+    };
+    let quota = Quota {
+        queue: QUEUE.parse().expect("a name"),
+        priority: Priority::NORMAL,
+        jobs: 1,
+    };
+    let claim = Claim {
+        holder,
+        quotas: vec![quota],
+        most: 1,
+        starts: true,
+    };
+    let fence = jobs.ledger().claim(claim).await.expect("a claim")[0].fence;
+    assert_eq!(fence.job.to_string(), taken["job_id"]);
+    let completed = Settlement {
+        fence,
+        outcome: Outcome::Completed,
+    };
+    jobs.ledger()
+        .settle(vec![completed])
+        .await
+        .expect("a commit");
+    client.image_is(image, "failed").await;
+}
+
+#[tokio::test]
+#[ignore = "needs moto (S3)"]
+async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
+    let cloud = S3::start().await;
+    let in_cloud =
+        |program: Program| ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings());
+    let client = ImagesClient::with(in_cloud).await;
+    let product = client.product("A-1").await;
+    drop(cloud);
+    let rejected = client
+        .send_image(&product, product_image(8, "lamps").expect("an image"))
+        .await;
+    assert_eq!(rejected.status(), StatusCode::SERVICE_UNAVAILABLE);
+    let problem: Value = rejected.json().await.expect("JSON");
+    assert_eq!(problem["type"], "/problems/unavailable", "{problem}");
+    client.assert_no_temporary_files();
+    let shown = client.get(&format!("/v1/products/{product}")).await;
+    assert_eq!(shown["images"], json!([]));
+}
+
+async fn enqueue(client: &ImagesClient, args: &Value) -> String {
+    let args = serde_json::from_value(args.clone()).expect("arguments");
+    let enqueued = client
+        .jobs()
+        .await
+        .enqueue::<RenderImage>(None, &args)
+        .await;
+    enqueued.expect("a commit").id().to_string()
+}
+
+#[tokio::test]
+async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
+    let outside = |program: Program| program.env("STANCHION_JOBS__INSIDE", "false");
+    let mut client = ImagesClient::with(outside).await;
+    let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
+    let mut waiting = Vec::new();
+    for (product, seed) in [(&kept, 9), (&deleted, 10)] {
+        let bytes = product_image(seed, "lamps").expect("an image");
+        let taken = client.upload(product, bytes).await;
+        let job = taken["job_id"].as_str().expect("an id");
+        waiting.push(client.get(&format!("/v1/jobs/{job}")).await);
+    }
+    let [mut forged, gone] = [0, 1].map(|index: usize| waiting[index]["args"].clone());
+    let mut narrow = forged.clone();
+    narrow["task"]["recipe"]["widths"] = json!([1]);
+    forged["task"]["original"] = gone["task"]["original"].clone();
+    client.delete_product(&deleted).await;
+    eventually("its original is deleted", DEADLINE, || async {
+        client.stored().len() == 1
+    })
+    .await;
+    let (forged, narrow, gone) = (
+        enqueue(&client, &forged).await,
+        enqueue(&client, &narrow).await,
+        enqueue(&client, &gone).await,
+    );
+    client.restart().await;
+    client.job_is(&gone, "completed").await;
+    let dead = client.job_is(&forged, "dead").await;
+    assert_eq!(dead["reason"], "permanent", "{dead}");
+    client.job_is(&narrow, "completed").await;
+    let image = waiting[0]["args"]["image"].as_str().expect("an id");
+    client.rendered(image, 6).await;
+}

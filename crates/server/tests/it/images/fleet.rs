@@ -1,0 +1,57 @@
+//! Autoscaling of the worker processes for images.
+
+use serde_json::json;
+use stanchion_media::demo::product_image;
+use stanchion_testkit::eventually;
+
+use super::client::ImagesClient;
+use crate::program::DEADLINE;
+use crate::work::metrics_at;
+
+const IMAGES: u64 = 24;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
+    let client = ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+    let product = client.product("A-1").await;
+    let mut images = Vec::new();
+    for seed in 0..IMAGES {
+        let bytes = product_image(seed, "lamps").expect("an image");
+        let taken = client.upload(&product, bytes).await;
+        images.push(taken["image_id"].as_str().expect("an id").to_owned());
+    }
+    let supervisor = client
+        .work()
+        .args(["--min", "1", "--max", "3"])
+        .env("STANCHION_JOBS__DRAIN_SECONDS", "1")
+        .env("STANCHION_JOBS__SMOOTHING_SECONDS", "1")
+        .env("STANCHION_JOBS__CALM_SECONDS", "2")
+        .start();
+    let line = supervisor.wait_for_line("metrics    http", DEADLINE).await;
+    let runs = |count: u32| {
+        let line = &line;
+        move || async move {
+            let running = format!("stanchion_jobs_workers{{state=\"running\"}} {count}");
+            metrics_at(line).await.lines().any(|line| line == running)
+        }
+    };
+    eventually("the maximum number of workers runs", DEADLINE, runs(3)).await;
+    for image in &images {
+        client.rendered(image, 6).await;
+    }
+    eventually("only one worker is left", DEADLINE, runs(1)).await;
+    let shown = metrics_at(&line).await;
+    for how in ["died", "killed", "not_started"] {
+        let none = format!("stanchion_jobs_worker_deaths_total{{how=\"{how}\"}} 0");
+        assert!(shown.lines().any(|line| line == none), "{shown}");
+    }
+    let jobs = client.get("/v1/jobs?queue=renditions&limit=100").await;
+    let jobs = jobs["items"].as_array().expect("jobs");
+    assert_eq!(jobs.len() as u64, 2 * IMAGES, "each as JPEG and as WebP");
+    for job in jobs {
+        let ended = [&job["state"], &job["attempt"], &job["lost_leases"]];
+        assert_eq!(ended, [&json!("completed"), &json!(1), &json!(0)], "{job}");
+    }
+    supervisor.terminate();
+    assert_eq!(supervisor.wait(DEADLINE).await.code(), Some(0));
+}

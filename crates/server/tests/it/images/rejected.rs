@@ -1,0 +1,207 @@
+//! Uploads that are rejected, and images that cannot be rendered.
+
+use reqwest::header::CONTENT_TYPE;
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_media::demo::product_image;
+
+use super::client::{ImagesClient, form};
+use super::samples::{png_by_hand, zlib};
+
+/// Returns a PNG with fewer rows than its header declares.
+fn png_with_missing_rows() -> Vec<u8> {
+    let rows = [&[0][..], &[9; 900]].concat().repeat(100);
+    png_by_hand(300, 200, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&rows))])
+}
+
+#[tokio::test]
+async fn an_invalid_image_is_rejected_with_its_problem() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+    let product = client.product("A-1").await;
+    let whole = product_image(1, "lamps").expect("an image");
+    let mut bomb = whole.clone();
+    let frame = bomb
+        .windows(2)
+        .position(|two| two == [0xff, 0xc0])
+        .expect("a frame");
+    bomb[frame + 5..frame + 9].copy_from_slice(&[0xea, 0x60, 0xea, 0x60]);
+    let cut = whole[..whole.len() / 2].to_vec();
+    for (bytes, status, problem) in [
+        (b"hello".to_vec(), 415, "unsupported-media-type"),
+        (Vec::new(), 415, "unsupported-media-type"),
+        (
+            b"<svg xmlns='http://www.w3.org/2000/svg'/>".to_vec(),
+            415,
+            "unsupported-media-type",
+        ),
+        (
+            b"%!PS-Adobe-3.0 EPSF-3.0 and more".to_vec(),
+            415,
+            "unsupported-media-type",
+        ),
+        (cut, 422, "bad-image"),
+        (png_with_missing_rows(), 422, "bad-image"),
+        (bomb, 422, "bad-image"),
+        (whole.repeat(20), 413, "payload-too-large"),
+    ] {
+        let answer = client.send_image(&product, bytes).await;
+        assert_eq!(answer.status().as_u16(), status, "{problem}");
+        let body: Value = answer.json().await.expect("JSON");
+        assert_eq!(body["type"], format!("/problems/{problem}"), "{body}");
+    }
+    assert_no_images(&client, &product).await;
+}
+
+/// Checks that rejected uploads left neither an image nor a file.
+async fn assert_no_images(client: &ImagesClient, product: &str) {
+    client.assert_no_temporary_files();
+    let product = client.get(&format!("/v1/products/{product}")).await;
+    assert_eq!(product["images"], json!([]));
+}
+
+#[tokio::test]
+async fn a_request_without_an_image_is_rejected() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+    let product = client.product("A-1").await;
+    let whole = product_image(1, "lamps").expect("an image");
+    let unknown = "0190a5c1-0000-7000-8000-000000000000";
+    let answer = client.send_image(unknown, whole.clone()).await;
+    assert_eq!(answer.status(), StatusCode::NOT_FOUND);
+    let path = format!("/v1/products/{product}/images");
+    let filler = vec![b'a'; 1_000_000];
+    for (kind, body, status) in [
+        ("application/json", whole.clone(), 415),
+        ("multipart/form-data", form(&[("file", &whole)]), 400),
+        (
+            "multipart/form-data; boundary=border",
+            form(&[("image", &whole)]),
+            400,
+        ),
+        (
+            "multipart/form-data; boundary=border",
+            b"--border\r\n".to_vec(),
+            400,
+        ),
+        // The form is rejected because the image does not start early enough, not because the form is too large.
+        ("multipart/form-data; boundary=border", filler.clone(), 400),
+        (
+            "multipart/form-data; boundary=border",
+            [b"--border\r\nx: ", &filler[..]].concat(),
+            400,
+        ),
+        (
+            "multipart/form-data; boundary=border",
+            form(&[("title", &filler[..190_000]), ("file", &whole)]),
+            400,
+        ),
+        (
+            "multipart/form-data; boundary=border",
+            form(&[("file", &whole.repeat(20))]),
+            413,
+        ),
+    ] {
+        let request = client.request(Method::POST, &path).body(body);
+        let answer = request
+            .header(CONTENT_TYPE, kind)
+            .send()
+            .await
+            .expect("an answer");
+        assert_eq!(answer.status().as_u16(), status, "{kind}");
+    }
+    assert_no_images(&client, &product).await;
+}
+
+#[tokio::test]
+async fn the_number_of_images_of_a_product_is_limited() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "1")).await;
+    let product = client.product("A-1").await;
+    let first = product_image(1, "lamps").expect("an image");
+    let taken = client.upload(&product, first.clone()).await;
+    let more = client
+        .send_image(&product, product_image(2, "lamps").expect("an image"))
+        .await;
+    assert_eq!(more.status(), StatusCode::CONFLICT);
+    let problem: Value = more.json().await.expect("JSON");
+    assert_eq!(problem["type"], "/problems/too-many-images");
+    assert_eq!(
+        client.upload(&product, first).await,
+        taken,
+        "the first image can be uploaded again"
+    );
+}
+
+#[tokio::test]
+async fn only_renditions_can_be_downloaded() {
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let taken = client
+        .upload(&product, product_image(4, "lamps").expect("an image"))
+        .await;
+    let ready = client
+        .rendered(taken["image_id"].as_str().expect("an id"), 3)
+        .await;
+    let original = client.stored().into_iter();
+    let names = original.filter_map(|path| path.file_name()?.to_str().map(str::to_owned));
+    let original = names
+        .filter(|name| name.starts_with("o-"))
+        .collect::<Vec<_>>();
+    assert_eq!(original.len(), 1);
+    let key = ready["renditions"][0]["url"]
+        .as_str()
+        .expect("a URL")
+        .to_owned();
+    for path in [
+        format!("/media/{}", original[0]),
+        key.replace(".jpg", ".webp").replace(".jpeg", ".webp"),
+        key.to_uppercase().replace("/MEDIA/", "/media/"),
+        "/media/..%2fshop.db".to_owned(),
+        "/media/%00".to_owned(),
+        format!("/media/{}", "a".repeat(500)),
+    ] {
+        client.is_gone(&path).await;
+    }
+}
+
+#[tokio::test]
+async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__DECODE_UPLOADS", "false")).await;
+    let product = client.product("A-1").await;
+    let taken = client.upload(&product, png_with_missing_rows()).await;
+    let (image, job) = (taken["image_id"].as_str(), taken["job_id"].as_str());
+    let (image, job) = (image.expect("an id"), job.expect("an id"));
+    let dead = client.job_is(job, "dead").await;
+    assert_eq!(
+        (&dead["reason"], &dead["attempt"]),
+        (&json!("permanent"), &json!(1))
+    );
+    client.image_is(image, "failed").await;
+    let failed = client.get(&format!("/v1/images/{image}")).await;
+    assert!(
+        failed["failure"]
+            .as_str()
+            .expect("a reason")
+            .starts_with("the PNG image is"),
+        "{failed}"
+    );
+    let path = format!("/v1/jobs/{job}/retry");
+    let retried = client.send(Method::POST, &path).await;
+    assert!(retried.status().is_success(), "{}", retried.status());
+    assert_eq!(client.job_is(job, "dead").await["attempt"], 2);
+    assert_eq!(
+        client.upload(&product, png_with_missing_rows()).await,
+        taken
+    );
+    assert_eq!(client.job_is(job, "dead").await["attempt"], 3);
+    // Other images are not affected.
+    let good = client
+        .upload(&product, product_image(5, "lamps").expect("an image"))
+        .await;
+    client
+        .rendered(good["image_id"].as_str().expect("an id"), 6)
+        .await;
+    client.assert_no_temporary_files();
+}

@@ -1,0 +1,92 @@
+//! Large files, forms with several images, and repeated uploads.
+
+use reqwest::Method;
+use reqwest::header::CONTENT_TYPE;
+use serde_json::{Value, json};
+
+use super::client::{ImagesClient, form};
+use super::samples::{exif, jpeg, jpeg_with, png, png_by_hand, scene, zlib};
+
+#[tokio::test]
+async fn the_whole_file_decides_about_an_upload() {
+    let client = ImagesClient::open().await;
+    let product = client.product("A-1").await;
+    let described = jpeg_with(&scene(60, 40), 60, 40, |encoder| {
+        encoder
+            .add_icc_profile(&vec![7; 1_200_000])
+            .expect("a profile");
+    });
+    let chunks = [(b"IDAT", zlib(&vec![0; 1_201 * 1_000])), (b"eXIf", exif(6))];
+    let turned = png_by_hand(1_200, 1_000, [8, 0, 0, 0, 0], &chunks);
+    let cut = client.send_image(&product, turned[..1_100_000].to_vec());
+    assert_eq!(cut.await.status(), 422);
+    for (image, size) in [
+        (described, json!([60, 40])),
+        (turned, json!([1_000, 1_200])),
+    ] {
+        let taken = client.upload(&product, image).await;
+        let id = taken["image_id"].as_str().expect("an id");
+        client.image_is(id, "ready").await;
+        let image = client.get(&format!("/v1/images/{id}")).await;
+        assert_eq!(json!([image["width"], image["height"]]), size);
+    }
+}
+
+#[tokio::test]
+async fn a_form_creates_all_its_images_or_none() {
+    let client =
+        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "3")).await;
+    let product = format!("/v1/products/{}", client.product("A-1").await);
+    let send = async |files: &[&[u8]]| {
+        let parts: Vec<_> = files
+            .iter()
+            .flat_map(|file| [("file", *file), ("note", b"none")])
+            .collect();
+        let request = client
+            .request(Method::POST, &format!("{product}/images"))
+            .body(form(&parts));
+        let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
+        let answer = request.send().await.expect("an answer");
+        (answer.status(), answer.json::<Value>().await.expect("JSON"))
+    };
+    let members = |list: &Value, name: &str| -> Value {
+        list.as_array()
+            .expect("a list")
+            .iter()
+            .map(|item| item[name].clone())
+            .collect()
+    };
+    let (first, second) = (jpeg(60, 40), png(30, 20));
+    let (status, problem) = send(&[&vec![b'a'; 3_000_000], &jpeg(9, 9), &first[..300]]).await;
+    assert_eq!(status, 415);
+    assert_eq!(
+        members(&problem["errors"], "pointer"),
+        json!(["/file/0", "/file/2"])
+    );
+    let (status, taken) = send(&[&first, &second]).await;
+    assert_eq!(status, 202);
+    assert_eq!(send(&[&first, &second]).await.1, taken);
+    assert_eq!(send(&[&jpeg(8, 8), &jpeg(7, 7)]).await.0, 409);
+    let images = &client.get(&product).await["images"];
+    assert_eq!(members(images, "id"), taken["image_ids"]);
+    assert_eq!(members(images, "width"), json!([60, 30]));
+}
+
+#[tokio::test]
+async fn the_same_bytes_repair_an_image_whose_original_was_lost() {
+    let mut client =
+        ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+    let product = client.product("A-1").await;
+    let taken = client.upload(&product, jpeg(60, 40)).await;
+    let id = taken["image_id"].as_str().expect("an id");
+    std::fs::remove_file(&client.stored()[0]).expect("deleted");
+    client.upload(&product, jpeg(30, 20)).await;
+    client.restart().await;
+    client.image_is(id, "failed").await;
+    assert_eq!(client.upload(&product, jpeg(60, 40)).await, taken);
+    client.image_is(id, "ready").await;
+    assert_eq!(
+        client.get(&format!("/v1/images/{id}")).await.get("failure"),
+        None
+    );
+}
