@@ -68,7 +68,7 @@ spec:
             - {name: STANCHION_SERVER__LISTEN, value: "0.0.0.0:8080"}
             - {name: STANCHION_SERVER__METRICS_LISTEN, value: "0.0.0.0:9464"}
             # The workers below run the jobs, so that renditions take no memory from requests.
-            - {name: STANCHION_JOBS__INSIDE, value: "false"}
+            - {name: STANCHION_JOBS__EMBEDDED_WORKER, value: "false"}
           envFrom: *environment
           ports:
             - {name: http, containerPort: 8080}

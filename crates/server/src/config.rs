@@ -32,7 +32,7 @@ use stanchion_events::{SourceSection, SubscriptionSection};
 use stanchion_kernel::settings::{Key, redact};
 use stanchion_web::{AuthConfig, HttpConfig};
 
-pub use cache::{CacheSection, PolicyWord};
+pub use cache::{CachePolicy, CacheSection};
 pub use catalog::CatalogSection;
 pub use database::{DatabaseSection, PoolerWord};
 pub use draft::Draft;

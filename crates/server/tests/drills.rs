@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use stanchion_testkit::{Program, Running, TempDir, free_port};
+use stanchion_testkit::{Process, Running, TempDir, free_port};
 
 const DEADLINE: Duration = Duration::from_mins(4);
 
@@ -35,8 +35,8 @@ impl Demo {
     }
 
     /// Creates a shell command, so that the suggested command runs as it is printed.
-    fn command(&self, line: &str) -> Program {
-        Program::new("sh")
+    fn command(&self, line: &str) -> Process {
+        Process::new("sh")
             .args([
                 "-c",
                 &line.replacen("stanchion", "exec \"$0\"", 1),

@@ -14,8 +14,8 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter, UtoipaMethodRouterE
 use crate::app::App;
 use crate::auth::Access;
 use crate::describe;
-use crate::envelope::{Envelope, Route, RouteKind, Shared, handle};
 use crate::gzip;
+use crate::middleware::{Middleware, Route, RouteKind, Shared, handle};
 use crate::problem::{Problem, ProblemKind};
 
 /// Route of the HTTP API.
@@ -161,19 +161,19 @@ impl Api {
             access,
             is_probe: kind == RouteKind::Probe,
         });
-        match self.envelope(method, path, access, kind) {
-            Some(envelope) => handler.route_layer(from_fn_with_state(envelope, handle)),
+        match self.middleware(method, path, access, kind) {
+            Some(middleware) => handler.route_layer(from_fn_with_state(middleware, handle)),
             None => handler,
         }
     }
 
-    fn envelope(
+    fn middleware(
         &self,
         method: &'static str,
         path: &str,
         access: Access,
         kind: RouteKind,
-    ) -> Option<Envelope> {
+    ) -> Option<Middleware> {
         let shared = Arc::clone(self.shared.as_ref()?);
         let route = Arc::new(Route::new(
             &shared,
@@ -182,19 +182,19 @@ impl Api {
             kind,
             self.class,
         ));
-        Some(Envelope { shared, route })
+        Some(Middleware { shared, route })
     }
 
     /// Returns the router, the OpenAPI document and the list of routes. Unknown paths and methods return a problem.
     pub(crate) fn finish(mut self) -> (Router<App>, OpenApi, Vec<RouteInfo>) {
         self.class = Class::Lists;
-        let unmatched = self.envelope("other", "unmatched", Access::Open, RouteKind::Light);
+        let unmatched = self.middleware("other", "unmatched", Access::Open, RouteKind::Light);
         let not_found = async || Problem::new(ProblemKind::NotFound);
         let wrong_method = async || Problem::new(ProblemKind::MethodNotAllowed);
         let (router, document) = self.router.split_for_parts();
         let router = match unmatched {
-            Some(envelope) => {
-                let layer = from_fn_with_state(envelope, handle);
+            Some(middleware) => {
+                let layer = from_fn_with_state(middleware, handle);
                 router
                     .fallback(not_found.layer(layer.clone()))
                     .method_not_allowed_fallback(wrong_method.layer(layer))

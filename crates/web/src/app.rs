@@ -64,7 +64,7 @@ impl App {
             ),
             runtime: RuntimeMetrics::new(services.clock.clone()),
             worker_demand: WorkerDemand::new(
-                services.jobs.ledger().clone(),
+                services.jobs.job_store().clone(),
                 services.clock.clone(),
             ),
             database_check: DatabaseCheck::default(),

@@ -82,7 +82,7 @@ pub(crate) fn announced(headers: &HeaderMap) -> Option<u64> {
 pub(crate) struct BodyError(pub(crate) Problem);
 
 /// Converts a body to a stream that ends after the first error.
-pub(crate) fn pieces(
+pub(crate) fn chunks(
     body: Body,
     read_timeout: Duration,
 ) -> impl Stream<Item = Result<Bytes, BodyError>> + Send {
@@ -103,15 +103,15 @@ pub(crate) struct Drainable(Arc<Mutex<BoxStream<'static, Result<Bytes, BodyError
 impl Drainable {
     pub(crate) fn new(body: Body, read_timeout: Duration) -> Self {
         Self(Arc::new(Mutex::new(
-            pieces(body, read_timeout).fuse().boxed(),
+            chunks(body, read_timeout).fuse().boxed(),
         )))
     }
 
     /// Stream of the remaining data.
-    pub(crate) fn pieces(&self) -> impl Stream<Item = Result<Bytes, BodyError>> + Send + use<> {
+    pub(crate) fn chunks(&self) -> impl Stream<Item = Result<Bytes, BodyError>> + Send + use<> {
         stream::unfold(self.clone(), |body| async move {
-            let piece = body.0.lock().await.next().await?;
-            Some((piece, body))
+            let chunk = body.0.lock().await.next().await?;
+            Some((chunk, body))
         })
     }
 
@@ -119,8 +119,8 @@ impl Drainable {
     pub(crate) async fn drain(&self, most: u64) {
         let mut left = most;
         let mut body = self.0.lock().await;
-        while let Some(Ok(piece)) = body.next().await {
-            left = left.saturating_sub(piece.len() as u64);
+        while let Some(Ok(chunk)) = body.next().await {
+            left = left.saturating_sub(chunk.len() as u64);
             if left == 0 {
                 return;
             }

@@ -12,7 +12,7 @@ use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, Server};
 
 use crate::auth::Access;
 use crate::endpoints::products::import::ImportLine;
-use crate::envelope::RouteKind;
+use crate::middleware::RouteKind;
 use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
 
 pub(crate) use generators::adapt_to_generators;

@@ -62,25 +62,25 @@ impl Threads {
     }
 
     /// Compresses the pieces of a body as they arrive.
-    fn compress_pieces(&self, body: Body) -> impl Stream<Item = Result<Bytes, BoxError>> + use<> {
-        let (threads, pieces) = (self.clone(), body.into_data_stream());
-        stream::try_unfold(Some((pieces, encoder())), move |state| {
+    fn compress_chunks(&self, body: Body) -> impl Stream<Item = Result<Bytes, BoxError>> + use<> {
+        let (threads, chunks) = (self.clone(), body.into_data_stream());
+        stream::try_unfold(Some((chunks, encoder())), move |state| {
             let threads = threads.clone();
             async move {
-                let Some((mut pieces, mut encoder)) = state else {
+                let Some((mut chunks, mut encoder)) = state else {
                     return Ok::<_, BoxError>(None);
                 };
-                let Some(piece) = pieces.next().await.transpose()? else {
+                let Some(chunk) = chunks.next().await.transpose()? else {
                     let end = Bytes::from(encoder.finish()?);
                     return Ok(Some((end, None)));
                 };
                 let compress = move || {
-                    encoder.write_all(&piece)?;
+                    encoder.write_all(&chunk)?;
                     encoder.flush()?;
                     Ok((Bytes::from(std::mem::take(encoder.get_mut())), encoder))
                 };
                 let (compressed, encoder) = threads.run(compress).await?;
-                Ok(Some((compressed, Some((pieces, encoder)))))
+                Ok(Some((compressed, Some((chunks, encoder)))))
             }
         })
     }
@@ -112,7 +112,7 @@ pub(crate) async fn compress(
     headers.remove(CONTENT_LENGTH);
     let (head, body) = response.into_parts();
     let body = match size {
-        None => Body::from_stream(threads.compress_pieces(body)),
+        None => Body::from_stream(threads.compress_chunks(body)),
         Some(_) => match threads.compress(body).await {
             Ok(compressed) => Body::from(compressed),
             Err(problem) => return problem.into_response(),
@@ -147,17 +147,17 @@ mod tests {
     #[tokio::test]
     async fn pieces_are_compressed_on_the_threads_for_it() {
         let threads = Threads::new();
-        let pieces = ["first ", "second"].map(Ok::<_, io::Error>);
-        let body = Body::from_stream(stream::iter(pieces));
-        let mut compressed = Box::pin(threads.compress_pieces(body));
+        let chunks = ["first ", "second"].map(Ok::<_, io::Error>);
+        let body = Body::from_stream(stream::iter(chunks));
+        let mut compressed = Box::pin(threads.compress_chunks(body));
         let all = u32::try_from(threads.0.available_permits()).unwrap();
         let busy = threads.0.acquire_many(all);
         let busy = busy.await.unwrap();
         assert!(compressed.next().now_or_never().is_none());
         drop(busy);
         let mut gzip = Vec::new();
-        while let Some(piece) = compressed.next().await {
-            gzip.extend_from_slice(&piece.unwrap());
+        while let Some(chunk) = compressed.next().await {
+            gzip.extend_from_slice(&chunk.unwrap());
         }
         let mut plain = String::new();
         GzDecoder::new(&*gzip).read_to_string(&mut plain).unwrap();

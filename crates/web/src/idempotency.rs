@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
-use stanchion_shop::{KeyLookup, KeyedAnswer, run_once};
+use stanchion_shop::{KeyLookup, KeyedResponse, run_once};
 use stanchion_stock::{Outcome, Refusal};
-use stanchion_store::idempotency::{IdempotencyKey, StoredAnswer};
+use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_store::{StoreError, Tx};
 
 use crate::app::App;
@@ -68,8 +68,8 @@ pub(crate) async fn once(
     };
     let write = async |tx: &mut Tx| stored(write(Some(tx)).await?).await;
     match run_once(&app.store, &key, app.surface.idempotency_keep, write).await? {
-        KeyedAnswer::First(answer) => response(answer),
-        KeyedAnswer::Repeated(answer) => response(answer).map(replayed),
+        KeyedResponse::First(reply) => response(reply),
+        KeyedResponse::Repeated(reply) => response(reply).map(replayed),
     }
 }
 
@@ -102,25 +102,25 @@ fn replayed(mut response: Response) -> Response {
     response
 }
 
-async fn stored(response: Response) -> Result<StoredAnswer, Problem> {
+async fn stored(response: Response) -> Result<StoredResponse, Problem> {
     let (parts, body) = response.into_parts();
     let headers = parts.headers.iter();
     let headers: BTreeMap<&str, &str> = headers
         .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)))
         .collect();
-    Ok(StoredAnswer {
+    Ok(StoredResponse {
         status: parts.status.as_u16(),
         headers: serde_json::to_string(&headers).unwrap_or_default(),
         body: collect(body).await?.to_vec(),
     })
 }
 
-fn response(answer: StoredAnswer) -> Result<Response, Problem> {
+fn response(reply: StoredResponse) -> Result<Response, Problem> {
     let corrupt = || Problem::from(StoreError::Corrupt("a stored response".to_owned()));
     let headers: BTreeMap<String, String> =
-        serde_json::from_str(&answer.headers).map_err(|_| corrupt())?;
-    let mut response = Response::new(Body::from(answer.body));
-    *response.status_mut() = StatusCode::from_u16(answer.status).map_err(|_| corrupt())?;
+        serde_json::from_str(&reply.headers).map_err(|_| corrupt())?;
+    let mut response = Response::new(Body::from(reply.body));
+    *response.status_mut() = StatusCode::from_u16(reply.status).map_err(|_| corrupt())?;
     for (name, value) in &headers {
         let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| corrupt())?;
         let value = HeaderValue::from_str(value).map_err(|_| corrupt())?;

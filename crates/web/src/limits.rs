@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderValue, Response, Uri};
 use stanchion_limiter::tower::{POLICY, STATE};
-use stanchion_limiter::{Limit, Limiter, MAX_KEY, Question, Verdict, policy_field};
+use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
 
 use crate::auth::{Caller, Identity};
 use crate::problem::Problem;
@@ -103,10 +103,12 @@ impl ClientLimits<'_> {
     /// Whether an anonymous request of this client would be denied. Takes no tokens.
     pub(crate) async fn are_exhausted(self, client: IpAddr) -> bool {
         let caller = Caller::anonymous(client);
-        let questions = self.limits.questions(&caller);
-        let questions = questions.map(|question| question.costing(0)).collect();
+        let owned_checks = self.limits.owned_checks(&caller);
+        let owned_checks = owned_checks
+            .map(|owned_check| owned_check.costing(0))
+            .collect();
         // The final check handles errors of the limiter.
-        let Ok(verdict) = self.limiter.judge(questions).await else {
+        let Ok(verdict) = self.limiter.check_owned(owned_checks).await else {
             return false;
         };
         let mut decisions = verdict.decisions().iter();
@@ -146,17 +148,17 @@ impl RouteLimits {
     /// Takes the cost of a request from all its limits, or from none.
     pub(crate) async fn check(&self, limiter: &Limiter, caller: &Caller, cost: u64) -> LimitResult {
         let class = self.class(caller);
-        let questions = self.questions(caller).map(|question| {
-            let cost = cost.min(question.limit.burst());
-            question.costing(cost)
+        let owned_checks = self.owned_checks(caller).map(|owned_check| {
+            let cost = cost.min(owned_check.limit.burst());
+            owned_check.costing(cost)
         });
-        let questions: Vec<Question> = questions.collect();
-        if questions.is_empty() {
+        let owned_checks: Vec<OwnedCheck> = owned_checks.collect();
+        if owned_checks.is_empty() {
             return LimitResult::Allowed(LimitHeaders::default());
         }
         // A limit per credential is skipped for anonymous callers. Then the prepared policy header would be wrong.
-        let is_whole = questions.len() == class.limits.len();
-        match limiter.judge(questions).await {
+        let is_whole = owned_checks.len() == class.limits.len();
+        match limiter.check_owned(owned_checks).await {
             Ok(verdict) => {
                 let known = class.policy.as_ref().filter(|_| is_whole);
                 let headers = LimitHeaders::of(&verdict, known);
@@ -177,9 +179,9 @@ impl RouteLimits {
         }
     }
 
-    fn questions(&self, caller: &Caller) -> impl Iterator<Item = Question> {
+    fn owned_checks(&self, caller: &Caller) -> impl Iterator<Item = OwnedCheck> {
         let limits = self.class(caller).limits.iter();
-        limits.filter_map(|(limit, per)| Some(Question::new(limit, self.key(*per, caller)?)))
+        limits.filter_map(|(limit, per)| Some(OwnedCheck::new(limit, self.key(*per, caller)?)))
     }
 
     /// Key of the caller's bucket; `None` if the limit does not apply.

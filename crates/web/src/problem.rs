@@ -37,7 +37,7 @@ pub struct Problem(Box<Inner>);
 struct Inner {
     kind: ProblemKind,
     detail: Option<String>,
-    members: Map<String, Value>,
+    fields: Map<String, Value>,
     challenge: Option<HeaderValue>,
     retry_after_seconds: Option<u32>,
     complete_bytes: Option<u64>,
@@ -53,7 +53,7 @@ struct Wire<'a> {
     #[serde(skip_serializing_if = "str::is_empty")]
     instance: &'a str,
     #[serde(flatten)]
-    members: &'a Map<String, Value>,
+    fields: &'a Map<String, Value>,
 }
 
 impl Problem {
@@ -63,7 +63,7 @@ impl Problem {
         Self(Box::new(Inner {
             kind,
             detail: kind.default_detail().map(str::to_owned),
-            members: Map::new(),
+            fields: Map::new(),
             challenge: None,
             retry_after_seconds: kind.is_transient().then_some(RETRY_AFTER_SECONDS),
             complete_bytes: None,
@@ -80,7 +80,7 @@ impl Problem {
     /// Adds a member for programs.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.0.members.insert(name.to_owned(), value.into());
+        self.0.fields.insert(name.to_owned(), value.into());
         self
     }
 
@@ -142,7 +142,7 @@ impl Problem {
             status: self.0.kind.status().as_u16(),
             detail: self.0.detail.as_deref(),
             instance: request_id,
-            members: &self.0.members,
+            fields: &self.0.fields,
         };
         serde_json::to_vec(&wire).unwrap_or_default()
     }

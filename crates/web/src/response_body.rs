@@ -231,27 +231,27 @@ mod tests {
 
     const INTERVAL: Duration = Duration::from_secs(10);
 
-    type Piece = Result<Bytes, Infallible>;
+    type Chunk = Result<Bytes, Infallible>;
 
-    fn pieces(count: usize) -> impl Stream<Item = Piece> {
+    fn chunks(count: usize) -> impl Stream<Item = Chunk> {
         stream::iter(0..count).map(|_| Ok(Bytes::from_static(b"piece")))
     }
 
     /// Response body with a timeout, and a reference to its guard.
     fn watched(
-        pieces: impl Stream<Item = Piece> + Send + 'static,
+        chunks: impl Stream<Item = Chunk> + Send + 'static,
         also_source: bool,
     ) -> (Body, Weak<()>) {
         let kept = Arc::new(());
         let weak = Arc::downgrade(&kept);
-        let response = GuardedBody::attach(Response::new(Body::from_stream(pieces)), kept);
+        let response = GuardedBody::attach(Response::new(Body::from_stream(chunks)), kept);
         let response = StallTimeout::apply(response, INTERVAL, also_source);
         (response.into_body(), weak)
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_stalled_body_is_dropped_with_its_guard() {
-        let (mut body, kept) = watched(pieces(9), true);
+        let (mut body, kept) = watched(chunks(9), true);
         assert!(body.frame().await.unwrap().is_ok());
         assert!(kept.upgrade().is_some());
         hold("the client does not read", 3 * INTERVAL).await;
@@ -264,7 +264,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_client_receives_the_whole_body() {
-        let (mut body, kept) = watched(pieces(9), true);
+        let (mut body, kept) = watched(chunks(9), true);
         for _ in 0..9 {
             hold("the client is slow", INTERVAL * 9 / 10).await;
             assert!(body.frame().await.unwrap().is_ok());
@@ -276,7 +276,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_missing_frame_returns_an_error() {
-        let (mut body, kept) = watched(pieces(1).chain(stream::pending()), true);
+        let (mut body, kept) = watched(chunks(1).chain(stream::pending()), true);
         assert!(body.frame().await.unwrap().is_ok());
         assert!(body.frame().await.unwrap().is_err());
         assert!(kept.upgrade().is_none());

@@ -29,12 +29,12 @@ use crate::auth::{Access, Authenticator, Scope};
 use crate::cache_status::CACHE_STATUS;
 use crate::config::HttpConfig;
 use crate::endpoints::drill::DrillFault;
-use crate::envelope::{AdoptContext, Envelope, Shared, handle_preflight};
 use crate::guard::Guard;
 use crate::limits::RouteLimit;
+use crate::middleware::{AdoptContext, Middleware, Shared, handle_preflight};
 use crate::router;
 
-/// Services that the HTTP API uses. Install the metrics recorder before you create a [`Surface`], which creates the metrics.
+/// Services that the HTTP API uses. Install the metrics recorder before you create a [`Routers`], which creates the metrics.
 pub struct Services {
     /// Database.
     pub store: Store,
@@ -86,7 +86,7 @@ pub struct Services {
 pub struct NotAnOrigin(pub String);
 
 /// Routers of the HTTP API.
-pub struct Surface {
+pub struct Routers {
     /// Public routes.
     pub router: Router,
     /// `/metrics` and the health checks, for a separate listener.
@@ -95,7 +95,7 @@ pub struct Surface {
     pub routes: Vec<RouteInfo>,
 }
 
-impl Surface {
+impl Routers {
     /// Creates the routers. With `metrics_apart`, the public routes do not contain `/metrics`.
     ///
     /// # Errors
@@ -137,7 +137,7 @@ impl Surface {
         Ok(Self {
             router: match cors {
                 Some(cors) => {
-                    let preflights = Envelope::for_preflights(shared);
+                    let preflights = Middleware::for_preflights(shared);
                     let preflights = from_fn_with_state(preflights, handle_preflight);
                     public.layer(cors).layer(preflights)
                 }

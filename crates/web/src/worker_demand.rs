@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use stanchion_jobs::QueueName;
 use stanchion_jobs::autoscale::{Autoscaler, Rules};
+use stanchion_jobs::backend::JobStore;
 use stanchion_jobs::load::{Load, LoadMonitor, QueueLoads};
-use stanchion_jobs::port::Ledger;
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 use tokio::sync::Mutex;
@@ -33,15 +33,15 @@ pub(crate) struct Target {
 
 /// Measures the load on request, and averages it for each target.
 pub(crate) struct WorkerDemand {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     clock: Clock,
     measured: Mutex<Option<(LoadMonitor, Averages)>>,
 }
 
 impl WorkerDemand {
-    pub(crate) fn new(ledger: Arc<dyn Ledger>, clock: Clock) -> Self {
+    pub(crate) fn new(job_store: Arc<dyn JobStore>, clock: Clock) -> Self {
         Self {
-            ledger,
+            job_store,
             clock,
             measured: Mutex::default(),
         }
@@ -60,7 +60,7 @@ impl WorkerDemand {
                 averages
             }
             None => {
-                let mut monitor = LoadMonitor::new(Arc::clone(&self.ledger), self.clock.clone());
+                let mut monitor = LoadMonitor::new(Arc::clone(&self.job_store), self.clock.clone());
                 let loads = monitor.measure().await?;
                 &mut measured.insert((monitor, Averages::new(loads))).1
             }

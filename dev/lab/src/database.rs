@@ -1,4 +1,4 @@
-//! Databases that studies compare.
+//! Databases that benchmarks compare.
 
 use std::path::Path;
 
@@ -43,7 +43,7 @@ impl Database {
             Self::Sqlite => {
                 let directory = tempfile::tempdir_in(directory)?.keep();
                 Empty {
-                    url: format!("sqlite:{}", directory.join("study.db").display()),
+                    url: format!("sqlite:{}", directory.join("benchmark.db").display()),
                     database: None,
                 }
             }

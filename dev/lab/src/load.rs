@@ -114,8 +114,8 @@ where
     while shared.phase.load(Ordering::Relaxed) != ENDED {
         let share = f64::from(u32::from_le_bytes(random.bytes())) / f64::from(u32::MAX);
         let began = shared.clock.monotonic();
-        let answer = call(share).await;
-        shared.record(shared.clock.monotonic() - began, answer);
+        let response = call(share).await;
+        shared.record(shared.clock.monotonic() - began, response);
     }
 }
 
@@ -140,12 +140,12 @@ impl Shared {
     }
 
     /// Counts a call if it ended during the measured time.
-    fn record<E: Display>(&self, took: Duration, answer: Result<(), E>) {
+    fn record<E: Display>(&self, took: Duration, response: Result<(), E>) {
         if self.phase.load(Ordering::Relaxed) != COUNTED {
             return;
         }
         let mut tally = self.tally.lock().unwrap_or_else(PoisonError::into_inner);
-        match answer {
+        match response {
             Ok(()) => tally.latencies.record(took),
             Err(error) => {
                 tally.failures += 1;

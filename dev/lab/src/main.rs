@@ -11,7 +11,7 @@ mod peers;
 mod ranks;
 mod report;
 mod server;
-mod studies;
+mod benchmarks;
 mod summary;
 
 use clap::{Parser, Subcommand};
@@ -25,38 +25,38 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[command(name = "lab", version)]
 struct Lab {
     #[command(subcommand)]
-    study: Study,
+    benchmark: Benchmark,
 }
 
 #[derive(Subcommand)]
-enum Study {
+enum Benchmark {
     /// Measure reads, lists, searches, writes, import and export of the catalog on both databases.
-    Catalog(studies::catalog::Options),
+    Catalog(benchmarks::catalog::Options),
     /// Compare the locking strategies of the stock with a single SQL statement.
-    Stock(studies::stock::Options),
+    Stock(benchmarks::stock::Options),
     /// Measure the job queue, also after the crash of a worker, with a long queue and during a long snapshot.
-    Jobs(studies::jobs::Options),
-    /// Run a worker process for the study `jobs`.
+    Jobs(benchmarks::jobs::Options),
+    /// Run a worker process for the benchmark `jobs`.
     #[command(hide = true)]
-    JobsWorker(studies::jobs::worker::Options),
+    JobsWorker(benchmarks::jobs::worker::Options),
     /// Compare the ways to share a rate limit among servers, also during faults.
-    Limiter(studies::limiter::Options),
+    Limiter(benchmarks::limiter::Options),
     /// Compare image processing by codec and format with sharp.
-    Media(studies::media::Options),
-    /// Run a server process for the study `limiter`.
+    Media(benchmarks::media::Options),
+    /// Run a server process for the benchmark `limiter`.
     #[command(hide = true)]
-    LimiterWorker(studies::limiter::worker::Options),
+    LimiterWorker(benchmarks::limiter::worker::Options),
     /// Compare Stanchion with PocketBase, River, graphile-worker and gubernator.
-    Peers(studies::peers::Options),
+    Peers(benchmarks::peers::Options),
     /// Measure the cache, and compare it with the usual implementations.
-    Cache(studies::cache::Options),
+    Cache(benchmarks::cache::Options),
     /// Measure the server under overload and with hanging dependencies.
-    Guard(studies::guard::Options),
+    Guard(benchmarks::guard::Options),
     /// Measure the accuracy, speed and cost of the investigation of incidents.
-    Incident(studies::incident::Options),
+    Incident(benchmarks::incident::Options),
     /// Compare RabbitMQ, Kafka and SQS with the database alone, and measure webhooks.
-    Brokers(studies::brokers::Options),
-    /// Run a minimal HTTP server for the studies `catalog` and `cache`.
+    Brokers(benchmarks::brokers::Options),
+    /// Run a minimal HTTP server for the benchmarks `catalog` and `cache`.
     #[command(hide = true)]
     Bare(peers::bare::Options),
 }
@@ -64,19 +64,19 @@ enum Study {
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     stanchion_testkit::allow_servers();
-    match Lab::parse().study {
-        Study::Catalog(options) => studies::catalog::run(&options).await,
-        Study::Stock(options) => studies::stock::run(&options).await,
-        Study::Jobs(options) => studies::jobs::run(&options).await,
-        Study::JobsWorker(options) => studies::jobs::worker::serve(&options).await,
-        Study::Limiter(options) => studies::limiter::run(&options).await,
-        Study::Media(options) => studies::media::run(&options),
-        Study::LimiterWorker(options) => studies::limiter::worker::serve(&options).await,
-        Study::Peers(options) => studies::peers::run(&options).await,
-        Study::Cache(options) => studies::cache::run(&options).await,
-        Study::Incident(options) => studies::incident::run(&options).await,
-        Study::Guard(options) => studies::guard::run(&options).await,
-        Study::Brokers(options) => studies::brokers::run(&options).await,
-        Study::Bare(options) => peers::bare::serve(&options).await,
+    match Lab::parse().benchmark {
+        Benchmark::Catalog(options) => benchmarks::catalog::run(&options).await,
+        Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
+        Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,
+        Benchmark::JobsWorker(options) => benchmarks::jobs::worker::serve(&options).await,
+        Benchmark::Limiter(options) => benchmarks::limiter::run(&options).await,
+        Benchmark::Media(options) => benchmarks::media::run(&options),
+        Benchmark::LimiterWorker(options) => benchmarks::limiter::worker::serve(&options).await,
+        Benchmark::Peers(options) => benchmarks::peers::run(&options).await,
+        Benchmark::Cache(options) => benchmarks::cache::run(&options).await,
+        Benchmark::Incident(options) => benchmarks::incident::run(&options).await,
+        Benchmark::Guard(options) => benchmarks::guard::run(&options).await,
+        Benchmark::Brokers(options) => benchmarks::brokers::run(&options).await,
+        Benchmark::Bare(options) => peers::bare::serve(&options).await,
     }
 }

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde::Serialize;
 use stanchion_kernel::AtomicFile;
 
-/// Results of a study.
+/// Results of a benchmark.
 #[derive(Default, Serialize)]
 pub(crate) struct Report {
     title: String,
@@ -47,7 +47,7 @@ impl Report {
         }
     }
 
-    /// Adds a row and prints it immediately, because a study takes minutes.
+    /// Adds a row and prints it immediately, because a benchmark takes minutes.
     pub(crate) fn row(
         &mut self,
         what: &str,

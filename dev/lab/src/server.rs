@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use stanchion_testkit::{Program, Running};
+use stanchion_testkit::{Process, Running};
 use tempfile::TempDir;
 
 /// The released program.
@@ -70,11 +70,11 @@ impl Binary {
 
     /// Creates a command that uses `database` and a temporary directory for its images. All other settings that affect the speed have their
     /// defaults.
-    pub(crate) fn command(&self, database: &str, arguments: &[&str]) -> Program {
+    pub(crate) fn command(&self, database: &str, arguments: &[&str]) -> Process {
         // An image store belongs to one database.
         let directory = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let images = self.images.path().join(directory);
-        Program::new(&self.path)
+        Process::new(&self.path)
             .args(arguments)
             .env("STANCHION_DATABASE__URL", database)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
@@ -126,8 +126,8 @@ impl Binary {
         let running = self.command(database, &arguments).start();
         let status = running.wait(MINUTE).await;
         ensure!(status.success(), "{}", running.stderr());
-        let answer: serde_json::Value = serde_json::from_str(&running.stdout())?;
-        Ok(answer["key"].as_str().context("a key")?.to_owned())
+        let response: serde_json::Value = serde_json::from_str(&running.stdout())?;
+        Ok(response["key"].as_str().context("a key")?.to_owned())
     }
 }
 
@@ -172,8 +172,8 @@ impl Server {
 pub(crate) async fn wait_until_up(address: &str, path: &str) -> anyhow::Result<()> {
     let up = async {
         loop {
-            if let Ok(answer) = get(address, path).await
-                && answer.starts_with("HTTP/1.0 200")
+            if let Ok(response) = get(address, path).await
+                && response.starts_with("HTTP/1.0 200")
             {
                 return;
             }
@@ -195,8 +195,8 @@ pub(crate) async fn get(address: &str, path: &str) -> anyhow::Result<String> {
 
 /// Returns the body of the response to a GET request.
 pub(crate) async fn get_body(address: &str, path: &str) -> anyhow::Result<String> {
-    let answer = get(address, path).await?;
-    let (head, body) = answer.split_once("\r\n\r\n").context("no response")?;
+    let response = get(address, path).await?;
+    let (head, body) = response.split_once("\r\n\r\n").context("no response")?;
     let status = head.lines().next().unwrap_or_default();
     ensure!(status.contains(" 200 "), "{path}: {status}");
     Ok(body.to_owned())
@@ -222,9 +222,9 @@ pub(crate) async fn ask(address: &str, request: &str) -> anyhow::Result<String> 
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let mut stream = tokio::net::TcpStream::connect(address).await?;
     stream.write_all(request.as_bytes()).await?;
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).await?;
-    Ok(String::from_utf8(answer)?)
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).await?;
+    Ok(String::from_utf8(response)?)
 }
 
 /// Returns the current and the largest resident memory of a process, in MiB.

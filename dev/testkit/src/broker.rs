@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use tokio::net::TcpStream;
 
 use crate::installed::{find, tools};
-use crate::{Certificate, Program, Proxy, Running, eventually, free_port};
+use crate::{Certificate, Process, Proxy, Running, eventually, free_port};
 
 const DEADLINE: Duration = Duration::from_secs(120);
 const USER: &str = "stanchion";
@@ -196,12 +196,12 @@ impl Broker {
     /// # Panics
     /// If the tool fails or runs for more than two minutes.
     pub async fn tool(&self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> String {
-        let program = match self.kind {
-            BrokerKind::RabbitMq => rabbitmq::program(self, "rabbitmqctl"),
+        let process = match self.kind {
+            BrokerKind::RabbitMq => rabbitmq::process(self, "rabbitmqctl"),
             BrokerKind::ElasticMq => self.java("elasticmq"),
             BrokerKind::Kafka => self.java("kafka"),
         };
-        let tool = program.args(arguments).start();
+        let tool = process.args(arguments).start();
         let status = tool.wait(DEADLINE).await;
         let (stdout, stderr) = (tool.stdout(), tool.stderr());
         assert!(status.success(), "the tool has failed:\n{stdout}{stderr}");
@@ -209,7 +209,7 @@ impl Broker {
     }
 
     /// Returns a JVM that starts quickly and leaves no files behind, with the jars of a directory of the tools.
-    fn java(&self, jars: &str) -> Program {
+    fn java(&self, jars: &str) -> Process {
         let java = find("java", "apt-get install default-jdk-headless");
         let Some(jars) = tools(jars) else {
             panic!(
@@ -217,7 +217,7 @@ impl Broker {
             );
         };
         let directory = self.path().display();
-        Program::new(java)
+        Process::new(java)
             .args(["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"])
             .args(["-XX:-UsePerfData", &format!("-Djava.io.tmpdir={directory}")])
             .arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")

@@ -14,17 +14,17 @@ pub fn allow_servers() {
 ///
 /// # Panics
 /// If the program is missing, with the command that installs it, or if the test is not marked with `#[ignore]`.
-pub(crate) fn find(program: &str, install: &str) -> PathBuf {
-    find_in(&path(), program, install)
+pub(crate) fn find(process: &str, install: &str) -> PathBuf {
+    find_in(&path(), process, install)
 }
 
 /// Finds a server program in these directories, and panics like [`find`].
-pub(crate) fn find_in(directories: &[PathBuf], program: &str, install: &str) -> PathBuf {
-    require_servers(program);
-    let mut files = directories.iter().map(|directory| directory.join(program));
+pub(crate) fn find_in(directories: &[PathBuf], process: &str, install: &str) -> PathBuf {
+    require_servers(process);
+    let mut files = directories.iter().map(|directory| directory.join(process));
     files.find(|file| file.is_file()).unwrap_or_else(|| {
         panic!(
-            "this test needs {program}, which is not in PATH; run `cargo xtask test --all`, or install it with: {install}"
+            "this test needs {process}, which is not in PATH; run `cargo xtask test --all`, or install it with: {install}"
         )
     })
 }
@@ -44,11 +44,11 @@ pub(crate) fn tools(directory: &str) -> Option<PathBuf> {
 ///
 /// # Panics
 /// Unless the test binary was asked for its ignored tests.
-pub(crate) fn require_servers(program: &str) {
+pub(crate) fn require_servers(process: &str) {
     let runs_ignored =
         std::env::args().any(|word| word == "--ignored" || word == "--include-ignored");
     assert!(
         runs_ignored || IS_ALLOWED.load(Ordering::Relaxed),
-        "this test starts {program}; mark it with #[ignore = \"needs {program}\"], so that only `cargo xtask test --all` runs it"
+        "this test starts {process}; mark it with #[ignore = \"needs {process}\"], so that only `cargo xtask test --all` runs it"
     );
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use crate::installed::{find_in, path, tools};
-use crate::{Program, Running, free_port};
+use crate::{Process, Running, free_port};
 
 const INSTALL: &str =
     "micromamba create -p \"$STANCHION_TOOLS/mongodb\" -c conda-forge 'mongodb=8.*'";
@@ -27,7 +27,7 @@ impl MongoDb {
         let directories: Vec<_> = tools("mongodb/bin").into_iter().chain(path()).collect();
         let directory = TempDir::new().expect("a temporary directory can be made");
         let port = free_port();
-        let running = Program::new(find_in(&directories, "mongod", INSTALL))
+        let running = Process::new(find_in(&directories, "mongod", INSTALL))
             .args(["--bind_ip", "127.0.0.1", "--port", &port.to_string()])
             .args(["--nounixsocket", "--wiredTigerCacheSizeGB", "0.25"])
             .arg("--dbpath")

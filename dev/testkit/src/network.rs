@@ -92,7 +92,7 @@ async fn relay(network: Network, front: Arc<UdpSocket>, node: SocketAddr) {
                 let socket = Arc::new(socket.expect("a socket"));
                 socket.connect(node).await.expect("an address");
                 let (network, front) = (network.clone(), Arc::clone(&front));
-                tokio::spawn(answers(network, Arc::clone(&socket), front, (node, from)));
+                tokio::spawn(responds(network, Arc::clone(&socket), front, (node, from)));
                 behind.insert(from, Arc::clone(&socket));
                 socket
             }
@@ -102,7 +102,7 @@ async fn relay(network: Network, front: Arc<UdpSocket>, node: SocketAddr) {
     }
 }
 
-async fn answers(
+async fn responds(
     network: Network,
     behind: Arc<UdpSocket>,
     front: Arc<UdpSocket>,

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 use tokio::net::TcpStream;
 
 use crate::installed::find;
-use crate::{Postgres, Program, Running, eventually, free_port};
+use crate::{Postgres, Process, Running, eventually, free_port};
 
 const INSTALL: &str = "apt-get install -y --no-install-recommends pgbouncer";
 const START: Duration = Duration::from_secs(10);
@@ -35,12 +35,12 @@ impl PgBouncer {
              server_login_retry = 1\n"
         );
         fs::write(&file, settings).expect("the settings can be written");
-        let mut program = Program::new(find("pgbouncer", INSTALL));
+        let mut process = Process::new(find("pgbouncer", INSTALL));
         if rustix::process::geteuid().is_root() {
             // It refuses to run as root.
-            program = program.args(["-u", "postgres"]);
+            process = process.args(["-u", "postgres"]);
         }
-        let running = program.arg(&file).start();
+        let running = process.arg(&file).start();
         let pooler = Self {
             running,
             port,

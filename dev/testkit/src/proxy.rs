@@ -121,8 +121,8 @@ impl Proxy {
         // The caller can be a thread of a tokio runtime, where a blocking receive panics.
         std::thread::scope(|scope| {
             let waiter = scope.spawn(|| wait.blocking_recv());
-            let answer = waiter.join().expect("the waiter does not panic");
-            answer.expect("the proxy's thread executes the command");
+            let response = waiter.join().expect("the waiter does not panic");
+            response.expect("the proxy's thread executes the command");
         });
     }
 }

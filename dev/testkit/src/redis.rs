@@ -110,7 +110,7 @@ impl Redis {
     /// If the command fails or has no answer within 5 s.
     pub async fn command(&self, arguments: &[&str]) -> String {
         match self.try_command(arguments).await {
-            Ok(answer) => answer,
+            Ok(response) => response,
             Err(error) => panic!("{arguments:?} on port {}: {error}", self.port()),
         }
     }

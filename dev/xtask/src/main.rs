@@ -50,7 +50,7 @@ enum Task {
     Openapi,
     /// Generate the messages of the gRPC service from `messages.proto`
     Protobuf,
-    /// Run the long versions of tests and studies
+    /// Run the long versions of tests and benchmarks
     Soak(soak::Options),
     /// Fuzz one parser of untrusted input
     Fuzz(fuzz::Options),

@@ -1,4 +1,4 @@
-//! `cargo xtask soak`: long versions of tests and studies.
+//! `cargo xtask soak`: long versions of tests and benchmarks.
 
 use crate::shell;
 

@@ -6,7 +6,7 @@ field() { sed -E "s/.*\"$1\":\"([^\"]+)\".*/\1/"; }
 wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep 0.1; done; echo "timeout: $*" >&2; return 1; }
 
 export STANCHION_DATABASE__URL=sqlite:processes.db STANCHION_MEDIA__STORE=file:processes
-export STANCHION_JOBS__INSIDE=false STANCHION_JOBS__LEASE_MS=2000 STANCHION_MEDIA__DECODE_UPLOADS=false
+export STANCHION_JOBS__EMBEDDED_WORKER=false STANCHION_JOBS__LEASE_MS=2000 STANCHION_MEDIA__DECODE_UPLOADS=false
 STARTED=()
 trap 'kill "${STARTED[@]}"' EXIT
 stanchion migrate

@@ -58,8 +58,8 @@ pub fn from_slice<T: DeserializeOwned>(text: &[u8]) -> Result<T, JsonError> {
 /// Removes members from a document, if it is an object.
 #[must_use]
 pub fn without(mut document: Value, names: &[&str]) -> Value {
-    if let Some(members) = document.as_object_mut() {
-        members.retain(|name, _| !names.contains(&name.as_str()));
+    if let Some(fields) = document.as_object_mut() {
+        fields.retain(|name, _| !names.contains(&name.as_str()));
     }
     document
 }
@@ -112,7 +112,7 @@ impl JsonError {
                         };
                     }
                 };
-                push_member(&mut pointer, name.trim_end_matches('`'));
+                push_field(&mut pointer, name.trim_end_matches('`'));
                 message.to_owned()
             }
         };
@@ -121,7 +121,7 @@ impl JsonError {
 }
 
 /// Appends the name of a member to a JSON Pointer.
-pub fn push_member(pointer: &mut String, name: &str) {
+pub fn push_field(pointer: &mut String, name: &str) {
     pointer.push('/');
     for character in name.chars() {
         match character {
@@ -137,7 +137,7 @@ fn pointer(path: &Path) -> String {
     for segment in path {
         match segment {
             Segment::Seq { index } => drop(write!(pointer, "/{index}")),
-            Segment::Map { key } => push_member(&mut pointer, key),
+            Segment::Map { key } => push_field(&mut pointer, key),
             // Enum variants are not part of the document.
             Segment::Enum { .. } | Segment::Unknown => {}
         }

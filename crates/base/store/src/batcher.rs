@@ -26,7 +26,7 @@ type Run<I, O> = Arc<dyn Fn(Vec<I>) -> BoxFuture<'static, Vec<O>> + Send + Sync>
 
 struct Call<I, O> {
     items: Vec<I>,
-    answer: oneshot::Sender<Vec<O>>,
+    response: oneshot::Sender<Vec<O>>,
 }
 
 impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
@@ -47,11 +47,11 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
     /// If the future is dropped, the items may run nevertheless.
     pub async fn call(&self, items: Vec<I>) -> Option<Vec<O>> {
         let count = items.len();
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         let calls = self
             .calls
             .get_or_init(|| start(self.most, Arc::clone(&self.run)));
-        calls.send(Call { items, answer }).await.ok()?;
+        calls.send(Call { items, response }).await.ok()?;
         answered.await.ok().filter(|results| results.len() == count)
     }
 }
@@ -72,22 +72,26 @@ fn start<I: Send + 'static, O: Send + 'static>(
     let (sender, mut calls) = mpsc::channel::<Call<I, O>>(most);
     let running = Arc::new(Semaphore::new(MAX_RUNNING));
     tokio::spawn(async move {
-        while let Some(Call { mut items, answer }) = calls.recv().await {
+        while let Some(Call {
+            mut items,
+            response,
+        }) = calls.recv().await
+        {
             let permit = Arc::clone(&running).acquire_owned().await;
             // Callers that are ready to run can join this batch.
             tokio::task::yield_now().await;
-            let mut answers = vec![(items.len(), answer)];
+            let mut responses = vec![(items.len(), response)];
             while items.len() < most
                 && let Ok(call) = calls.try_recv()
             {
-                answers.push((call.items.len(), call.answer));
+                responses.push((call.items.len(), call.response));
                 items.extend(call.items);
             }
             let results = run(items);
             let batch = async move {
                 let mut results = results.await.into_iter();
-                for (count, answer) in answers {
-                    let _caller_is_gone = answer.send(results.by_ref().take(count).collect());
+                for (count, response) in responses {
+                    let _caller_is_gone = response.send(results.by_ref().take(count).collect());
                 }
                 drop(permit);
             };

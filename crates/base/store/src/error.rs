@@ -146,11 +146,11 @@ impl StoreError {
     /// Like `From`, for a commit or a statement with its own transaction. If the connection is lost, the outcome is unknown.
     #[must_use]
     pub fn of_commit(error: sqlx::Error) -> Self {
-        let answer = match &error {
+        let response = match &error {
             sqlx::Error::Database(inner) => inner.try_downcast_ref::<PgDatabaseError>(),
             _ => None,
         };
-        let is_rolled_back = answer.map(is_rolled_back);
+        let is_rolled_back = response.map(is_rolled_back);
         if is_rolled_back == Some(true) || Unreachable::find(&error).is_some() {
             return Self::from(error);
         }

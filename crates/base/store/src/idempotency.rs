@@ -12,8 +12,8 @@ const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
 const SELECT_SQLITE: &str = include_str!("idempotency/select_sqlite.sql");
 const SELECT_POSTGRES: &str = include_str!("idempotency/select_postgres.sql");
-const ANSWER_SQLITE: &str = include_str!("idempotency/answer_sqlite.sql");
-const ANSWER_POSTGRES: &str = include_str!("idempotency/answer_postgres.sql");
+const RESPONSE_SQLITE: &str = include_str!("idempotency/response_sqlite.sql");
+const RESPONSE_POSTGRES: &str = include_str!("idempotency/response_postgres.sql");
 const PRUNE_SQLITE: &str = include_str!("idempotency/prune_sqlite.sql");
 const PRUNE_POSTGRES: &str = include_str!("idempotency/prune_postgres.sql");
 
@@ -32,7 +32,7 @@ pub struct IdempotencyKey {
 
 /// A stored response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredAnswer {
+pub struct StoredResponse {
     /// HTTP status, 100 to 599.
     pub status: u16,
     /// Headers as a JSON object of strings.
@@ -47,7 +47,7 @@ pub enum Claim {
     /// The key is new. Execute the request, then call [`IdempotencyKey::answer`] in the same transaction.
     Fresh,
     /// The request is a retry. Return this response and change nothing.
-    Answered(StoredAnswer),
+    Answered(StoredResponse),
     /// The key was used with another request body.
     Mismatch,
 }
@@ -137,7 +137,7 @@ impl IdempotencyKey {
             headers,
             body,
         ) {
-            (Some(status), Some(headers), Some(body)) => Ok(Claim::Answered(StoredAnswer {
+            (Some(status), Some(headers), Some(body)) => Ok(Claim::Answered(StoredResponse {
                 status,
                 headers,
                 body,
@@ -152,31 +152,31 @@ impl IdempotencyKey {
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn answer(&self, tx: &mut Tx, answer: &StoredAnswer) -> Result<(), StoreError> {
+    pub async fn respond(&self, tx: &mut Tx, response: &StoredResponse) -> Result<(), StoreError> {
         match tx.kind() {
             TxKind::Sqlite(tx, _) => {
-                let (key, answer) = (self.clone(), answer.clone());
+                let (key, response) = (self.clone(), response.clone());
                 let step = move |connection: &Connection| -> Result<(), StoreError> {
-                    connection.prepare_cached(ANSWER_SQLITE)?.execute((
+                    connection.prepare_cached(RESPONSE_SQLITE)?.execute((
                         key.caller,
                         key.route,
                         key.key,
-                        answer.status,
-                        answer.headers,
-                        answer.body,
+                        response.status,
+                        response.headers,
+                        response.body,
                     ))?;
                     Ok(())
                 };
                 tx.run(step).await
             }
             TxKind::Postgres(tx) => {
-                sqlx::query(ANSWER_POSTGRES)
+                sqlx::query(RESPONSE_POSTGRES)
                     .bind(&self.caller)
                     .bind(&self.route)
                     .bind(&self.key)
-                    .bind(i64::from(answer.status))
-                    .bind(&answer.headers)
-                    .bind(&answer.body)
+                    .bind(i64::from(response.status))
+                    .bind(&response.headers)
+                    .bind(&response.body)
                     .execute(&mut **tx)
                     .await?;
                 Ok(())
@@ -201,7 +201,7 @@ impl Store {
             key: name.to_owned(),
             fingerprint: [0; 32],
         };
-        let begun = StoredAnswer {
+        let begun = StoredResponse {
             status: 202,
             headers: "{}".to_owned(),
             body: Vec::new(),
@@ -209,7 +209,7 @@ impl Store {
         let mut tx = self.begin().await?;
         let is_due = key.claim(&mut tx, interval).await? == Claim::Fresh;
         if is_due {
-            key.answer(&mut tx, &begun).await?;
+            key.respond(&mut tx, &begun).await?;
         }
         tx.commit().await?;
         Ok(is_due)

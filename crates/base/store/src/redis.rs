@@ -16,7 +16,7 @@ const LONGEST_WAIT_MS: u64 = 100;
 
 /// Address of Redis.
 #[derive(Clone, PartialEq, Eq)]
-pub enum Place {
+pub enum RedisAddress {
     /// One server, `redis://user:password@host:port/db` or `rediss://…` for TLS.
     Single(String),
     /// The primary that Sentinels report.
@@ -38,7 +38,7 @@ pub enum Place {
 }
 
 /// Hides the addresses, because they can contain passwords.
-impl fmt::Debug for Place {
+impl fmt::Debug for RedisAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Single(_) => f.write_str("a server"),
@@ -84,10 +84,10 @@ impl Connector {
     ///
     /// # Errors
     /// If an address is invalid, or `place` is a cluster.
-    pub fn new(place: &Place, timeouts: Timeouts) -> Result<Self, InvalidAddress> {
+    pub fn new(place: &RedisAddress, timeouts: Timeouts) -> Result<Self, InvalidAddress> {
         reject_parameters(match place {
-            Place::Single(url) => std::slice::from_ref(url),
-            Place::Sentinel { urls, .. } | Place::Cluster { urls } => urls,
+            RedisAddress::Single(url) => std::slice::from_ref(url),
+            RedisAddress::Sentinel { urls, .. } | RedisAddress::Cluster { urls } => urls,
         })?;
         let route = route(place)?;
         let config = AsyncConnectionConfig::new()
@@ -140,11 +140,15 @@ fn reject_parameters(urls: &[String]) -> Result<(), InvalidAddress> {
     Ok(())
 }
 
-fn route(place: &Place) -> RedisResult<Route> {
+fn route(place: &RedisAddress) -> RedisResult<Route> {
     let (urls, name, username, password) = match place {
-        Place::Single(url) => return Ok(Route::Direct(Box::new(Client::open(url.as_str())?))),
-        Place::Cluster { .. } => return Err((ErrorKind::InvalidClientConfig, "a cluster").into()),
-        Place::Sentinel {
+        RedisAddress::Single(url) => {
+            return Ok(Route::Direct(Box::new(Client::open(url.as_str())?)));
+        }
+        RedisAddress::Cluster { .. } => {
+            return Err((ErrorKind::InvalidClientConfig, "a cluster").into());
+        }
+        RedisAddress::Sentinel {
             urls,
             name,
             username,

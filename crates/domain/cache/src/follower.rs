@@ -155,9 +155,9 @@ impl Follower {
         let mut answered = inner.answered.subscribe();
         let call = inner.calls.fetch_add(1, Ordering::SeqCst) + 1;
         inner.called.notify_one();
-        let answer = answered.wait_for(|answered| answered.tried >= call);
-        let answer = tokio::time::timeout(TIMEOUT, answer).await;
-        let is_successful = matches!(answer, Ok(Ok(answered)) if answered.succeeded >= call);
+        let response = answered.wait_for(|answered| answered.tried >= call);
+        let response = tokio::time::timeout(TIMEOUT, response).await;
+        let is_successful = matches!(response, Ok(Ok(answered)) if answered.succeeded >= call);
         let waited = inner.store.clock().monotonic().saturating_sub(began);
         observe::caught_up(waited, is_successful);
         if is_successful {

@@ -14,7 +14,7 @@ use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use stanchion_store::calls::{self, CallKind};
 use stanchion_store::observe::{Dependency, breaker};
-use stanchion_store::redis::{Connector, InvalidAddress, Place, Timeouts, cluster_client};
+use stanchion_store::redis::{Connector, InvalidAddress, RedisAddress, Timeouts, cluster_client};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
@@ -34,7 +34,7 @@ const MAX_BYTES: usize = 4 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RedisConfig {
     /// Address.
-    pub place: Place,
+    pub place: RedisAddress,
     /// Prefix of all keys.
     pub prefix: String,
     /// Description of the values. Servers with another one do not use them.
@@ -131,16 +131,16 @@ impl Redis {
     async fn run<T: FromRedisValue>(&self, command: &Cmd) -> Option<T> {
         let permit = self.0.breaker.acquire().ok()?;
         let _call = calls::begin(CallKind::Dependency, "cache in Redis");
-        let answer = self.send(command).await;
+        let response = self.send(command).await;
         permit.finish(self.0.connection.borrow().is_some());
-        answer
+        response
     }
 
     async fn send<T: FromRedisValue>(&self, command: &Cmd) -> Option<T> {
         let mut connection = self.0.connection.borrow().clone()?;
-        let answer = connection.run(command);
-        match timeout(self.0.config.reply_within, answer).await {
-            Ok(Ok(answer)) => Some(answer),
+        let response = connection.run(command);
+        match timeout(self.0.config.reply_within, response).await {
+            Ok(Ok(response)) => Some(response),
             Ok(Err(error)) if is_of_command(&error) => {
                 tracing::debug!(%error, "Redis rejects a command of the cache");
                 None
@@ -206,7 +206,7 @@ impl Route {
             reply: config.reply_within,
         };
         let servers = match &config.place {
-            Place::Cluster { urls } => {
+            RedisAddress::Cluster { urls } => {
                 Servers::Cluster(Box::new(cluster_client(urls, timeouts, RETRIES)?))
             }
             place => Servers::Primary(Box::new(Connector::new(place, timeouts)?)),

@@ -6,12 +6,12 @@ use stanchion_store::{Backend, Cursors, Store, Tx};
 use tokio::sync::Semaphore;
 
 use crate::CatalogError;
+use crate::backend::CatalogStore;
+use crate::backend::postgres::PostgresCatalog;
+use crate::backend::sqlite::SqliteCatalog;
 use crate::import::MAX_SKUS;
 use crate::model::{NewProduct, Product};
 use crate::popularity::{ViewBatcher, view_batcher};
-use crate::port::Port;
-use crate::port::postgres::PostgresCatalog;
-use crate::port::sqlite::SqliteCatalog;
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
 use crate::row::Prepared;
@@ -22,10 +22,10 @@ const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
 
 /// The catalog in a database. Clones are cheap and share their state.
 ///
-/// All methods of [`Port`] can be called on it as well: changes of products, images and categories.
+/// All methods of [`CatalogStore`] can be called on it as well: changes of products, images and categories.
 #[derive(Clone, Debug)]
 pub struct Catalog {
-    port: Arc<dyn Port>,
+    backend: Arc<dyn CatalogStore>,
     reads: Arc<ReadBatcher>,
     pub(crate) views: Arc<ViewBatcher>,
     pub(crate) clock: Clock,
@@ -37,10 +37,10 @@ pub struct Catalog {
 }
 
 impl Deref for Catalog {
-    type Target = dyn Port;
+    type Target = dyn CatalogStore;
 
     fn deref(&self) -> &Self::Target {
-        &*self.port
+        &*self.backend
     }
 }
 
@@ -55,7 +55,7 @@ impl Catalog {
     /// Opens the catalog like [`Catalog::new`], with the stemmer of `language`. Call [`Catalog::reindex`] after a change of the language.
     #[must_use]
     pub fn with_language(store: &Store, ids: Ids, language: Language) -> Self {
-        let port: Arc<dyn Port> = match store.backend() {
+        let backend: Arc<dyn CatalogStore> = match store.backend() {
             Backend::Sqlite(sqlite) => Arc::new(SqliteCatalog::new(
                 sqlite.clone(),
                 store.clock().clone(),
@@ -68,18 +68,23 @@ impl Catalog {
             )),
         };
         let cursor_key = store.instance().derive_key(CURSOR_CONTEXT);
-        Self::with_port(port, ids, store.clock().clone(), cursor_key)
+        Self::with_port(backend, ids, store.clock().clone(), cursor_key)
     }
 
     /// Creates a catalog on any backend. `cursor_key` is a secret that all servers of a database share.
     #[must_use]
-    pub fn with_port(port: Arc<dyn Port>, ids: Ids, clock: Clock, cursor_key: [u8; 32]) -> Self {
+    pub fn with_port(
+        backend: Arc<dyn CatalogStore>,
+        ids: Ids,
+        clock: Clock,
+        cursor_key: [u8; 32],
+    ) -> Self {
         Self {
-            reads: Arc::new(ReadBatcher::new(Arc::clone(&port))),
-            views: Arc::new(view_batcher(Arc::clone(&port), clock.clone())),
-            upserts: Arc::new(Semaphore::new(port.parallel_upserts())),
+            reads: Arc::new(ReadBatcher::new(Arc::clone(&backend))),
+            views: Arc::new(view_batcher(Arc::clone(&backend), clock.clone())),
+            upserts: Arc::new(Semaphore::new(backend.parallel_upserts())),
             clock,
-            port,
+            backend,
             ids,
             cursors: Cursors::new(cursor_key),
             import_skus: Arc::new(Semaphore::new(MAX_SKUS)),
@@ -88,8 +93,8 @@ impl Catalog {
 
     /// The backend, for example to wrap it.
     #[must_use]
-    pub fn port(&self) -> Arc<dyn Port> {
-        Arc::clone(&self.port)
+    pub fn backend(&self) -> Arc<dyn CatalogStore> {
+        Arc::clone(&self.backend)
     }
 
     /// Reads a product; `None` if it does not exist or is deleted. Concurrent calls share a query.
@@ -116,7 +121,7 @@ impl Catalog {
             }
             None => None,
         };
-        let mut found = self.port.list(&checked, after.as_ref()).await?;
+        let mut found = self.backend.list(&checked, after.as_ref()).await?;
         let mut size = SizeLimit::new(MAX_PAGE_BYTES);
         let page = found.iter().take(checked.limit as usize);
         let count = page
@@ -140,7 +145,7 @@ impl Catalog {
         tx: Option<&mut Tx>,
         new: NewProduct,
     ) -> Result<Product, CatalogError> {
-        self.port.create(tx, self.prepare(new)).await
+        self.backend.create(tx, self.prepare(new)).await
     }
 
     /// Number of further SKUs that imports can compare.

@@ -41,9 +41,9 @@ impl Catalog {
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
         let (catalog, statuses) = (self.clone(), statuses.to_vec());
         try_unfold((None, PAGE), move |(after, limit)| {
-            let (port, statuses) = (catalog.port(), statuses.clone());
+            let (backend, statuses) = (catalog.backend(), statuses.clone());
             async move {
-                let products = port.export(after, &statuses, limit).await?;
+                let products = backend.export(after, &statuses, limit).await?;
                 let Some(last) = products.last() else {
                     return Ok(None);
                 };

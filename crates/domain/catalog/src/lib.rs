@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+pub mod backend;
 mod catalog;
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -11,7 +12,6 @@ mod migrations;
 mod model;
 mod patch;
 mod popularity;
-pub mod port;
 mod query;
 mod read_batcher;
 mod row;
@@ -19,6 +19,7 @@ pub mod search_index;
 mod terms;
 mod upsert;
 
+pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use catalog::Catalog;
 pub use error::CatalogError;
 pub use import::{
@@ -31,6 +32,5 @@ pub use model::{
     ImageState, NewImage, NewProduct, Price, PriceInput, Product, ProductInput, Rendition,
     Revision, Scalar, Status,
 };
-pub use port::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort};
 pub use terms::Language;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Batcher, StoreError};
 
-use crate::port::{Port, View};
+use crate::backend::{CatalogStore, View};
 use crate::{Catalog, CatalogError};
 
 /// Number of views from which on a transaction is full.
@@ -19,11 +19,11 @@ const DAY_US: i64 = 86_400_000_000;
 /// Counts views. Concurrent calls share a transaction.
 pub(crate) type ViewBatcher = Batcher<View, Result<bool, StoreError>>;
 
-pub(crate) fn view_batcher(port: Arc<dyn Port>, clock: Clock) -> ViewBatcher {
+pub(crate) fn view_batcher(backend: Arc<dyn CatalogStore>, clock: Clock) -> ViewBatcher {
     Batcher::new(FULL_BATCH, move |views: Vec<View>| {
-        let (port, today) = (Arc::clone(&port), day(clock.now()));
+        let (backend, today) = (Arc::clone(&backend), day(clock.now()));
         async move {
-            match port.count_views(today, &views).await {
+            match backend.count_views(today, &views).await {
                 Ok(counted) => counted.into_iter().map(Ok).collect(),
                 Err(error) => vec![Err(error); views.len()],
             }

@@ -10,8 +10,8 @@ use stanchion_store::Batcher;
 use stanchion_store::calls::{self, CallKind};
 
 use crate::CatalogError;
+use crate::backend::CatalogStore;
 use crate::model::Product;
-use crate::port::Port;
 
 /// Largest number of requests that one query answers.
 const MAX_BATCH: usize = 100;
@@ -19,16 +19,16 @@ const MAX_BATCH: usize = 100;
 /// Reads products by id for concurrent callers.
 #[derive(Debug)]
 pub(crate) struct ReadBatcher {
-    port: Arc<dyn Port>,
+    backend: Arc<dyn CatalogStore>,
     reads: Batcher<Uuid, Option<Product>>,
 }
 
 impl ReadBatcher {
-    pub(crate) fn new(port: Arc<dyn Port>) -> Self {
-        let shared = Arc::clone(&port);
+    pub(crate) fn new(backend: Arc<dyn CatalogStore>) -> Self {
+        let shared = Arc::clone(&backend);
         let read = move |ids| read(Arc::clone(&shared), ids);
         Self {
-            port,
+            backend,
             reads: Batcher::new(MAX_BATCH, read),
         }
     }
@@ -40,12 +40,12 @@ impl ReadBatcher {
             return Ok(found.into_iter().next().flatten());
         }
         // The shared query failed. This caller repeats the read alone, to get its own result or error.
-        Ok(self.port.products(&[id]).await?.pop())
+        Ok(self.backend.products(&[id]).await?.pop())
     }
 }
 
 /// Returns a product for each id, and nothing after an error.
-async fn read(port: Arc<dyn Port>, ids: Vec<Uuid>) -> Vec<Option<Product>> {
+async fn read(backend: Arc<dyn CatalogStore>, ids: Vec<Uuid>) -> Vec<Option<Product>> {
     histogram!("stanchion_catalog_gathered_ids")
         .record(f64::from(u32::try_from(ids.len()).unwrap_or(u32::MAX)));
     let mut left: HashMap<Uuid, usize> = HashMap::with_capacity(ids.len());
@@ -53,7 +53,7 @@ async fn read(port: Arc<dyn Port>, ids: Vec<Uuid>) -> Vec<Option<Product>> {
         *left.entry(*id).or_default() += 1;
     }
     let different: Vec<Uuid> = left.keys().copied().collect();
-    let Ok(found) = port.products(&different).await else {
+    let Ok(found) = backend.products(&different).await else {
         return Vec::new();
     };
     let found = found.into_iter().map(|product| (product.id, product));

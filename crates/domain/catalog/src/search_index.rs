@@ -5,7 +5,7 @@ use rusqlite::Connection;
 use sqlx::PgConnection;
 use stanchion_store::StoreError;
 
-use crate::port::{postgres, sqlite};
+use crate::backend::{postgres, sqlite};
 use crate::{Catalog, CatalogError};
 
 impl Catalog {

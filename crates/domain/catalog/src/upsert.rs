@@ -9,8 +9,8 @@
 use stanchion_kernel::json::REQUIRED;
 use stanchion_store::StoreError::{Busy, Conflict, StatementTimeout};
 
+use crate::backend::{Edit, Precondition, Upserted, edited};
 use crate::model::{NewProduct, Product};
-use crate::port::{Edit, Precondition, Upserted, edited};
 use crate::row::Prepared;
 use crate::{Catalog, CatalogError, patch};
 
@@ -146,7 +146,7 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
     async fn write_next(&mut self, catalog: &Catalog) -> Result<(), CatalogError> {
         let next = self.open.iter().take(self.most);
         let skus: Vec<&str> = next.map(|at| self.skus[*at]).collect();
-        let stored = catalog.port().products_by_sku(&skus, MAX_BYTES).await?;
+        let stored = catalog.backend().products_by_sku(&skus, MAX_BYTES).await?;
         let (mut written, mut batch, mut finished) = (Vec::new(), Vec::new(), Vec::new());
         for (n, current) in stored.iter().enumerate() {
             let at = self.open[n];
@@ -170,7 +170,7 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
             }
             _ => {
                 let _turn = catalog.upserts.acquire().await;
-                catalog.port().upsert(batch).await?
+                catalog.backend().upsert(batch).await?
             }
         };
         self.most = 2 * stored.len();

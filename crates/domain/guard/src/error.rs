@@ -5,10 +5,10 @@ use crate::Name;
 #[non_exhaustive]
 pub enum GuardError {
     /// A member of the change is invalid.
-    #[error("`{member}` {why}")]
+    #[error("`{field}` {why}")]
     Invalid {
         /// Name of the member.
-        member: &'static str,
+        field: &'static str,
         /// Rule that the member breaks.
         why: String,
     },

@@ -1,18 +1,18 @@
 #![doc = include_str!("../README.md")]
 
+mod backend;
 mod error;
 mod gradient;
 mod mitigations;
 mod model;
-mod port;
 mod shedder;
 mod traffic;
 
+pub use backend::{MIGRATIONS, append_offline};
 pub use error::{GuardError, Overloaded, UnknownName};
 pub use gradient::{Gradient, GradientConfig, Sample};
 pub use mitigations::{Active, Confirmation, Mitigations, MitigationsConfig, SwitchState};
 pub use model::{Action, Class, Effect, Entry, Mitigation, Name, Origin, Scope, Switch};
-pub use port::{MIGRATIONS, append_offline};
 pub use shedder::{ClassLoad, ClientId, Shedder, ShedderConfig, Slot};
 pub use stanchion_kernel::breaker;
 pub use traffic::{Request, Route};

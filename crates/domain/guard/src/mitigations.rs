@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use crate::traffic::Traffic;
 use crate::{
     Action, Class, Effect, Entry, GuardError, Mitigation, Name, Origin, Request, Route, Switch,
-    port,
+    backend,
 };
 use state::State;
 
@@ -192,8 +192,8 @@ impl Mitigations {
         let (traffic, now_us) = (&self.0.traffic, self.now_us());
         let most = self.0.config.max_ttl.as_secs();
         if !(1..=most).contains(&mitigation.ttl_seconds.into()) {
-            let (member, why) = ("ttl_seconds", format!("must be from 1 to {most}"));
-            return Err(GuardError::Invalid { member, why });
+            let (field, why) = ("ttl_seconds", format!("must be from 1 to {most}"));
+            return Err(GuardError::Invalid { field, why });
         }
         self.state()
             .check(&Action::Start(mitigation.clone()), now_us)?;
@@ -203,7 +203,7 @@ impl Mitigations {
             Effect::Limit(scope, per_second) => traffic
                 .above(scope, *per_second, now_us)
                 .ok_or_else(|| GuardError::Invalid {
-                    member: "scope",
+                    field: "scope",
                     why: "must name a route that can be limited, such as `route:GET /v1/products`"
                         .to_owned(),
                 }),
@@ -229,7 +229,7 @@ impl Mitigations {
         let entry = self.state_mut().add(entry, self.now_us())?;
         // The log is the only record if this process ends before the database is available.
         tracing::info!(
-            entry = port::to_json(&entry),
+            entry = backend::to_json(&entry),
             "a switch or a mitigation was changed"
         );
         self.0.changed.notify_one();
@@ -245,7 +245,7 @@ impl Mitigations {
         before: Option<Uuid>,
         limit: u32,
     ) -> Result<Vec<Entry>, StoreError> {
-        port::history(&self.0.store, before.unwrap_or(Uuid::max()), limit).await
+        backend::history(&self.0.store, before.unwrap_or(Uuid::max()), limit).await
     }
 
     fn now_us(&self) -> u64 {

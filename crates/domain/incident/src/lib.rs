@@ -1,12 +1,12 @@
 #![doc = include_str!("../README.md")]
 
+pub mod backend;
 mod cause;
 mod detect;
 mod error;
 pub mod ingest;
 mod investigator;
 mod model;
-pub mod port;
 pub mod report;
 mod runbook;
 mod signals;
@@ -17,11 +17,11 @@ mod suggest;
 mod verify;
 mod window;
 
+pub use backend::MIGRATIONS;
 pub use detect::Detector;
 pub use error::{FileError, InvalidOtlp};
 pub use investigator::{ActiveMitigation, Command, Investigator, InvestigatorConfig};
 pub use model::*;
-pub use port::MIGRATIONS;
 pub use runbook::{Question, investigate};
 pub use slo::{BurnRate, Slo};
 pub use window::{Defect, Window, WindowConfig};

@@ -6,10 +6,10 @@ use std::time::Duration;
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 
+use crate::backend::{Claim, Holder, JobStore, RescueRules, Verdict};
 use crate::ending::poisoned;
 use crate::model::{Claimed, QueueName, Settlement};
 use crate::observe;
-use crate::port::{Claim, Holder, Ledger, RescueRules, Verdict};
 use crate::share::Shares;
 
 /// Maximum number of calls for one claim. A further call is made if priorities that were expected to have jobs were empty.
@@ -19,7 +19,7 @@ const MAX_SUSPECTS: usize = 100;
 
 /// Source of jobs for a worker.
 pub(crate) struct Claims<'a> {
-    pub(crate) ledger: &'a dyn Ledger,
+    pub(crate) job_store: &'a dyn JobStore,
     pub(crate) clock: &'a Clock,
     pub(crate) shares: &'a Mutex<Shares>,
     /// Queues of `shares` that are not paused.
@@ -39,13 +39,13 @@ impl Claims<'_> {
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Claimed),
     ) -> Result<bool, StoreError> {
-        let (ledger, queues) = (self.ledger, || self.queues.to_vec());
+        let (job_store, queues) = (self.job_store, || self.queues.to_vec());
         let mut has_taken = false;
         for _ in 0..MAX_SUSPECTS {
-            if most == 0 || !ledger.has_suspected(queues(), self.ageing).await? {
+            if most == 0 || !job_store.has_suspected(queues(), self.ageing).await? {
                 return Ok(has_taken);
             }
-            match ledger.claim_suspected(queues(), holder()).await? {
+            match job_store.claim_suspected(queues(), holder()).await? {
                 Some(job) if job.crashes >= self.rules.crashes_to_quarantine => {
                     self.bury(&job).await?;
                 }
@@ -66,7 +66,7 @@ impl Claims<'_> {
             fence: claimed.fence,
             outcome: outcome.clone(),
         };
-        if self.ledger.settle(vec![settlement]).await? == [Verdict::Held] {
+        if self.job_store.settle(vec![settlement]).await? == [Verdict::Held] {
             let queue = (&claimed.queue, claimed.priority);
             let waited = claimed.claimed_at.since(claimed.created_at);
             observe::settled(queue, &outcome, None, waited, None);
@@ -98,7 +98,7 @@ impl Claims<'_> {
                 most: left,
                 starts,
             };
-            let claimed = self.ledger.claim(claim).await?;
+            let claimed = self.job_store.claim(claim).await?;
             let now = self.clock.monotonic();
             observe::claimed(now.saturating_sub(began), &claimed);
             let more = shares().record(&request, &claimed, now);

@@ -17,11 +17,11 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_store::Store;
 
+use crate::backend::{Claim, Holder, JobStore, Quota, RescueRules, Rescued, Verdict};
 use crate::model::{
     Args, Claimed, Fence, InputHash, JobId, JobRow, Kind, LeaseId, NewJob, Outcome, Priority,
     QueueName, Reason, Settlement, Worker,
 };
-use crate::port::{Claim, Holder, Ledger, Quota, RescueRules, Rescued, Verdict};
 use crate::states::State;
 
 /// The queue under test on two servers with one database. It is empty.
@@ -30,9 +30,9 @@ pub struct Subject {
     /// The store of the first server.
     pub store: Store,
     /// The first server.
-    pub port: Arc<dyn Ledger>,
+    pub backend: Arc<dyn JobStore>,
     /// The second server.
-    pub other: Arc<dyn Ledger>,
+    pub other: Arc<dyn JobStore>,
     /// Generator of ids.
     pub ids: Ids,
 }
@@ -143,11 +143,11 @@ const SHORT: Duration = Duration::from_micros(1);
 impl Subject {
     /// Creates a subject from the same queue on two servers.
     #[must_use]
-    pub fn new(store: Store, port: Arc<dyn Ledger>, other: Arc<dyn Ledger>) -> Self {
+    pub fn new(store: Store, backend: Arc<dyn JobStore>, other: Arc<dyn JobStore>) -> Self {
         let ids = Ids::new(Clock::system(), Entropy::system());
         Self {
             store,
-            port,
+            backend,
             other,
             ids,
         }
@@ -168,7 +168,7 @@ impl Subject {
 
     async fn enqueue(&self, jobs: Vec<NewJob>) {
         let wanted = jobs.len();
-        let enqueued = self.port.enqueue(jobs).await.expect("enqueued");
+        let enqueued = self.backend.enqueue(jobs).await.expect("enqueued");
         assert_eq!(enqueued.len(), wanted);
     }
 
@@ -212,7 +212,7 @@ impl Subject {
 
     async fn claim(&self, jobs: u32, lease_for: Duration) -> Vec<Claimed> {
         let request = self.request(jobs, lease_for);
-        self.port.claim(request).await.expect("claimed")
+        self.backend.claim(request).await.expect("claimed")
     }
 
     /// Claims one job with a long lease.
@@ -235,19 +235,22 @@ impl Subject {
         let mut holder = self.holder(lease_for);
         // A new worker has room for every suspect.
         holder.worker = Worker::new(&holder.lease.0.to_string()).expect("a name");
-        let claimed = self.port.claim_suspected(vec![queue("main")], holder).await;
+        let claimed = self
+            .backend
+            .claim_suspected(vec![queue("main")], holder)
+            .await;
         claimed.expect("an answer")
     }
 
     /// Marks a claimed job as started.
     async fn start(&self, claimed: &Claimed) {
-        let verdicts = self.port.start(vec![claimed.fence]).await;
+        let verdicts = self.backend.start(vec![claimed.fence]).await;
         assert_eq!(verdicts.expect("an answer"), [Verdict::Held]);
     }
 
     async fn settle(&self, fence: Fence, outcome: Outcome) -> Verdict {
         let settlement = Settlement { fence, outcome };
-        let verdicts = self.port.settle(vec![settlement]).await;
+        let verdicts = self.backend.settle(vec![settlement]).await;
         verdicts.expect("an answer")[0]
     }
 
@@ -257,12 +260,12 @@ impl Subject {
     }
 
     async fn rescue(&self) -> Vec<Rescued> {
-        let rescued = self.port.rescue(RescueRules::default(), 100).await;
+        let rescued = self.backend.rescue(RescueRules::default(), 100).await;
         rescued.expect("an answer")
     }
 
     async fn job(&self, id: JobId) -> JobRow {
-        let job = self.port.job(id).await.expect("an answer");
+        let job = self.backend.job(id).await.expect("an answer");
         job.expect("a job")
     }
 
@@ -279,7 +282,7 @@ impl Subject {
     /// Waits until the database's clock is past a time.
     async fn wait_past(&self, at: Timestamp) {
         for _ in 0..1_000_000 {
-            if self.port.now().await.expect("a clock") > at {
+            if self.backend.now().await.expect("a clock") > at {
                 return;
             }
             tokio::task::yield_now().await;

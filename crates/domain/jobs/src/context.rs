@@ -3,10 +3,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use stanchion_store::Tx;
 
+use crate::backend::{JobStore, Verdict};
 use crate::error::JobsError;
 use crate::leases::HeldLease;
 use crate::model::{Claimed, Fence, JobId, Outcome, Progress, Settlement, Traceparent};
-use crate::port::{Ledger, Verdict};
 
 /// The current attempt of a job, for its handler. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -15,16 +15,20 @@ pub struct Context(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     claimed: Claimed,
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     lease: Arc<HeldLease>,
     completed: AtomicBool,
 }
 
 impl Context {
-    pub(crate) fn new(claimed: Claimed, ledger: Arc<dyn Ledger>, lease: Arc<HeldLease>) -> Self {
+    pub(crate) fn new(
+        claimed: Claimed,
+        job_store: Arc<dyn JobStore>,
+        lease: Arc<HeldLease>,
+    ) -> Self {
         Self(Arc::new(Inner {
             claimed,
-            ledger,
+            job_store,
             lease,
             completed: AtomicBool::new(false),
         }))
@@ -91,7 +95,7 @@ impl Context {
     /// # Errors
     /// [`JobsError::Lost`]: roll the transaction back. Errors of the database.
     pub async fn hold(&self, tx: &mut Tx) -> Result<(), JobsError> {
-        self.check(self.0.ledger.hold(tx, self.fence()).await?)
+        self.check(self.0.job_store.hold(tx, self.fence()).await?)
     }
 
     /// Completes the job in a transaction, together with the other writes in it. Then commit and return `Ok`.
@@ -103,7 +107,7 @@ impl Context {
             fence: self.fence(),
             outcome: Outcome::Completed,
         };
-        let verdicts = self.0.ledger.settle_in(tx, vec![completed]).await?;
+        let verdicts = self.0.job_store.settle_in(tx, vec![completed]).await?;
         self.check(verdicts.first().copied().unwrap_or(Verdict::Lost))?;
         self.0.completed.store(true, Ordering::SeqCst);
         Ok(())

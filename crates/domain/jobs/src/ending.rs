@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use crate::backend::RescueRules;
 use crate::failure::{ErrorChain, Failure};
 use crate::model::{Outcome, Policy, Reason};
-use crate::port::RescueRules;
 
 /// End of an attempt.
 #[derive(Debug)]

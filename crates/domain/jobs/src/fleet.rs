@@ -25,11 +25,11 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::autoscale::{Autoscaler, Rules};
+use crate::backend::JobStore;
 use crate::error::JobsError;
 use crate::load::LoadMonitor;
 use crate::model::{QueueName, Worker};
 use crate::observe;
-use crate::port::Ledger;
 use spawner::Spawner;
 use supervisor::Supervisor;
 use table::Table;
@@ -127,7 +127,7 @@ pub struct Workers {
 
 /// Supervisor of worker processes.
 pub struct Fleet {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     config: FleetConfig,
     clock: Clock,
     starter: Box<dyn Starter>,
@@ -146,13 +146,13 @@ impl Fleet {
     /// Creates a fleet without workers.
     #[must_use]
     pub fn new(
-        ledger: Arc<dyn Ledger>,
+        job_store: Arc<dyn JobStore>,
         config: FleetConfig,
         clock: Clock,
         starter: impl Starter,
     ) -> Self {
         Self {
-            ledger,
+            job_store,
             config,
             clock,
             starter: Box::new(starter),
@@ -181,7 +181,7 @@ impl Fleet {
                 config.rules.max.max(config.rules.min).max(1),
                 config.restarts,
             ),
-            ledger: Arc::clone(&self.ledger),
+            job_store: Arc::clone(&self.job_store),
             clock: self.clock.clone(),
             stop_timeout: config.stop_timeout,
             spawner: spawner.map_err(|error| JobsError::Thread(error.to_string()))?,
@@ -191,10 +191,10 @@ impl Fleet {
         };
         let autoscaler = Autoscaler::new(config.rules);
         let (wanted, changes) = watch::channel(autoscaler.workers());
-        let monitor = LoadMonitor::new(Arc::clone(&self.ledger), self.clock);
+        let monitor = LoadMonitor::new(Arc::clone(&self.job_store), self.clock);
         tokio::select! {
             () = supervisor.run(changes, stop) => {}
-            () = follow_load(&*self.ledger, monitor, autoscaler, config, &wanted) => {}
+            () = follow_load(&*self.job_store, monitor, autoscaler, config, &wanted) => {}
         }
         Ok(())
     }
@@ -202,7 +202,7 @@ impl Fleet {
 
 /// Measures the load and updates the wanted number of workers, forever.
 async fn follow_load(
-    ledger: &dyn Ledger,
+    job_store: &dyn JobStore,
     mut monitor: LoadMonitor,
     mut autoscaler: Autoscaler,
     config: &FleetConfig,
@@ -211,7 +211,7 @@ async fn follow_load(
     loop {
         let measured = async {
             // Without workers, no other process may search for these jobs.
-            ledger.requeue_skipped(MAX_SKIPPED).await?;
+            job_store.requeue_skipped(MAX_SKIPPED).await?;
             monitor.measure().await
         };
         match measured.await {

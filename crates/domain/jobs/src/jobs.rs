@@ -4,9 +4,9 @@ use std::time::Duration;
 use stanchion_kernel::Ids;
 use stanchion_store::Tx;
 
+use crate::backend::{JobStore, Requeue, Requeued, Selection};
 use crate::error::{Invalid, JobsError};
 use crate::model::{Args, Enqueued, JobId, JobRow, Kind, NewJob, QueueName, Unique};
-use crate::port::{Ledger, Requeue, Requeued, Selection};
 use crate::work::Job;
 
 /// Maximum number of jobs that one call enqueues.
@@ -14,24 +14,24 @@ pub const MAX_BULK: usize = 10_000;
 /// Highest limit for one call that lists or requeues jobs.
 pub const MAX_PAGE: u32 = 1000;
 
-/// Client for enqueuing jobs. Cheap to clone. To list, cancel or requeue jobs, use its [`Ledger`].
+/// Client for enqueuing jobs. Cheap to clone. To list, cancel or requeue jobs, use its [`JobStore`].
 #[derive(Clone, Debug)]
 pub struct Jobs {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     ids: Ids,
 }
 
 impl Jobs {
     /// Creates a client.
     #[must_use]
-    pub fn new(ledger: Arc<dyn Ledger>, ids: Ids) -> Self {
-        Self { ledger, ids }
+    pub fn new(job_store: Arc<dyn JobStore>, ids: Ids) -> Self {
+        Self { job_store, ids }
     }
 
     /// Returns the ledger that stores the jobs.
     #[must_use]
-    pub fn ledger(&self) -> &Arc<dyn Ledger> {
-        &self.ledger
+    pub fn job_store(&self) -> &Arc<dyn JobStore> {
+        &self.job_store
     }
 
     /// Creates an id for a new job.
@@ -79,8 +79,8 @@ impl Jobs {
         jobs.iter().try_for_each(NewJob::check)?;
         Ok(match tx {
             _ if jobs.is_empty() => Vec::new(),
-            Some(tx) => self.ledger.enqueue_in(tx, jobs).await?,
-            None => self.ledger.enqueue(jobs).await?,
+            Some(tx) => self.job_store.enqueue_in(tx, jobs).await?,
+            None => self.job_store.enqueue(jobs).await?,
         })
     }
 
@@ -89,7 +89,7 @@ impl Jobs {
     /// # Errors
     /// [`JobsError::NoJob`]; errors of the database.
     pub async fn get(&self, id: JobId) -> Result<JobRow, JobsError> {
-        self.ledger.job(id).await?.ok_or(JobsError::NoJob(id))
+        self.job_store.job(id).await?.ok_or(JobsError::NoJob(id))
     }
 
     /// Requeues dead letters at a rate of at most `per_second`, starting immediately. If the future is dropped, the rest stay
@@ -114,7 +114,7 @@ impl Jobs {
                 edit: edit.cloned(),
                 dry_run: false,
             };
-            let requeued = self.ledger.requeue(requeue, batch).await?;
+            let requeued = self.job_store.requeue(requeue, batch).await?;
             all.jobs.extend(requeued.jobs);
             all.left.extend(requeued.left);
         }

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use crate::backend::Heartbeat;
 use crate::ending::StopReason;
 use crate::model::{Fence, Progress};
-use crate::port::Heartbeat;
 
 /// Lease of a job that this worker holds.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 pub mod autoscale;
+pub mod backend;
 mod claims;
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -17,7 +18,6 @@ pub mod load;
 mod model;
 mod observe;
 mod paused;
-pub mod port;
 pub mod queue_stats;
 pub mod remote;
 pub mod rescue;
@@ -27,6 +27,7 @@ pub mod states;
 mod work;
 mod worker;
 
+pub use backend::{JobStore, MIGRATIONS, TOPIC, open};
 pub use context::Context;
 pub use error::{Invalid, JobsError};
 pub use failure::Failure;
@@ -39,7 +40,6 @@ pub use model::{
     UniqueScope, Worker,
 };
 pub use paused::PausedQueues;
-pub use port::{Ledger, MIGRATIONS, TOPIC, open};
 pub use schedule::Schedule;
 pub use states::{Event, State};
 pub use work::{Job, Weight};

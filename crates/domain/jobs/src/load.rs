@@ -11,8 +11,8 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::StoreError;
 
+use crate::backend::{JobStore, QueueDepth, Throughput};
 use crate::model::QueueName;
-use crate::port::{Ledger, QueueDepth, Throughput};
 
 /// Highest number of waiting jobs, and of jobs that ended since the last measurement, that is counted.
 const COUNT_TO: u32 = 100_000;
@@ -76,7 +76,7 @@ impl QueueLoads {
 /// Measures the load repeatedly.
 #[derive(Debug)]
 pub struct LoadMonitor {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     clock: Clock,
     previous: Option<Previous>,
 }
@@ -92,9 +92,9 @@ struct Previous {
 impl LoadMonitor {
     /// Creates a monitor without a previous measurement.
     #[must_use]
-    pub fn new(ledger: Arc<dyn Ledger>, clock: Clock) -> Self {
+    pub fn new(job_store: Arc<dyn JobStore>, clock: Clock) -> Self {
         Self {
-            ledger,
+            job_store,
             clock,
             previous: None,
         }
@@ -105,13 +105,13 @@ impl LoadMonitor {
     /// # Errors
     /// Errors of the database.
     pub async fn measure(&mut self) -> Result<QueueLoads, StoreError> {
-        let until = self.ledger.now().await?;
+        let until = self.job_store.now().await?;
         let since = match &self.previous {
             Some(previous) => previous.until,
             None => until.saturating_sub(LOOK_BACK),
         };
-        let passed = self.ledger.throughput(since, until, COUNT_TO).await?;
-        let figures = self.ledger.depth(COUNT_TO).await?;
+        let passed = self.job_store.throughput(since, until, COUNT_TO).await?;
+        let figures = self.job_store.depth(COUNT_TO).await?;
         let at = self.clock.monotonic();
         let queues = tally(self.previous.as_ref(), &figures, &passed);
         let present = queues.iter();

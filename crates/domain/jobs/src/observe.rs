@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use metrics::{counter, gauge, histogram};
 
+use crate::backend::{QueueDepth, Rescued};
 use crate::fleet::Workers;
 use crate::model::{Claimed, Outcome, Priority, QueueName, Reason};
-use crate::port::{QueueDepth, Rescued};
 use crate::states::State;
 
 /// Maximum number of queues with their own label. Producers can create queues, and each label value stays in memory.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::backend::{QueueDepth, Sample};
 use crate::error::JobsError;
 use crate::jobs::Jobs;
 use crate::model::{Priority, QueueName};
-use crate::port::{QueueDepth, Sample};
 
 /// Statistics of a queue at one priority.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,8 +43,8 @@ impl Jobs {
         count_to: u32,
         samples: u32,
     ) -> Result<Vec<QueueStats>, JobsError> {
-        let depths = self.ledger().depth(count_to).await?;
-        let recent = self.ledger().recent(samples).await?;
+        let depths = self.job_store().depth(count_to).await?;
+        let recent = self.job_store().recent(samples).await?;
         Ok(queue_stats(depths, &recent))
     }
 }

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
 use crate::PausedQueues;
+use crate::backend::{Heartbeat, Holder, JobStore, LeaseStatus, RescueRules, Verdict};
 use crate::claims::Claims;
 pub use crate::ending::AttemptEnd;
 use crate::error::JobsError;
@@ -21,7 +22,6 @@ use crate::model::{
     Claimed, Fence, JobRow, Kind, LeaseId, Outcome, Progress, QueueName, Settlement, Worker,
 };
 use crate::observe;
-use crate::port::{Heartbeat, Holder, LeaseStatus, Ledger, RescueRules, Verdict};
 use crate::states::State;
 use queue_state::QueueState;
 use reports::{Parts, Renewal, Reports};
@@ -102,7 +102,7 @@ pub struct RemoteWorkers(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     reports: Reports,
     config: RemoteConfig,
     queues: Mutex<HashMap<QueueName, Arc<QueueState>>>,
@@ -116,21 +116,21 @@ impl RemoteWorkers {
     /// Creates the service. After `stop`, requests no longer wait.
     #[must_use]
     pub fn new(
-        ledger: Arc<dyn Ledger>,
+        job_store: Arc<dyn JobStore>,
         config: RemoteConfig,
         clock: Clock,
         entropy: Entropy,
         stop: CancellationToken,
     ) -> Self {
         let parts = Parts {
-            ledger: Arc::clone(&ledger),
+            job_store: Arc::clone(&job_store),
             rules: config.rules,
             clock: clock.clone(),
             entropy: entropy.clone(),
         };
         let ids = Ids::new(clock.clone(), entropy);
         Self(Arc::new(Inner {
-            ledger,
+            job_store,
             reports: Reports::new(parts, config.lease),
             queues: Mutex::default(),
             waiting: Semaphore::new(config.max_waiting),
@@ -154,11 +154,11 @@ impl RemoteWorkers {
     /// # Errors
     /// [`JobsError::Crowded`] if too many requests wait; errors of the database.
     pub async fn claim(&self, request: ClaimRequest) -> Result<Vec<Claimed>, JobsError> {
-        let (mut answer, claimed) = oneshot::channel();
+        let (mut response, claimed) = oneshot::channel();
         let remote = self.clone();
         let claim = async move {
-            let result = remote.wait_for_jobs(&request, &mut answer).await;
-            if let Err(Ok(not_delivered)) = answer.send(result) {
+            let result = remote.wait_for_jobs(&request, &mut response).await;
+            if let Err(Ok(not_delivered)) = response.send(result) {
                 remote.give_back(not_delivered).await;
             }
         };
@@ -222,10 +222,10 @@ impl RemoteWorkers {
     async fn wait_for_jobs(
         &self,
         request: &ClaimRequest,
-        answer: &mut oneshot::Sender<Result<Vec<Claimed>, JobsError>>,
+        response: &mut oneshot::Sender<Result<Vec<Claimed>, JobsError>>,
     ) -> Result<Vec<Claimed>, JobsError> {
         let inner = &*self.0;
-        let mut listener = inner.ledger.listen();
+        let mut listener = inner.job_store.listen();
         let wait = request.wait.min(inner.config.longest_wait);
         let until = inner.clock.monotonic().saturating_add(wait);
         self.unpark(request).await?;
@@ -243,24 +243,28 @@ impl RemoteWorkers {
             tokio::select! {
                 _ = listener.wait(left.min(poll)) => {}
                 () = inner.stop.cancelled() => {}
-                () = answer.closed() => return Ok(Vec::new()),
+                () = response.closed() => return Ok(Vec::new()),
             }
         }
     }
 
     /// Returns parked jobs to the queue that the worker may know.
     async fn unpark(&self, request: &ClaimRequest) -> Result<(), JobsError> {
-        let (ledger, queue) = (&self.0.ledger, &request.queue);
+        let (job_store, queue) = (&self.0.job_store, &request.queue);
         if !request.kinds.is_empty() {
-            ledger
+            job_store
                 .unpark(vec![queue.clone()], request.kinds.clone(), MAX_UNPARKED)
                 .await?;
         } else if self.state(queue).begins_unpark(self.0.clock.monotonic()) {
             // Each kind gets a part, because the jobs of one kind may be parked again each time.
-            let kinds = ledger.parked_kinds(queue.clone(), MAX_KINDS as u32).await?;
+            let kinds = job_store
+                .parked_kinds(queue.clone(), MAX_KINDS as u32)
+                .await?;
             let part = MAX_UNPARKED / u32::try_from(kinds.len()).unwrap_or(1).max(1);
             for kind in kinds {
-                ledger.unpark(vec![queue.clone()], vec![kind], part).await?;
+                job_store
+                    .unpark(vec![queue.clone()], vec![kind], part)
+                    .await?;
             }
         }
         Ok(())
@@ -273,7 +277,7 @@ impl RemoteWorkers {
     ) -> Result<(Vec<Claimed>, Duration), JobsError> {
         let (config, state) = (&self.0.config, self.state(&request.queue));
         let claims = Claims {
-            ledger: &*self.0.ledger,
+            job_store: &*self.0.job_store,
             clock: &self.0.clock,
             shares: &state.shares,
             queues: &config.paused.others(std::slice::from_ref(&request.queue)),
@@ -304,7 +308,7 @@ impl RemoteWorkers {
             return Ok(claimed);
         }
         let fences = claimed.iter().map(|job| job.fence).collect();
-        match self.0.ledger.start(fences).await {
+        match self.0.job_store.start(fences).await {
             Ok(verdicts) => {
                 let held = |(job, verdict)| (verdict == Verdict::Held).then_some(job);
                 Ok(claimed.into_iter().zip(verdicts).filter_map(held).collect())
@@ -334,7 +338,7 @@ impl RemoteWorkers {
             fence: job.fence,
             outcome: Outcome::GiveBack,
         });
-        if let Err(error) = self.0.ledger.settle(settlements.collect()).await {
+        if let Err(error) = self.0.job_store.settle(settlements.collect()).await {
             observe::failed("settle");
             tracing::warn!(%error, jobs, "cannot return jobs to the queue; they wait until their leases expire");
         }
@@ -352,7 +356,7 @@ impl RemoteWorkers {
     }
 
     async fn row(&self, fence: Fence) -> Result<JobRow, JobsError> {
-        let row = self.0.ledger.job(fence.job).await?;
+        let row = self.0.job_store.job(fence.job).await?;
         row.ok_or(JobsError::NoJob(fence.job))
     }
 

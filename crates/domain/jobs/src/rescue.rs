@@ -1,7 +1,7 @@
 //! Next step for a job whose lease has expired. Pure.
 
+use crate::backend::RescueRules;
 use crate::model::{Policy, Reason};
-use crate::port::RescueRules;
 use crate::states::Event;
 
 /// A job whose lease has expired.

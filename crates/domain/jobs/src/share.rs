@@ -12,8 +12,8 @@ mod queue;
 
 use std::time::Duration;
 
+use crate::backend::Quota;
 use crate::model::{Claimed, QueueName};
-use crate::port::Quota;
 use queue::QueueShares;
 
 /// Minimum share of each priority in the jobs that are claimed from its queue, in thousandths, the most urgent first.

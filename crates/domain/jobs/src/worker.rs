@@ -16,15 +16,15 @@ use std::sync::Arc;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
 
+use crate::backend::JobStore;
 use crate::error::Invalid;
 use crate::handler::Handlers;
-use crate::port::Ledger;
 use crate::schedule::Schedule;
 
 /// A worker. Run one in each process, because a suspected job must be the only one in its process.
 #[derive(Debug)]
 pub struct Runner {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     handlers: Handlers,
     schedules: Vec<Schedule>,
     config: WorkerConfig,
@@ -40,7 +40,7 @@ impl Runner {
     /// # Errors
     /// [`Invalid::NoQueue`] if there are handlers but no queues.
     pub fn new(
-        ledger: Arc<dyn Ledger>,
+        job_store: Arc<dyn JobStore>,
         handlers: Handlers,
         config: WorkerConfig,
         clock: Clock,
@@ -50,7 +50,7 @@ impl Runner {
             return Err(Invalid::NoQueue);
         }
         Ok(Self {
-            ledger,
+            job_store,
             handlers,
             schedules: Vec::new(),
             config,

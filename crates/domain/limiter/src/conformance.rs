@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use stanchion_kernel::Clock;
 
-use crate::port::{Backend, Lender};
-use crate::{Ask, Decision, Limit, Rate};
+use crate::backend::{Backend, Lender};
+use crate::{Check, Decision, Limit, Rate};
 
 use lender::{ends, grants, returns, room};
 
@@ -173,15 +173,15 @@ fn slow(name: &str, burst: u64) -> Limit {
 /// Takes single tokens until one is denied, or until more than the burst was admitted. Returns their number.
 async fn drain(backend: &dyn Backend, limit: &Limit, key: &str) -> u64 {
     let mut given = 0;
-    while given <= limit.burst() && ask(backend, limit, key, 1).await.allowed {
+    while given <= limit.burst() && check(backend, limit, key, 1).await.allowed {
         given += 1;
     }
     given
 }
 
-async fn ask(backend: &dyn Backend, limit: &Limit, key: &str, cost: u64) -> Decision {
-    let ask = Ask::new(limit, key, cost).expect("a question");
-    let asked = backend.check(&[ask]).await.expect("an answer");
+async fn check(backend: &dyn Backend, limit: &Limit, key: &str, cost: u64) -> Decision {
+    let check = Check::new(limit, key, cost).expect("a question");
+    let asked = backend.check(&[check]).await.expect("an answer");
     assert_eq!(asked.len(), 1, "an answer for each question");
     asked[0]
 }

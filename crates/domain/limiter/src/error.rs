@@ -1,5 +1,5 @@
 use crate::MAX_KEY;
-use crate::port::{MAX_ASKS, MAX_LIFETIME, MAX_SETTLED, MIN_LIFETIME};
+use crate::backend::{MAX_ASKS, MAX_LIFETIME, MAX_SETTLED, MIN_LIFETIME};
 
 /// Reason why limits were not checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+pub mod backend;
 pub mod bucket;
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -12,8 +13,7 @@ mod model;
 mod observe;
 pub mod operation;
 mod origin;
-pub mod port;
-mod question;
+mod owned_check;
 #[cfg(feature = "store")]
 pub mod registration;
 #[cfg(feature = "store")]
@@ -26,8 +26,8 @@ pub use bucket::MAX_FILL;
 pub use error::LimiterError;
 pub use limiter::Limiter;
 pub use model::{
-    Ask, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS, Rate,
+    Check, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS, Rate,
 };
 pub use origin::{Initial, LimitHistory, Origin, Start};
-pub use question::{Question, Verdict, policy_field};
+pub use owned_check::{OwnedCheck, Verdict, policy_field};
 pub use server_count::ServerCount;

@@ -4,9 +4,9 @@ use std::sync::{Arc, PoisonError, RwLock};
 use futures_util::future::join_all;
 use stanchion_kernel::Clock;
 
+use crate::backend::{Backend, MAX_ASKS};
 use crate::observe::Observed;
-use crate::port::{Backend, MAX_ASKS};
-use crate::{Ask, Decision, Limit, LimitName, LimiterError};
+use crate::{Check, Decision, Limit, LimitName, LimiterError};
 
 /// Limits of a server and the backend of their buckets. Cheap to clone; all clones share them.
 #[derive(Clone, Debug)]
@@ -80,38 +80,41 @@ impl Limiter {
     ///
     /// # Errors
     /// As for [`Backend::check`].
-    pub async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    pub async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         let began = self.0.clock.as_ref().map(Clock::monotonic);
-        let answer = self.decide(asks).await;
+        let response = self.decide(checks).await;
         if let (Some(clock), Some(began)) = (&self.0.clock, began) {
             let took = clock.monotonic().saturating_sub(began);
             self.0.observed.took(took);
         }
-        self.0.observed.answered(asks, &answer);
-        answer
+        self.0.observed.answered(checks, &response);
+        response
     }
 
-    async fn decide(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        if asks.iter().any(Ask::is_postpaid) {
-            return Box::pin(self.decide_postpaid(asks)).await;
+    async fn decide(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        if checks.iter().any(Check::is_postpaid) {
+            return Box::pin(self.decide_postpaid(checks)).await;
         }
-        if let [ask] = asks
-            && let Some(answer) = self.0.backend.check_now(ask)
+        if let [check] = checks
+            && let Some(response) = self.0.backend.check_now(check)
         {
-            return Ok(vec![answer?]);
+            return Ok(vec![response?]);
         }
-        self.0.backend.check(asks).await
+        self.0.backend.check(checks).await
     }
 
     /// Charges all postpaid costs. If their limits allow the call, it checks the other questions.
-    async fn decide_postpaid(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        if asks.len() > MAX_ASKS {
+    async fn decide_postpaid(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        if checks.len() > MAX_ASKS {
             return Err(LimiterError::TooManyQuestions);
         }
         let backend = &self.0.backend;
         let (postpaid, prepaid): (Vec<_>, Vec<_>) =
-            asks.iter().copied().partition(Ask::is_postpaid);
-        let charges: Vec<_> = postpaid.iter().map(|ask| backend.charge(*ask)).collect();
+            checks.iter().copied().partition(Check::is_postpaid);
+        let charges: Vec<_> = postpaid
+            .iter()
+            .map(|check| backend.charge(*check))
+            .collect();
         let charged: Vec<_> = join_all(charges)
             .await
             .into_iter()
@@ -125,25 +128,25 @@ impl Limiter {
             .chain(&checked)
             .all(|decision| decision.allowed);
         let (mut charged, mut checked) = (charged.into_iter(), checked.into_iter());
-        let decide = |ask: &Ask<'_>| {
-            let decision = if ask.is_postpaid() {
+        let decide = |check: &Check<'_>| {
+            let decision = if check.is_postpaid() {
                 charged.next()
             } else {
                 checked.next()
             };
             Decision {
                 allowed,
-                ..decision.unwrap_or_else(|| Decision::not_asked(ask))
+                ..decision.unwrap_or_else(|| Decision::not_asked(check))
             }
         };
-        Ok(asks.iter().map(decide).collect())
+        Ok(checks.iter().map(decide).collect())
     }
 
     /// Returns the cost of a question; see [`Backend::refund`].
     ///
     /// # Errors
     /// As for [`Backend::refund`].
-    pub async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
-        self.0.backend.refund(ask).await
+    pub async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
+        self.0.backend.refund(check).await
     }
 }

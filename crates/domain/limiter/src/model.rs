@@ -1,11 +1,11 @@
 //! Limits, questions and decisions.
 
-mod ask;
+mod check;
 mod decision;
 mod limit;
 mod rate;
 
-pub use ask::{Ask, MAX_KEY};
+pub use check::{Check, MAX_KEY};
 pub use decision::Decision;
 pub use limit::{Fallback, InvalidLimit, Limit, LimitName, MAX_NAME, MAX_PARTS};
 pub use rate::Rate;

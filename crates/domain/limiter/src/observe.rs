@@ -10,8 +10,8 @@ use std::time::Duration;
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 #[cfg(feature = "redis")]
-use crate::port::Promise;
-use crate::{Ask, Decision, LimitName, LimiterError};
+use crate::backend::Promise;
+use crate::{Check, Decision, LimitName, LimiterError};
 
 #[cfg(feature = "gossip")]
 pub(crate) use gossip::{bound, buckets, gossip_dropped, view};
@@ -111,23 +111,27 @@ impl Observed {
         self.duration.record(time.as_secs_f64());
     }
 
-    pub(crate) fn answered(&self, asks: &[Ask<'_>], answer: &Result<Vec<Decision>, LimiterError>) {
-        match answer {
+    pub(crate) fn answered(
+        &self,
+        checks: &[Check<'_>],
+        response: &Result<Vec<Decision>, LimiterError>,
+    ) {
+        match response {
             Ok(decisions) => {
-                for (ask, decision) in asks.iter().zip(decisions) {
-                    self.decided(ask, decision);
+                for (check, decision) in checks.iter().zip(decisions) {
+                    self.decided(check, decision);
                 }
             }
             Err(_) => {
-                for ask in asks {
-                    self.of(ask.limit().name()).failed.increment(1);
+                for check in checks {
+                    self.of(check.limit().name()).failed.increment(1);
                 }
             }
         }
     }
 
-    fn decided(&self, ask: &Ask<'_>, decision: &Decision) {
-        let measures = self.of(ask.limit().name());
+    fn decided(&self, check: &Check<'_>, decision: &Decision) {
+        let measures = self.of(check.limit().name());
         let outcome = match (decision.is_violated(), decision.allowed) {
             (_, true) => &measures.allowed,
             (true, false) => &measures.denied,

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::backend::{Epoch, LeaseId, LeaseRequest, LendResult, MAX_SETTLED, Settled};
 use crate::bucket::{Level, Shape};
 use crate::lease::{LeaseRecord, LendingBucket, micros, store_end_us};
-use crate::port::{Epoch, LeaseId, LeaseRequest, LendResult, MAX_SETTLED, Settled};
-use crate::{Ask, Decision, Limit, LimiterError, Origin, Start};
+use crate::{Check, Decision, Limit, LimiterError, Origin, Start};
 
 /// A bucket of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub enum Operation {
 
 /// Answer of a store to an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Response {
     /// Whether the tokens were taken or lent.
     pub granted: bool,
     /// Whether a quarantine is a reason for the denial.
@@ -62,7 +62,7 @@ impl Operation {
     /// Buckets of the operation.
     pub fn buckets(&self) -> impl Iterator<Item = &BucketRef> {
         let (several, one) = match self {
-            Self::Check(asks) => (asks.as_slice(), None),
+            Self::Check(checks) => (checks.as_slice(), None),
             Self::Charge(bucket, _)
             | Self::Refund(bucket, _)
             | Self::Settle(bucket, _)
@@ -80,7 +80,7 @@ impl Operation {
         request: &LeaseRequest<'_>,
         drift: f64,
     ) -> Result<Self, LimiterError> {
-        request.ask()?;
+        request.check()?;
         let (cost, burst) = (request.tokens, bucket.shape.burst());
         if cost > burst {
             return Err(LimiterError::CostAboveBurst { cost, burst });
@@ -106,7 +106,7 @@ impl Operation {
     }
 }
 
-impl Answer {
+impl Response {
     /// Decisions on the questions of a check; `bound` is [`Decision::bound`] of a limit.
     ///
     /// # Errors
@@ -129,7 +129,7 @@ impl Answer {
     /// Answer to a request for a lease.
     ///
     /// # Errors
-    /// As for [`Answer::decisions`].
+    /// As for [`Response::decisions`].
     pub fn lent(self, limit: &Limit, bound: u64) -> Result<LendResult, LimiterError> {
         let decision = self.decisions(&[limit], |_| bound)?[0];
         Ok(if self.granted {
@@ -184,8 +184,8 @@ impl DurableBuckets {
                 && (self.missing.contains(key) || !self.loaded.contains_key(key))
         };
         match operation {
-            Operation::Check(asks) => {
-                let taken = asks.iter().filter(|(_, cost)| *cost > 0);
+            Operation::Check(checks) => {
+                let taken = checks.iter().filter(|(_, cost)| *cost > 0);
                 taken.map(|(bucket, _)| bucket).filter(is_new).count()
             }
             Operation::Charge(bucket, cost) => usize::from(*cost > 0 && is_new(&bucket)),
@@ -195,14 +195,14 @@ impl DurableBuckets {
     }
 
     /// Performs an operation at a moment of the store's clock.
-    pub fn perform(&mut self, now_us: u64, operation: &Operation) -> Answer {
+    pub fn perform(&mut self, now_us: u64, operation: &Operation) -> Response {
         if !matches!(operation, Operation::Settle(..)) {
             operation
                 .buckets()
                 .for_each(|bucket| self.follow(now_us, bucket));
         }
         let (granted, levels) = match operation {
-            Operation::Check(asks) => self.check(now_us, asks),
+            Operation::Check(checks) => self.check(now_us, checks),
             Operation::Charge(bucket, cost) => {
                 if *cost > 0 {
                     self.changed.insert(bucket.key.clone());
@@ -244,7 +244,7 @@ impl DurableBuckets {
             }
         };
         let epoch = Epoch(EPOCH.into());
-        Answer {
+        Response {
             granted,
             is_quarantined: false,
             levels,
@@ -261,12 +261,12 @@ impl DurableBuckets {
         }
     }
 
-    fn check(&mut self, now_us: u64, asks: &[(BucketRef, u64)]) -> (bool, Vec<Level>) {
+    fn check(&mut self, now_us: u64, checks: &[(BucketRef, u64)]) -> (bool, Vec<Level>) {
         let peek = |(bucket, cost): &(BucketRef, u64)| {
             let lending = self.load(now_us, bucket);
             lending.peek(bucket.shape, now_us, *cost)
         };
-        let levels: Vec<_> = asks.iter().map(peek).collect();
+        let levels: Vec<_> = checks.iter().map(peek).collect();
         if !levels.iter().all(|level| level.holds) {
             return (false, levels);
         }
@@ -278,7 +278,7 @@ impl DurableBuckets {
                 lending.take(bucket.shape, now_us, *cost)
             }
         };
-        (true, asks.iter().zip(levels).map(take).collect())
+        (true, checks.iter().zip(levels).map(take).collect())
     }
 
     fn settle(&mut self, now_us: u64, bucket: &BucketRef, settled: &[Settled]) {
@@ -318,10 +318,11 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
 }
 
 /// The operation that checks these questions.
-pub(crate) fn check_of(asks: &[Ask<'_>]) -> Operation {
-    let asks = asks.iter();
+pub(crate) fn check_of(checks: &[Check<'_>]) -> Operation {
+    let checks = checks.iter();
     Operation::Check(
-        asks.map(|ask| (bucket_of(ask.limit(), ask.key()), ask.cost()))
+        checks
+            .map(|check| (bucket_of(check.limit(), check.key()), check.cost()))
             .collect(),
     )
 }

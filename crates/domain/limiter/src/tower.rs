@@ -6,7 +6,7 @@
 //! use axum::extract::Request;
 //! use axum::routing::get;
 //! use stanchion_kernel::Clock;
-//! use stanchion_limiter::port::{Memory, MemoryConfig};
+//! use stanchion_limiter::backend::{Memory, MemoryConfig};
 //! use stanchion_limiter::tower::LimitLayer;
 //! use stanchion_limiter::{Limit, Limiter, Question, Rate};
 //! use std::sync::Arc;
@@ -44,7 +44,7 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 use http::{Request, Response};
 use tower::{Layer, Service};
 
-use crate::{Limiter, LimiterError, Question, Verdict};
+use crate::{Limiter, LimiterError, OwnedCheck, Verdict};
 
 /// `RateLimit-Policy`: the limits of a resource.
 pub const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
@@ -54,14 +54,14 @@ pub const STATE: HeaderName = HeaderName::from_static("ratelimit");
 /// Derives questions from a request. Functions from a request to questions implement it.
 pub trait Extract<B>: Send + Sync + 'static {
     /// The questions of a request. A request without questions is allowed.
-    fn questions(&self, request: &Request<B>) -> Vec<Question>;
+    fn owned_checks(&self, request: &Request<B>) -> Vec<OwnedCheck>;
 }
 
 impl<B, F> Extract<B> for F
 where
-    F: Fn(&Request<B>) -> Vec<Question> + Send + Sync + 'static,
+    F: Fn(&Request<B>) -> Vec<OwnedCheck> + Send + Sync + 'static,
 {
-    fn questions(&self, request: &Request<B>) -> Vec<Question> {
+    fn owned_checks(&self, request: &Request<B>) -> Vec<OwnedCheck> {
         self(request)
     }
 }
@@ -69,7 +69,7 @@ where
 /// Puts limits in front of a service.
 ///
 /// The response to a limited request has the fields [`POLICY`] and [`STATE`]. A denied request gets 429 with `Retry-After` and an
-/// empty body. While the backend is unavailable, requests get 503 unless [`WithFallback`](crate::port::WithFallback) decides
+/// empty body. While the backend is unavailable, requests get 503 unless [`WithFallback`](crate::backend::WithFallback) decides
 /// otherwise. Both responses carry their [`Refusal`] as an extension, for outer layers.
 #[derive(Debug)]
 pub struct LimitLayer<E> {
@@ -147,20 +147,20 @@ where
     fn call(&mut self, request: Request<B>) -> Self::Future {
         let fresh = self.inner.clone();
         let mut inner = std::mem::replace(&mut self.inner, fresh);
-        let questions = self.layer.extract.questions(&request);
+        let owned_checks = self.layer.extract.owned_checks(&request);
         let limiter = self.layer.limiter.clone();
         Box::pin(async move {
-            if questions.is_empty() {
+            if owned_checks.is_empty() {
                 return inner.call(request).await;
             }
-            match limiter.judge(questions).await {
+            match limiter.check_owned(owned_checks).await {
                 Ok(verdict) if verdict.is_allowed() => {
                     let mut response = inner.call(request).await?;
                     add_fields(&verdict, response.headers_mut());
                     Ok(response)
                 }
-                Ok(verdict) => Ok(refusal::answer(&request, Refusal::Limits(verdict))),
-                Err(error) => Ok(refusal::answer(&request, Refusal::Error(error))),
+                Ok(verdict) => Ok(refusal::respond(&request, Refusal::Limits(verdict))),
+                Err(error) => Ok(refusal::respond(&request, Refusal::Error(error))),
             }
         })
     }

@@ -51,9 +51,9 @@ async fn order(
     store: &Store,
     stock: &Stock,
     customer: &'static str,
-    pieces: i64,
+    units: i64,
 ) -> Result<Uuid, StockError> {
-    let lines = Lines::one("TENT-1", pieces).map_err(stanchion_stock::Invalid::from)?;
+    let lines = Lines::one("TENT-1", units).map_err(stanchion_stock::Invalid::from)?;
     let reserve = Reserve {
         lines,
         ttl: None,

@@ -18,7 +18,7 @@ pub struct StockConfig {
     /// Longest pause after any attempt.
     pub longest_pause: Duration,
     /// Number of batch queues, 1 or more. Each has at most one batch in progress, and so one connection.
-    pub lanes: usize,
+    pub batch_queues: usize,
     /// Largest number of commands that wait in a queue, 1 or more. Half as many may wait for locked rows.
     pub lane_queue: usize,
     /// Largest number of lines in a batch, 1 or more.
@@ -41,7 +41,7 @@ impl Default for StockConfig {
             deadline: Duration::from_secs(2),
             first_pause: Duration::from_millis(2),
             longest_pause: Duration::from_millis(100),
-            lanes: 8,
+            batch_queues: 8,
             lane_queue: 4096,
             batch_lines: 1000,
             keep_outcomes: Duration::from_hours(24),

@@ -17,8 +17,8 @@ use stanchion_kernel::{Clock, Entropy, Ids, Timestamp, Uuid};
 use stanchion_store::Store;
 use stanchion_store::idempotency::IdempotencyKey;
 
+use crate::backend::StockStore;
 use crate::model::{Line, Lines, Refusal, Reservation, StockRow};
-use crate::port::Port;
 use crate::{Adjust, Reserve, Stock, StockConfig, StockError, Strategy};
 
 pub use faulty::{Fault, Faulty, Gate};
@@ -127,8 +127,8 @@ pub fn config(strategy: Strategy) -> StockConfig {
 
 /// Calls that must succeed.
 impl Subject {
-    async fn receive(&self, sku: &str, pieces: i64) -> StockRow {
-        self.adjust(adjust(sku, pieces)).await
+    async fn receive(&self, sku: &str, units: i64) -> StockRow {
+        self.adjust(adjust(sku, units)).await
     }
 
     async fn adjust(&self, adjust: Adjust) -> StockRow {
@@ -181,7 +181,7 @@ impl Subject {
             lock_wait: None,
         };
         for _ in 0..1_000_000 {
-            let view = self.stock.port().view(&nothing).await.expect("a clock");
+            let view = self.stock.backend().view(&nothing).await.expect("a clock");
             if view.now > at {
                 return;
             }
@@ -191,10 +191,10 @@ impl Subject {
 }
 
 /// The stock on any port, with the system's clock and entropy.
-pub fn over(port: Arc<dyn Port>, config: StockConfig) -> Stock {
+pub fn over(backend: Arc<dyn StockStore>, config: StockConfig) -> Stock {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let ids = Ids::new(clock.clone(), entropy.clone());
-    Stock::over(port, ids, clock, entropy, config)
+    Stock::over(backend, ids, clock, entropy, config)
 }
 
 fn adjust(sku: &str, delta: i64) -> Adjust {

@@ -80,7 +80,7 @@ pub fn decide(view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
     let outcomes = batch
         .commands
         .iter()
-        .map(|command| decider.answer(command))
+        .map(|command| decider.respond(command))
         .collect();
     (outcomes, decider.into_plan(batch.keep))
 }
@@ -130,7 +130,7 @@ impl Decider {
     }
 
     /// Returns the stored outcome of the command's key, or decides the command.
-    fn answer(&mut self, command: &Command) -> Outcome {
+    fn respond(&mut self, command: &Command) -> Outcome {
         let Some(key) = &command.key else {
             return self.decide(&command.action);
         };

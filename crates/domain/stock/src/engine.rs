@@ -6,12 +6,12 @@ use std::time::Duration;
 use stanchion_kernel::{Backoff, Clock, Entropy, Ids, Jitter};
 use stanchion_store::StoreError;
 
+use crate::backend::{RowLock, StickyConnection, StockStore};
 use crate::command::{Batch, Command};
 use crate::config::StockConfig;
 use crate::error::StockError;
 use crate::locked_rows::{LockedRows, watch_locks};
 use crate::model::Outcome;
-use crate::port::{Port, RowLock, StickyConnection};
 use crate::strategy::batched::Queues;
 use crate::strategy::{Strategy, atomic, batched, optimistic, pessimistic};
 use crate::sweep::Sweep;
@@ -21,7 +21,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Engine {
-    pub(crate) port: Arc<dyn Port>,
+    pub(crate) backend: Arc<dyn StockStore>,
     pub(crate) ids: Ids,
     pub(crate) clock: Clock,
     pub(crate) config: StockConfig,
@@ -34,7 +34,7 @@ pub(crate) struct Engine {
 
 impl Engine {
     pub(crate) fn new(
-        port: Arc<dyn Port>,
+        backend: Arc<dyn StockStore>,
         ids: Ids,
         clock: Clock,
         entropy: Entropy,
@@ -50,7 +50,7 @@ impl Engine {
             // Half of a queue, so that the commands of a released row leave room for other SKUs.
             locked: LockedRows::new((config.lane_queue / 2).max(1)),
             sweep: Mutex::default(),
-            port,
+            backend,
             ids,
             clock,
             config,
@@ -112,7 +112,7 @@ impl Engine {
         self: &Arc<Self>,
         skus: Vec<String>,
     ) -> Result<bool, StoreError> {
-        let locks = self.port.locked_by_others(skus).await?;
+        let locks = self.backend.locked_by_others(skus).await?;
         let found = !locks.is_empty();
         self.keep_out(locks);
         Ok(found)

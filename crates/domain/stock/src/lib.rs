@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod audit;
+pub mod backend;
 pub mod batch_queue;
 pub mod command;
 mod config;
@@ -12,7 +13,6 @@ mod error;
 mod locked_rows;
 mod model;
 mod observe;
-pub mod port;
 mod request;
 mod stock;
 mod strategy;

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
+use crate::backend::RowLock;
 use crate::command::Command;
 use crate::engine::Engine;
 use crate::observe;
-use crate::port::RowLock;
 
 /// Longest wait of a batch for a row lock, and the interval at which locked rows are checked.
 pub(crate) const LOCK_WAIT: Duration = Duration::from_millis(100);
@@ -129,7 +129,7 @@ pub(crate) async fn watch_locks(engine: Weak<Engine>) {
         };
         let checked = engine.locked.skus();
         // After an error the rows count as locked until the next check.
-        let locks = engine.port.locked_by_others(checked.clone()).await;
+        let locks = engine.backend.locked_by_others(checked.clone()).await;
         if locks.is_ok_and(|locks| engine.locked.update(&checked, locks)) {
             return;
         }

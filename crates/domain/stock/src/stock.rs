@@ -9,15 +9,15 @@ mod replay;
 mod transfer;
 mod upkeep;
 
+use crate::backend::postgres::PostgresLedger;
+use crate::backend::sqlite::SqliteLedger;
+use crate::backend::{StockStore, corrupt};
 use crate::command::{Action, Command, End};
 use crate::config::StockConfig;
 use crate::engine::{Engine, only};
 use crate::error::StockError;
 use crate::model::{Lines, Outcome, Refusal, Reservation, StockRow};
 use crate::observe;
-use crate::port::postgres::PostgresLedger;
-use crate::port::sqlite::SqliteLedger;
-use crate::port::{Port, corrupt};
 use crate::request::{Adjust, Reserve, SetLowStock, check_key};
 use crate::strategy::Strategy;
 
@@ -61,7 +61,7 @@ impl Stock {
         entropy: Entropy,
         config: StockConfig,
     ) -> Self {
-        let port: Arc<dyn Port> = match store.backend() {
+        let backend: Arc<dyn StockStore> = match store.backend() {
             Backend::Sqlite(sqlite) => Arc::new(SqliteLedger::new(
                 store.clone(),
                 sqlite.clone(),
@@ -71,20 +71,20 @@ impl Stock {
                 Arc::new(PostgresLedger::new(store.clone(), postgres.clone()))
             }
         };
-        Self::over(port, ids, clock, entropy, config)
+        Self::over(backend, ids, clock, entropy, config)
     }
 
     /// Creates the stock of any database.
     #[must_use]
     pub fn over(
-        port: Arc<dyn Port>,
+        backend: Arc<dyn StockStore>,
         ids: Ids,
         clock: Clock,
         entropy: Entropy,
         config: StockConfig,
     ) -> Self {
         let strategy = config.strategy;
-        let engine = Arc::new(Engine::new(port, ids, clock, entropy, config));
+        let engine = Arc::new(Engine::new(backend, ids, clock, entropy, config));
         Self { engine, strategy }
     }
 
@@ -97,8 +97,8 @@ impl Stock {
 
     /// The database, for decorators.
     #[must_use]
-    pub fn port(&self) -> Arc<dyn Port> {
-        Arc::clone(&self.engine.port)
+    pub fn backend(&self) -> Arc<dyn StockStore> {
+        Arc::clone(&self.engine.backend)
     }
 
     /// The settings.
@@ -201,7 +201,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn row(&self, sku: &str) -> Result<Option<StockRow>, StockError> {
-        Ok(self.engine.port.row(sku).await?)
+        Ok(self.engine.backend.row(sku).await?)
     }
 
     /// Reads a reservation. An expired one may be `held` until the sweeper or a commit ends it.
@@ -209,7 +209,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn reservation(&self, id: Uuid) -> Result<Option<Reservation>, StockError> {
-        Ok(self.engine.port.reservation(None, id).await?)
+        Ok(self.engine.backend.reservation(None, id).await?)
     }
 
     /// Returns whether an earlier request with this idempotency key has a stored outcome.
@@ -245,7 +245,11 @@ impl Stock {
         mut tx: Option<&mut Tx>,
     ) -> Result<Reservation, StockError> {
         check_key(key.as_ref())?;
-        let found = self.engine.port.reservation(tx.as_deref_mut(), id).await?;
+        let found = self
+            .engine
+            .backend
+            .reservation(tx.as_deref_mut(), id)
+            .await?;
         let found = found.ok_or_else(|| refused(Refusal::NoReservation { id }))?;
         let reserved = found.reserved_lines().map_err(corrupt)?;
         let action = Action::Settle { id, reserved, end };
@@ -263,7 +267,7 @@ impl Stock {
             let mut batch = self.engine.batch([Command { action, key }]);
             // This is the only attempt, so it must look for a known key.
             batch.is_retry = true;
-            return only(self.engine.port.decide(Some(tx), batch).await?);
+            return only(self.engine.backend.decide(Some(tx), batch).await?);
         }
         // A retry finds an effect without an id by its key.
         if matches!(action, Action::Adjust { .. } | Action::SetLowStock { .. }) {

@@ -34,7 +34,7 @@ impl Strategy {
         Self::Batched,
     ];
 
-    /// The name in metrics and studies.
+    /// The name in metrics and benchmarks.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

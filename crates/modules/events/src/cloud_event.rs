@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
-use stanchion_catalog::port::{IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
-use stanchion_incident::port::TOPIC as INCIDENT_TOPIC;
+use stanchion_catalog::backend::{IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
+use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
 use stanchion_store::{Store, StoreError};
@@ -127,7 +127,7 @@ fn event(id: String, r#type: &str, key: &str, at: Timestamp, data: &Value) -> Ev
 
 /// Returns the present finding of an incident; `null` if it was deleted.
 async fn finding(store: &Store, id: Uuid) -> Result<Value, StoreError> {
-    let stored = stanchion_incident::port::list(store, id, 1).await?;
+    let stored = stanchion_incident::backend::list(store, id, 1).await?;
     let incident = stored
         .into_iter()
         .find_map(|(_, incident)| incident.filter(|incident| incident.id == id));

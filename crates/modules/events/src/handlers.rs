@@ -89,7 +89,7 @@ pub(crate) async fn set_aside(
     // Otherwise each undeliverable `job.dead` would die and cause the next one.
     if event.r#type == JOB_DEAD
         && let Ok(id) = event.key.parse()
-        && let Some(job) = services.jobs.ledger().job(JobId(id)).await?
+        && let Some(job) = services.jobs.job_store().job(JobId(id)).await?
         && job
             .args
             .read()

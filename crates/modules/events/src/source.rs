@@ -8,7 +8,7 @@ use futures_util::{FutureExt as _, StreamExt as _, stream};
 use metrics::{counter, gauge};
 use stanchion_brokers::{BrokerError, Endpoint, Message, Receiver, Settings};
 use stanchion_guard::{Name, Switch};
-use stanchion_jobs::port::QueueDepth;
+use stanchion_jobs::backend::QueueDepth;
 use stanchion_jobs::{Backoff, Enqueued, Jitter, NewJob};
 use stanchion_kernel::Timestamp;
 use stanchion_shop::job_input::EVENTS_QUEUE;
@@ -174,7 +174,7 @@ impl Source {
     /// It is at most a tenth of `max_backlog`, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
         let most = u64::from(self.max_backlog);
-        let room = match services.jobs.ledger().depth(self.max_backlog).await {
+        let room = match services.jobs.job_store().depth(self.max_backlog).await {
             Ok(depths) => {
                 let waiting = |depth: &QueueDepth| match (&depth.queue, depth.priority) {
                     ours if ours == (&self.decoder.queue, self.decoder.priority) => {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Follower, Need, Redis, Source};
-use stanchion_catalog::port::TOPIC;
+use stanchion_catalog::backend::TOPIC;
 use stanchion_catalog::{
     Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort, Status,
 };

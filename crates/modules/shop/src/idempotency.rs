@@ -1,17 +1,17 @@
 use std::time::Duration;
 
-use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredAnswer};
+use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredResponse};
 use stanchion_store::{Store, StoreError, Tx};
 
 use crate::AppError;
 
 /// Answer to a request with an idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum KeyedAnswer {
+pub enum KeyedResponse {
     /// The request was run.
-    First(StoredAnswer),
+    First(StoredResponse),
     /// The request was a retry. This is the stored answer; nothing was changed.
-    Repeated(StoredAnswer),
+    Repeated(StoredResponse),
 }
 
 /// Runs `write` once for each idempotency key, and stores its answer in the same transaction.
@@ -24,8 +24,8 @@ pub async fn run_once<E: From<AppError>>(
     store: &Store,
     key: &IdempotencyKey,
     keep: Duration,
-    write: impl AsyncFnOnce(&mut Tx) -> Result<StoredAnswer, E>,
-) -> Result<KeyedAnswer, E> {
+    write: impl AsyncFnOnce(&mut Tx) -> Result<StoredResponse, E>,
+) -> Result<KeyedResponse, E> {
     let mut tx = store.begin().await.map_err(AppError::from)?;
     let claimed = key
         .claim(&mut tx, keep)
@@ -36,16 +36,16 @@ pub async fn run_once<E: From<AppError>>(
         })?;
     match claimed {
         Claim::Mismatch => Err(AppError::KeyReused.into()),
-        Claim::Answered(answer) => {
+        Claim::Answered(response) => {
             tx.rollback().await.map_err(AppError::from)?;
-            Ok(KeyedAnswer::Repeated(answer))
+            Ok(KeyedResponse::Repeated(response))
         }
         Claim::Fresh => {
-            let answer = write(&mut tx).await?;
-            let stored = key.answer(&mut tx, &answer).await;
+            let response = write(&mut tx).await?;
+            let stored = key.respond(&mut tx, &response).await;
             stored.map_err(AppError::from)?;
             tx.commit().await.map_err(AppError::from)?;
-            Ok(KeyedAnswer::First(answer))
+            Ok(KeyedResponse::First(response))
         }
     }
 }

@@ -11,7 +11,7 @@ use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Tap;
 use stanchion_incident::{
     Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator, InvestigatorConfig, Window,
-    WindowConfig, port, report,
+    WindowConfig, backend, report,
 };
 use stanchion_kernel::{Ids, Uuid};
 use stanchion_store::{Store, StoreError};
@@ -134,7 +134,7 @@ impl Incidents {
             .filter_map(unsaved)
             .collect();
         for saved in changed {
-            in_time(port::save(&self.0.store, &saved)).await?;
+            in_time(backend::save(&self.0.store, &saved)).await?;
             if let Some((incident, is_saved)) = lock(&self.0.published).incidents.get_mut(&saved.id)
             {
                 *is_saved = incident.updated_at == saved.updated_at;
@@ -146,7 +146,7 @@ impl Incidents {
     /// Lists up to `limit` incidents of all servers, from the id `newest`.
     pub async fn list(&self, newest: Uuid, limit: u32) -> IncidentList {
         let (mut all, error): (BTreeMap<_, _>, _) =
-            match in_time(port::list(&self.0.store, newest, limit + 1)).await {
+            match in_time(backend::list(&self.0.store, newest, limit + 1)).await {
                 Ok(stored) => (stored.into_iter().collect(), None),
                 Err(error) => (BTreeMap::new(), Some(error)),
             };

@@ -12,8 +12,8 @@ pub use catalog_cache::{
     CachedProduct, CatalogCache, CatalogCacheConfig, Freshness, ListKey, body_hash, json,
 };
 pub use error::AppError;
-pub use idempotency::{KeyedAnswer, run_once};
+pub use idempotency::{KeyedResponse, run_once};
 pub use images::{ImageSettings, Images};
 pub use incidents::{IncidentList, Incidents};
 pub use sales::{KeyLookup, Sales};
-pub use stanchion_cache::{Cached, InvalidAddress, Place, Redis, RedisConfig, Source};
+pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

@@ -5,7 +5,7 @@ mod failover;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
-use stanchion_limiter::port::{FailoverStatus, Promise};
+use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_shop::Redis;
 use stanchion_store::{Backend, Store, StoreError};
 

@@ -36,10 +36,10 @@ pub(crate) async fn run(
         // The server runs in the same container, so proxies of the environment do not apply.
         .no_proxy()
         .build()?;
-    let answer = client.get(&url).send().await;
-    let answer = answer.with_context(|| format!("no response from {url}"))?;
-    if !answer.status().is_success() {
-        bail!("{url} returned {}", answer.status());
+    let response = client.get(&url).send().await;
+    let response = response.with_context(|| format!("no response from {url}"))?;
+    if !response.status().is_success() {
+        bail!("{url} returned {}", response.status());
     }
     print("ok")?;
     Ok(ExitCode::SUCCESS)

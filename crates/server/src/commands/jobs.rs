@@ -5,7 +5,7 @@ use clap::{ArgGroup, Args as Flags, Subcommand};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use stanchion_jobs::port::{Cancelled, Filter, Requeue, Requeued, Selection, SkipReason};
+use stanchion_jobs::backend::{Cancelled, Filter, Requeue, Requeued, Selection, SkipReason};
 use stanchion_jobs::{
     Args, InputHash, JobId, JobRow, Jobs, Kind, MAX_PAGE, QueueName, Reason, Traceparent,
 };
@@ -144,7 +144,7 @@ async fn list(jobs: &Jobs, filter: &Filter, limit: u32, json: bool) -> anyhow::R
     let (mut before, mut left) = (None, limit);
     while left > 0 {
         let page = jobs
-            .ledger()
+            .job_store()
             .jobs(filter.clone(), before, left.min(200))
             .await?;
         left -= u32::try_from(page.jobs.len()).unwrap_or(left).min(left);
@@ -195,7 +195,7 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
 }
 
 async fn requeue_one(jobs: &Jobs, id: JobId, edit: Option<Args>, json: bool) -> anyhow::Result<()> {
-    if edit.is_none() && jobs.ledger().run_now(id).await? {
+    if edit.is_none() && jobs.job_store().run_now(id).await? {
         return print_job(&jobs.get(id).await?, json);
     }
     let requeue = Requeue {
@@ -203,7 +203,7 @@ async fn requeue_one(jobs: &Jobs, id: JobId, edit: Option<Args>, json: bool) -> 
         edit,
         dry_run: false,
     };
-    let requeued = jobs.ledger().requeue(requeue, 1).await?;
+    let requeued = jobs.job_store().requeue(requeue, 1).await?;
     if let Some((_, reason)) = requeued.left.first() {
         bail!("cannot requeue job {id}: {}", describe(reason));
     }
@@ -218,7 +218,7 @@ async fn requeue_one(jobs: &Jobs, id: JobId, edit: Option<Args>, json: bool) -> 
 }
 
 async fn cancel(jobs: &Jobs, id: JobId, json: bool) -> anyhow::Result<()> {
-    let state = match jobs.ledger().cancel(id).await? {
+    let state = match jobs.job_store().cancel(id).await? {
         Cancelled::Now => "cancelled",
         Cancelled::Requested => "requested",
         Cancelled::Ended(stanchion_jobs::State::Cancelled) => "cancelled",
@@ -245,7 +245,7 @@ async fn requeue(jobs: &Jobs, flags: RequeueFlags, json: bool) -> anyhow::Result
         edit: flags.edit.clone(),
         dry_run: true,
     };
-    let planned = jobs.ledger().requeue(plan, flags.limit).await?;
+    let planned = jobs.job_store().requeue(plan, flags.limit).await?;
     let done = if flags.dry_run {
         planned
     } else {

@@ -10,7 +10,7 @@ use stanchion_guard::{Name, Scope, Switch};
 
 use super::Session;
 use super::key::parse_lifetime;
-use super::servers::{self, Answer, Servers};
+use super::servers::{self, Response, Servers};
 
 /// Start, end and list time-limited mitigations on running servers
 ///
@@ -95,7 +95,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let servers = Servers::new(arguments.server, arguments.key, &session.config.server)?;
     let author = arguments.author.as_deref().filter(|name| !name.is_empty());
     let get = |path| servers.send(Method::GET, path, &[], None);
-    let (answers, text): (_, fn(&Value) -> Vec<String>) = match &arguments.action {
+    let (responses, text): (_, fn(&Value) -> Vec<String>) = match &arguments.action {
         Action::Start(new) => (start(&servers, new, author).await, output::result),
         Action::End { name, reason } => (
             end(&servers, name, author, reason.as_deref()).await,
@@ -105,10 +105,10 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         Action::Switches => (get("switches").await, output::switches),
         Action::History => (get("mitigation-history").await, output::history),
     };
-    output::print_all(&answers, (!arguments.json).then_some(text))
+    output::print_all(&responses, (!arguments.json).then_some(text))
 }
 
-async fn start(servers: &Servers, new: &Start, author: Option<&str>) -> Vec<Answer> {
+async fn start(servers: &Servers, new: &Start, author: Option<&str>) -> Vec<Response> {
     let switch = new.disable.as_ref().or(new.enable.as_ref());
     let body = json!({
         "switch": switch, "enabled": switch.map(|_| new.enable.is_some()),
@@ -125,17 +125,17 @@ async fn end(
     name: &Name,
     author: Option<&str>,
     reason: Option<&str>,
-) -> Vec<Answer> {
+) -> Vec<Response> {
     let (path, query) = (
         format!("mitigations/{name}"),
         [("author", author), ("reason", reason)],
     );
-    let mut answers = servers.send(Method::DELETE, &path, &query, None).await;
+    let mut responses = servers.send(Method::DELETE, &path, &query, None).await;
     // A server can learn of the end through the database before its own request arrives.
-    if answers.iter().any(Answer::is_success) {
-        answers.retain(|answer| {
-            answer.status != Some(StatusCode::NOT_FOUND) || answer.body["detail"].is_null()
+    if responses.iter().any(Response::is_success) {
+        responses.retain(|response| {
+            response.status != Some(StatusCode::NOT_FOUND) || response.body["detail"].is_null()
         });
     }
-    answers
+    responses
 }

@@ -40,14 +40,14 @@ pub(super) struct Servers {
 }
 
 /// Response of one server.
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) url: Url,
     /// `None` without a valid response. `detail` in the body is then the reason.
     pub(super) status: Option<StatusCode>,
     pub(super) body: Value,
 }
 
-impl Answer {
+impl Response {
     pub(super) fn is_success(&self) -> bool {
         self.status.is_some_and(|status| status.is_success())
     }
@@ -89,21 +89,21 @@ impl Servers {
         path: &str,
         body: Option<&Value>,
     ) -> anyhow::Result<Value> {
-        let answer = self
+        let response = self
             .send(method, path, &[], body)
             .await
             .pop()
             .context("no server")?;
-        let reason = answer.body["detail"]
+        let reason = response.body["detail"]
             .as_str()
-            .or(answer.body["title"].as_str());
+            .or(response.body["title"].as_str());
         anyhow::ensure!(
-            answer.is_success(),
+            response.is_success(),
             "{}: {}",
-            answer.url,
+            response.url,
             printable(reason.unwrap_or("the request failed"))
         );
-        Ok(answer.body)
+        Ok(response.body)
     }
 
     /// Sends a request for `/v1/PATH` to all servers.
@@ -113,7 +113,7 @@ impl Servers {
         path: &str,
         query: &[(&str, Option<&str>)],
         body: Option<&Value>,
-    ) -> Vec<Answer> {
+    ) -> Vec<Response> {
         let send = async |base: &Url| {
             let mut url = base.clone();
             url.set_path(&format!("{}/v1/{path}", base.path().trim_end_matches('/')));
@@ -135,7 +135,7 @@ impl Servers {
                     json!({"detail": format!("{error}: {}", error.root_cause())}),
                 ),
             };
-            Answer {
+            Response {
                 url: base.clone(),
                 status,
                 body,

@@ -8,7 +8,7 @@ section! {
         /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and searches.
         l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
         /// `aside`: a changed product is loaded by its next reader. `through`: each server loads it immediately.
-        policy: PolicyWord = PolicyWord::Aside, Choice(&["aside", "through"]);
+        policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);
         /// Time after which an entry is loaded again, also without a change.
         ttl_seconds: u64 = 3_600, Integer(1..=604_800);
         /// Maximum age of lists and searches after a change of any product. Callers with the scope `catalog:write` always get
@@ -38,7 +38,7 @@ section! {
 /// Policy of the cache after a write.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum PolicyWord {
+pub enum CachePolicy {
     /// The next reader of a changed product loads it.
     #[default]
     Aside,

@@ -19,7 +19,7 @@ stanchion_kernel::section! {
         /// Waiting time after which a job is treated as one priority higher.
         ageing_seconds: u64 = 60, Integer(1..=86_400);
         /// Number of reported crashes of child processes after which an input is quarantined. The first crash only makes it suspected.
-        crashes_to_condemn: u32 = 2, Integer(2..=100);
+        max_crashes: u32 = 2, Integer(2..=100);
         /// Time after its last crash for which an input stays suspected or quarantined.
         quarantine_seconds: u64 = 86_400, Integer(60..=31_536_000);
         /// Retention time of completed and cancelled jobs.
@@ -32,13 +32,13 @@ stanchion_kernel::section! {
         max_waiting: usize = 256, Integer(1..=100_000);
         /// Whether `stanchion serve` runs jobs too. If not, it still retries the jobs of dead workers, deletes old jobs and
         /// collects metrics.
-        inside: bool = true, Boolean;
+        embedded_worker: bool = true, Boolean;
         /// Autoscaler: number of concurrent jobs of a worker process.
         slots: u32 = 1, Integer(1..=10_000);
         /// Autoscaler: target time for working off a backlog.
         drain_seconds: u64 = 60, Integer(1..=86_400);
         /// Autoscaler: time of lower load after which workers are stopped.
-        calm_seconds: u64 = 60, Integer(0..=86_400);
+        scale_down_delay_seconds: u64 = 60, Integer(0..=86_400);
         /// Autoscaler: averaging time of the arrival rate. Job durations are averaged over four times as long.
         smoothing_seconds: u64 = 30, Integer(1..=3_600);
         /// Autoscaler: spare capacity that must remain after workers are stopped, in percent of the load.
@@ -46,7 +46,7 @@ stanchion_kernel::section! {
         /// Autoscaler: assumed duration of a job until the first one has finished.
         assumed_service_ms: u64 = 1_000, Integer(1..=86_400_000);
         /// Autoscaler: interval at which the load is measured.
-        look_ms: u64 = 1_000, Integer(100..=60_000);
+        interval_ms: u64 = 1_000, Integer(100..=60_000);
         /// Time between the end of a stopping worker's grace periods and the kill of its process.
         kill_margin_ms: u64 = 5_000, Integer(0..=600_000);
         /// Delay before a crashed worker process is replaced. It doubles with each further crash.

@@ -2,7 +2,7 @@ stanchion_kernel::section! {
     /// `[stock]`: stock and reservations.
     [stock] StockSection {
         /// Number of batch queues. Each one has at most one batch, and so one connection, in progress.
-        lanes: usize = 8, Integer(1..=1_000);
+        batch_queues: usize = 8, Integer(1..=1_000);
         /// Maximum number of changes that wait in a batch queue. Half as many can wait for locked SKUs. Further changes get 503
         /// with `Retry-After`.
         lane_queue: usize = 4_096, Integer(1..=1_000_000);

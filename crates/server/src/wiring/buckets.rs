@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::settings::ServerUrl;
-use stanchion_limiter::lease::Terms;
-use stanchion_limiter::port::{
+use stanchion_limiter::backend::{
     Backend, Database, Leased, LeasedConfig, Lender, Memory, MemoryConfig, NearCache,
-    NearCacheConfig, Place, Redis, RedisConfig, Shadow, WithFallback, WithLocal,
+    NearCacheConfig, Redis, RedisAddress, RedisConfig, Shadow, WithFallback, WithLocal,
 };
+use stanchion_limiter::lease::Terms;
 use stanchion_limiter::registration::{RENEW_EVERY, Registration};
 use stanchion_limiter::{LimiterError, ServerCount};
 use stanchion_store::Store;
@@ -223,17 +223,17 @@ async fn started_redis(session: &Session) -> Result<Redis, LimiterError> {
 }
 
 /// Address of Redis with these settings.
-pub(crate) fn place(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> Place {
+pub(crate) fn place(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> RedisAddress {
     let mut urls: Vec<String> = urls.iter().map(|url| url.reveal().to_owned()).collect();
     match sentinel {
-        _ if is_cluster => Place::Cluster { urls },
-        Some(name) => Place::Sentinel {
+        _ if is_cluster => RedisAddress::Cluster { urls },
+        Some(name) => RedisAddress::Sentinel {
             urls,
             name: name.to_owned(),
             username: None,
             password: None,
         },
-        None => Place::Single(urls.pop().unwrap_or_default()),
+        None => RedisAddress::Single(urls.pop().unwrap_or_default()),
     }
 }
 
@@ -241,7 +241,7 @@ pub(crate) fn place(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool
 pub(crate) fn redis_config(section: &LimiterSection) -> RedisConfig {
     let is_cluster = section.backend == BackendWord::RedisCluster;
     let place = place(&section.urls, section.sentinel.as_deref(), is_cluster);
-    let may_fail_over = !matches!(place, Place::Single(_));
+    let may_fail_over = !matches!(place, RedisAddress::Single(_));
     let longest_lease = if section.leases {
         LeasedConfig::default().terms.lifetime
     } else {

@@ -11,7 +11,7 @@ use stanchion_store::Store;
 use super::buckets::place;
 use crate::background::Background;
 use crate::commands::Session;
-use crate::config::{CacheSection, PolicyWord};
+use crate::config::{CachePolicy, CacheSection};
 
 /// Maximum duration of [`warm`].
 const MAX_WARMING: Duration = Duration::from_secs(3);
@@ -40,7 +40,7 @@ pub(crate) async fn start(
         max_list_age: Duration::from_millis(section.list_ms),
         stale_if_error: Duration::from_secs(section.stale_if_error_seconds),
         max_loads: section.max_loads,
-        write_through: section.policy == PolicyWord::Through,
+        write_through: section.policy == CachePolicy::Through,
         redis: redis_config(section)
             .map(Redis::new)
             .transpose()

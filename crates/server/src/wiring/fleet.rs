@@ -32,15 +32,15 @@ pub(crate) struct Size {
 /// # Errors
 /// The path of this program is unknown, so that it cannot be started again.
 pub(crate) fn fleet(session: &Session, queues: &Queues, size: Size) -> anyhow::Result<Fleet> {
-    let program = std::env::current_exe().context("cannot find the path of this program")?;
+    let process = std::env::current_exe().context("cannot find the path of this program")?;
     let launcher = Launcher {
-        program,
+        process,
         config_file: session.config_file.clone(),
         metrics: size.metrics,
         ids: session.ids.clone(),
     };
     let config = config(&session.config.jobs, size)?;
-    let port = queues.jobs.ledger().clone();
+    let port = queues.jobs.job_store().clone();
     let starter = move |place: u32| launcher.start(place);
     Ok(Fleet::new(port, config, session.clock.clone(), starter))
 }
@@ -57,12 +57,12 @@ fn config(section: &JobsSection, size: Size) -> anyhow::Result<FleetConfig> {
             slots: section.slots,
             drain: Duration::from_secs(section.drain_seconds),
             smoothing: Duration::from_secs(section.smoothing_seconds),
-            scale_down_after: Duration::from_secs(section.calm_seconds),
+            scale_down_after: Duration::from_secs(section.scale_down_delay_seconds),
             headroom: f64::from(section.spare_percent) / 100.0,
             assumed_service: Duration::from_millis(section.assumed_service_ms),
         },
         queues,
-        interval: Duration::from_millis(section.look_ms),
+        interval: Duration::from_millis(section.interval_ms),
         stop_timeout: longest + Duration::from_millis(section.kill_margin_ms),
         restarts: Restarts {
             first_pause: Duration::from_millis(section.restart_first_ms),
@@ -75,7 +75,7 @@ fn config(section: &JobsSection, size: Size) -> anyhow::Result<FleetConfig> {
 /// Starts worker processes with the configuration of their supervisor. They inherit its environment.
 #[derive(Clone, Debug)]
 struct Launcher {
-    program: PathBuf,
+    process: PathBuf,
     config_file: Option<PathBuf>,
     metrics: Option<SocketAddr>,
     ids: Ids,
@@ -88,7 +88,7 @@ impl Launcher {
         let (_, unique) = self.ids.next().as_u64_pair();
         let name = format!("work-{supervisor}-{place}-{:08x}", unique & 0xffff_ffff);
         let worker = Worker::new(&name).map_err(io::Error::other)?;
-        let mut command = Command::new(&self.program);
+        let mut command = Command::new(&self.process);
         if let Some(file) = &self.config_file {
             command.arg("--config").arg(file);
         }

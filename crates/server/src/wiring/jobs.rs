@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use stanchion_events::Events;
 use stanchion_guard::Mitigations;
-use stanchion_jobs::port::{RescueRules, Retention};
+use stanchion_jobs::backend::{RescueRules, Retention};
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
 use stanchion_jobs::{
     Handlers, Jobs, PausedQueues, QueueName, Runner, Weight, Worker, WorkerConfig,
@@ -86,7 +86,7 @@ pub(crate) async fn open(
     Ok(Queues {
         images: images::open(session, store, &jobs).await?,
         remote_workers: RemoteWorkers::new(
-            jobs.ledger().clone(),
+            jobs.job_store().clone(),
             config,
             clock,
             entropy,
@@ -108,7 +108,7 @@ impl Queues {
         telemetry: &Telemetry,
         stop: CancellationToken,
     ) -> anyhow::Result<JoinHandle<()>> {
-        let duty = if session.config.jobs.inside {
+        let duty = if session.config.jobs.embedded_worker {
             Duty::WorkAndMaintenance
         } else {
             Duty::Maintenance
@@ -182,11 +182,12 @@ impl Queues {
         config: WorkerConfig,
         stop: CancellationToken,
     ) -> anyhow::Result<JoinHandle<()>> {
-        let ledger = self.jobs.ledger().clone();
+        let job_store = self.jobs.job_store().clone();
         let (clock, entropy) = (session.clock.clone(), session.entropy.clone());
         let runner = move || {
-            let (ledger, handlers, config) = (ledger.clone(), handlers.clone(), config.clone());
-            Runner::new(ledger, handlers, config, clock.clone(), entropy.clone())
+            let (job_store, handlers, config) =
+                (job_store.clone(), handlers.clone(), config.clone());
+            Runner::new(job_store, handlers, config, clock.clone(), entropy.clone())
         };
         let first = runner().context("cannot start the worker")?;
         Ok(tokio::spawn(work(first, runner, stop)))
@@ -243,7 +244,7 @@ pub(super) fn worker_config(
 
 fn rules(section: &JobsSection) -> RescueRules {
     RescueRules {
-        crashes_to_quarantine: section.crashes_to_condemn,
+        crashes_to_quarantine: section.max_crashes,
         ..RescueRules::default()
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use stanchion_limiter::port::Backend;
+use stanchion_limiter::backend::Backend;
 use stanchion_limiter::registry::Registry;
 use stanchion_limiter::{Limit, Limiter};
 use stanchion_store::Store;

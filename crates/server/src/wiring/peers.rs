@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use stanchion_limiter::port::Backend;
+use stanchion_limiter::backend::Backend;
 use stanchion_limiter::{LimiterError, ServerCount};
 
 use crate::commands::Session;
@@ -18,7 +18,7 @@ pub(crate) async fn open(
 ) -> Result<Arc<dyn Backend>, LimiterError> {
     use std::time::Duration;
 
-    use stanchion_limiter::port::{Gossip, GossipConfig, MAX_MEMBERS, Strictness};
+    use stanchion_limiter::backend::{Gossip, GossipConfig, MAX_MEMBERS, Strictness};
 
     let section = &session.config.limiter;
     let missing = || LimiterError::Config("`peer_listen` is missing".to_owned());

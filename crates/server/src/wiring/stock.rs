@@ -17,7 +17,7 @@ pub(crate) fn stock(session: &Session, store: &Store) -> Stock {
     let section = &session.config.stock;
     let keep = session.config.server.idempotency_keep_seconds;
     let config = StockConfig {
-        lanes: section.lanes,
+        batch_queues: section.batch_queues,
         lane_queue: section.lane_queue,
         batch_lines: section.batch_lines,
         deadline: Duration::from_millis(section.deadline_ms),

@@ -15,8 +15,8 @@ use stanchion_store::keys::Keys;
 use stanchion_web::auth::Authenticator;
 use stanchion_web::grpc::{RateLimit, RateLimitConfig, Rules};
 use stanchion_web::{
-    Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver,
-    Services, Surface,
+    Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver, Routers,
+    Services,
 };
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -113,7 +113,7 @@ impl Listening {
     /// Serves requests until `stop`, then waits for open requests.
     pub(crate) async fn serve(
         self,
-        (surface, otlp): (Surface, Router),
+        (surface, otlp): (Routers, Router),
         limiter: Limiter,
         draining: &Draining,
         stop: CancellationToken,
@@ -176,7 +176,7 @@ pub(crate) fn surface(
     (auth, limits, guard): (Authenticator, Limits, Guard),
     (draining, stop): (&Draining, &CancellationToken),
     (incidents, events, is_demo): (&Incidents, &Events, bool),
-) -> anyhow::Result<(Surface, Router)> {
+) -> anyhow::Result<(Routers, Router)> {
     let rate = session.config.telemetry.otlp_bytes_per_second;
     let otlp = OtlpReceiver::router(incidents.clone(), auth.clone(), session.clock.clone(), rate);
     let (drill, faults) = tokio::sync::watch::channel(DrillFault::NoFault);
@@ -212,7 +212,7 @@ pub(crate) fn surface(
     };
     let http = session.config.server.clone();
     let apart = http.metrics_listen.is_some();
-    let surface = Surface::new(http, services, apart)?;
+    let surface = Routers::new(http, services, apart)?;
     if is_demo {
         let drills = Drills {
             router: surface.router.clone(),

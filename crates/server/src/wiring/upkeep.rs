@@ -27,7 +27,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 type Parts<'a> = (
     &'a Store,
     &'a Stock,
-    &'an Images,
+    &'a Images,
     &'a Registry,
     &'a SharedBuckets,
 );

@@ -9,7 +9,7 @@ use stanchion_testkit::{TempDir, eventually};
 
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
-use crate::program::{DEADLINE, directory_with_database};
+use crate::process::{DEADLINE, directory_with_database};
 use crate::server::{Server, serve};
 use crate::work::{metrics_at, work};
 

@@ -7,10 +7,10 @@ use std::path::Path;
 
 use rusqlite::Connection;
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, PostgresOptions, Program, TempDir};
+use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir};
 
 use self::meter::Meter;
-use crate::program::{stanchion, succeed};
+use crate::process::{stanchion, succeed};
 
 /// Default number of movements. `STANCHION_AUDIT_MOVEMENTS` sets another multiple of 100.
 const MOVEMENTS: u64 = 20_000;
@@ -52,7 +52,7 @@ fn script(text: &str) -> String {
 }
 
 /// Creates a product for each SKU.
-async fn import_products(program: impl Fn() -> Program, directory: &Path) {
+async fn import_products(process: impl Fn() -> Process, directory: &Path) {
     let product = |n| {
         let price = json!({"amount": 1, "currency": "EUR"});
         json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "price": price})
@@ -63,13 +63,13 @@ async fn import_products(program: impl Fn() -> Program, directory: &Path) {
     let file = directory.join("products.jsonl");
     for part in lines.chunks(10_000) {
         std::fs::write(&file, part.join("\n")).expect("written");
-        succeed(program().arg("import").arg(&file)).await;
+        succeed(process().arg("import").arg(&file)).await;
     }
 }
 
 /// Runs the audit and returns the inconsistencies that it finds.
-async fn breaches(program: Program, meter: &Meter) -> BTreeSet<(String, String)> {
-    let (succeeded, printed) = meter.run(program.args(["audit", "--json"])).await;
+async fn breaches(process: Process, meter: &Meter) -> BTreeSet<(String, String)> {
+    let (succeeded, printed) = meter.run(process.args(["audit", "--json"])).await;
     let lines = printed.lines().map(serde_json::from_str);
     let mut lines: Vec<Value> = lines.collect::<Result<_, _>>().expect("lines of JSON");
     let count = lines.pop().expect("a last line");
@@ -98,11 +98,11 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
     run_on_file(&file, &script(include_str!("audits/fill_sqlite.sql")));
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);
     // Temporary files of SQLite are deleted with the directory.
-    let program = || stanchion(directory.path()).env("SQLITE_TMPDIR", directory.path());
-    import_products(program, directory.path()).await;
-    assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
+    let process = || stanchion(directory.path()).env("SQLITE_TMPDIR", directory.path());
+    import_products(process, directory.path()).await;
+    assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
     run_on_file(&file, include_str!("audits/breaches_sqlite.sql"));
-    assert_eq!(breaches(program(), &meter).await, expected());
+    assert_eq!(breaches(process(), &meter).await, expected());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -110,18 +110,18 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
-    succeed(program().arg("migrate")).await;
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    succeed(process().arg("migrate")).await;
     postgres
         .psql(&script(include_str!("audits/fill_postgres.sql")))
         .await;
     postgres.psql("ANALYZE").await;
     let meter = Meter::new("PostgreSQL", movements(), PEAK_BYTES);
     let meter = meter.with_postgres(postgres.pid().expect("it runs"), POSTGRES_PEAK_BYTES);
-    import_products(program, directory.path()).await;
-    assert_eq!(breaches(program(), &meter).await, BTreeSet::new());
+    import_products(process, directory.path()).await;
+    assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
     postgres
         .psql(include_str!("audits/breaches_postgres.sql"))
         .await;
-    assert_eq!(breaches(program(), &meter).await, expected());
+    assert_eq!(breaches(process(), &meter).await, expected());
 }

@@ -9,9 +9,9 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use serde_json::{Value, json};
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Postgres, Program, S3, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, S3, TempDir, eventually};
 
-use crate::program::{DEADLINE, fail, finish, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, fail, finish, new_key, stanchion, succeed};
 use crate::server::{Server, product, status};
 
 const SCOPES: &str =
@@ -40,7 +40,7 @@ fn media(database: &str) -> String {
 }
 
 /// A command with its own database and image store in `directory`.
-fn program(directory: &Path, database: &str, arguments: &[&str]) -> Program {
+fn process(directory: &Path, database: &str, arguments: &[&str]) -> Process {
     let media = format!("file:{}", media(database));
     stanchion(directory)
         .env("STANCHION_DATABASE__URL", database)
@@ -54,22 +54,22 @@ fn program(directory: &Path, database: &str, arguments: &[&str]) -> Program {
 
 async fn serve(directory: &Path, database: &str, key: &str) -> Server {
     let arguments = ["serve", "--listen", "127.0.0.1:0"];
-    let mut server = Server::start(program(directory, database, &arguments)).await;
+    let mut server = Server::start(process(directory, database, &arguments)).await;
     key.clone_into(&mut server.key);
     server
 }
 
 /// Creates a database with a key, and starts a server on it.
 async fn start(directory: &Path, database: &str) -> Server {
-    succeed(program(directory, database, &["migrate"])).await;
-    let key = new_key(program(directory, database, &[]), SCOPES).await;
+    succeed(process(directory, database, &["migrate"])).await;
+    let key = new_key(process(directory, database, &[]), SCOPES).await;
     serve(directory, database, &key).await
 }
 
 async fn send(request: RequestBuilder) -> Value {
-    let answer = request.send().await.expect("an answer");
-    let (status, url) = (answer.status(), answer.url().clone());
-    let body: Value = answer.json().await.expect("JSON");
+    let response = request.send().await.expect("an answer");
+    let (status, url) = (response.status(), response.url().clone());
+    let body: Value = response.json().await.expect("JSON");
     assert!(status.is_success(), "{url}: {status} {body}");
     body
 }
@@ -91,9 +91,12 @@ async fn upload(server: &Server, product: &str, number: u64) -> Value {
 }
 
 async fn etag(server: &Server, path: &str) -> String {
-    let answer = server.anonymous(Method::GET, path).send().await;
-    let answer = answer.expect("an answer");
-    answer.headers()["etag"].to_str().expect("a tag").to_owned()
+    let response = server.anonymous(Method::GET, path).send().await;
+    let response = response.expect("an answer");
+    response.headers()["etag"]
+        .to_str()
+        .expect("a tag")
+        .to_owned()
 }
 
 fn reserve(server: &Server) -> RequestBuilder {
@@ -224,15 +227,15 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
 
     for next in [postgres.url(), "sqlite:moved.db"] {
         let backup = format!("backup-of-{}", name(database));
-        succeed(program(directory, database, &["backup", &backup])).await;
+        succeed(process(directory, database, &["backup", &backup])).await;
         server.stop().await;
-        let printed = succeed(program(directory, next, &["restore", &backup])).await;
+        let printed = succeed(process(directory, next, &["restore", &backup])).await;
         assert!(
             printed.contains("7 files of images; 0 missing"),
             "{printed}"
         );
-        succeed(program(directory, next, &["audit"])).await;
-        succeed(program(directory, next, &["events", "resume"])).await;
+        succeed(process(directory, next, &["audit"])).await;
+        succeed(process(directory, next, &["events", "resume"])).await;
         server = serve(directory, next, &key).await;
         assert_eq!(state(&server, &paths).await, before, "{database} to {next}");
         assert_eq!(server.status(rendition).await, 200);
@@ -243,7 +246,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
         etags.push(etag);
         database = next;
     }
-    succeed(program(directory, database, &["backup", "last"])).await;
+    succeed(process(directory, database, &["backup", "last"])).await;
     let first = rows(&directory.join("backup-of-sqlite-shop.db"));
     let mut last = rows(&directory.join("last"));
     // Each hop has paused and resumed two switches.
@@ -306,15 +309,15 @@ async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
         let names = names.map(|name| format!("{name}-{}", media(database)));
         let back_up = async {
             for name in &names {
-                succeed(program(directory, database, &["backup", name])).await;
+                succeed(process(directory, database, &["backup", name])).await;
             }
             end.store(true, Ordering::Relaxed);
         };
         tokio::join!(trade(&server, &end), back_up);
         for name in &names {
             let restored = format!("sqlite:{name}.db");
-            succeed(program(directory, &restored, &["restore", name])).await;
-            succeed(program(directory, &restored, &["audit"])).await;
+            succeed(process(directory, &restored, &["restore", name])).await;
+            succeed(process(directory, &restored, &["audit"])).await;
         }
     }
 }
@@ -334,40 +337,40 @@ async fn missing_and_damaged_files_are_reported() {
     let (old, new) = ("sqlite:shop.db", "sqlite:new.db");
     let server = start(directory, old).await;
     fill(&server).await;
-    succeed(program(directory, old, &["backup", "one"])).await;
-    let error = fail(program(directory, old, &["backup", "one"])).await;
+    succeed(process(directory, old, &["backup", "one"])).await;
+    let error = fail(process(directory, old, &["backup", "one"])).await;
     assert!(error.contains("not empty"), "{error}");
-    let error = fail(program(directory, old, &["restore", "one"])).await;
+    let error = fail(process(directory, old, &["restore", "one"])).await;
     assert!(error.contains("in use or contains data"), "{error}");
-    succeed(program(directory, new, &["restore", "--check", "one"])).await;
-    let error = fail(program(directory, new, &["restore", "none"])).await;
+    succeed(process(directory, new, &["restore", "--check", "one"])).await;
+    let error = fail(process(directory, new, &["restore", "none"])).await;
     assert!(error.contains("no complete backup"), "{error}");
 
     let original = find(&directory.join("one/objects"), "o-");
     std::fs::write(&original, b"damaged").expect("a damaged file");
     for arguments in [&["restore", "--check", "one"][..], &["restore", "one"]] {
-        let error = fail(program(directory, new, arguments)).await;
+        let error = fail(process(directory, new, arguments)).await;
         assert!(error.contains("missing: o-"), "{error}");
     }
-    succeed(program(directory, new, &["audit"])).await;
-    let beside = program(directory, "sqlite:beside.db", &["restore", "one"]);
+    succeed(process(directory, new, &["audit"])).await;
+    let beside = process(directory, "sqlite:beside.db", &["restore", "one"]);
     let (_, beside) =
         finish(beside.env("STANCHION_MEDIA__STORE", format!("file:{}", media(old)))).await;
     let note = beside.stderr();
     assert!(note.contains("stanchion media adopt"), "{note}");
 
     std::fs::remove_file(find(&directory.join(media(old)), "o-")).expect("a file");
-    let error = fail(program(directory, old, &["backup", "two"])).await;
+    let error = fail(process(directory, old, &["backup", "two"])).await;
     assert!(error.contains("missing: o-"), "{error}");
     let database = directory.join("two/database.sqlite");
     let mut bytes = std::fs::read(&database).expect("the database");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&database, bytes).expect("a damaged database");
-    let error = fail(program(directory, "sqlite:other.db", &["restore", "two"])).await;
+    let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
     assert!(error.contains("the backup is damaged"), "{error}");
     std::fs::remove_file(directory.join("two/manifest.json")).expect("an interrupted backup");
-    let error = fail(program(directory, "sqlite:other.db", &["restore", "two"])).await;
+    let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
     assert!(error.contains("no complete backup"), "{error}");
     assert!(!directory.join("other.db").exists());
 }
@@ -383,7 +386,7 @@ async fn truncated_images_are_not_certified() {
         std::fs::write(file, b"").expect("a truncated file");
     }
     for arguments in [&["backup", "one"][..], &["restore", "--check", "one"]] {
-        let (_, ended) = finish(program(directory, database, arguments)).await;
+        let (_, ended) = finish(process(directory, database, arguments)).await;
         let printed = ended.stdout();
         let summary = "5 files of images; 2 missing";
         assert!(printed.contains(summary), "{printed}");
@@ -396,14 +399,14 @@ async fn a_restore_repairs_damaged_images_of_the_right_size() {
     let (directory, database) = (directory.path(), "sqlite:shop.db");
     let server = start(directory, database).await;
     fill(&server).await;
-    succeed(program(directory, database, &["backup", "one"])).await;
+    succeed(process(directory, database, &["backup", "one"])).await;
     let files = ["/o-", ".webp"].map(|name| find(&directory.join(media(database)), name));
     let read = |file| std::fs::read(file).expect("an image");
     let intact = files.each_ref().map(read);
     for file in &files {
         std::fs::write(file, vec![0; read(file).len()]).expect("a damaged file");
     }
-    let restore = program(directory, "sqlite:new.db", &["restore", "one"]);
+    let restore = process(directory, "sqlite:new.db", &["restore", "one"]);
     succeed(restore.env(
         "STANCHION_MEDIA__STORE",
         format!("file:{}", media(database)),
@@ -422,10 +425,10 @@ async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
     for name in ["/o-"].into_iter().chain(["/r-"; 6]) {
         std::fs::remove_file(find(&store, name)).expect("an image");
     }
-    fail(program(directory, database, &["backup", "one"])).await;
+    fail(process(directory, database, &["backup", "one"])).await;
     let owner = || std::fs::read_to_string(store.join("OWNER")).expect("an owner");
     let before = owner();
-    let restore = program(directory, "sqlite:new.db", &["restore", "one"]);
+    let restore = process(directory, "sqlite:new.db", &["restore", "one"]);
     let note = fail(restore.env(
         "STANCHION_MEDIA__STORE",
         format!("file:{}", media(database)),
@@ -444,7 +447,7 @@ async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
     let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
     let before = etag(&server, &tent).await;
     server.stop().await;
-    succeed(program(directory, database, &["media", "adopt"])).await;
+    succeed(process(directory, database, &["media", "adopt"])).await;
     let server = serve(directory, database, &server.key).await;
     assert_ne!(etag(&server, &tent).await, before);
     server.stop().await;
@@ -456,9 +459,9 @@ async fn a_backup_can_be_stored_on_s3() {
     let (directory, cloud) = (TempDir::new().expect("a directory"), S3::start().await);
     let directory = directory.path();
     let with_cloud = |database, arguments: &[&str]| {
-        let program = program(directory, database, arguments);
+        let process = process(directory, database, arguments);
         let settings = cloud.settings().into_iter();
-        settings.fold(program, |program, (name, value)| program.env(name, value))
+        settings.fold(process, |process, (name, value)| process.env(name, value))
     };
     let old = "sqlite:shop.db";
     let server = start(directory, old).await;

@@ -1,6 +1,6 @@
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir};
 
-use crate::program::{fail, stanchion, succeed};
+use crate::process::{fail, stanchion, succeed};
 
 #[tokio::test]
 async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
@@ -66,7 +66,7 @@ async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover
     database.psql("SELECT pg_reload_conf()").await;
     stanchion_testkit::eventually(
         "the setting is in effect",
-        crate::program::DEADLINE,
+        crate::process::DEADLINE,
         || async {
             let printed = succeed(on_postgres().args(["serve", "--check"])).await;
             printed.contains("survive a failover to a synchronous standby")

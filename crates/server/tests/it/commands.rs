@@ -2,7 +2,7 @@ use std::fs;
 
 use stanchion_testkit::{Postgres, TempDir};
 
-use crate::program::{fail, finish, stanchion, succeed};
+use crate::process::{fail, finish, stanchion, succeed};
 
 #[tokio::test]
 async fn exit_codes_distinguish_success_failure_and_usage_errors() {
@@ -35,8 +35,8 @@ async fn an_invalid_configuration_is_reported_with_file_and_line() {
         "[server]\nlisten = \"127.0.0.1:0\"\nmax_header = 5\n",
     )
     .expect("written");
-    let program = stanchion(directory.path()).args(["export", "--config", "shop.toml"]);
-    let complaint = fail(program.env("STANCHION_AUTH__SECRET", "short-and-secret")).await;
+    let process = stanchion(directory.path()).args(["export", "--config", "shop.toml"]);
+    let complaint = fail(process.env("STANCHION_AUTH__SECRET", "short-and-secret")).await;
     assert!(
         complaint.contains("shop.toml, line 3: unknown key `server.max_header`"),
         "{complaint}"
@@ -59,10 +59,10 @@ async fn an_address_in_use_and_a_file_without_a_certificate_are_reported_once() 
     assert_eq!(complaint.matches("in use").count(), 1, "{complaint}");
 
     std::fs::write(directory.path().join("empty.pem"), "").expect("written");
-    let program = serve()
+    let process = serve()
         .env("STANCHION_SERVER__TLS_CERTIFICATE", "empty.pem")
         .env("STANCHION_SERVER__TLS_KEY", "empty.pem");
-    let complaint = fail(program).await;
+    let complaint = fail(process).await;
     let expected = "empty.pem: the file contains no certificate\n";
     assert!(complaint.ends_with(expected), "{complaint}");
 }
@@ -90,19 +90,19 @@ async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
 async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = fail(program().arg("export")).await;
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    let complaint = fail(process().arg("export")).await;
     assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
-    let printed = succeed(program().args(["migrate", "--json"])).await;
+    let printed = succeed(process().args(["migrate", "--json"])).await;
     assert!(
         printed.starts_with("{\"applied\":") && !printed.contains(":0}"),
         "{printed}"
     );
     assert_eq!(
-        succeed(program().arg("migrate")).await,
+        succeed(process().arg("migrate")).await,
         "the schema is up to date\n"
     );
-    succeed(program().arg("export")).await;
+    succeed(process().arg("export")).await;
 }
 
 #[tokio::test]
@@ -110,8 +110,8 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
 async fn auto_migrate_lets_every_command_migrate_postgres() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = stanchion(directory.path())
+    let process = stanchion(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    assert_eq!(succeed(program.arg("export")).await, "");
+    assert_eq!(succeed(process.arg("export")).await, "");
 }

@@ -141,7 +141,7 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
         ),
         ("[server]\nmax_headers = -1", "is -1 but must be"),
         (
-            "[jobs]\ncrashes_to_condemn = 1",
+            "[jobs]\nmax_crashes = 1",
             "is 1 but must be an integer from 2 to 100",
         ),
         (

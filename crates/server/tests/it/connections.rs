@@ -19,12 +19,12 @@ async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
-    let server = Server::with_key(program).await;
+    let server = Server::with_key(process).await;
     let skus: Vec<_> = (0..200).map(|n| format!("BUSY-{n}")).collect();
     let created = join_all(skus.iter().map(|sku| server.create(&server.key, sku))).await;
     let statuses: BTreeSet<_> = created.iter().map(Response::status).collect();

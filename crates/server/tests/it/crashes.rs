@@ -8,7 +8,7 @@ use stanchion_testkit::{Postgres, PostgresOptions, Proxy, TempDir, eventually};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
 use self::shop::{Shop, Stored, clients_key};
-use crate::program::{DEADLINE, directory_with_database, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, stanchion, succeed};
 use crate::server::Server;
 
 /// Reservations, each with the idempotency key of its request.
@@ -32,9 +32,9 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
     .await;
     let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", postgres.port())));
     let directory = TempDir::new().expect("a directory");
-    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
-    succeed(program().arg("migrate")).await;
-    let key = clients_key(program()).await;
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    succeed(process().arg("migrate")).await;
+    let key = clients_key(process()).await;
     let serve = |server: usize| {
         let [from, to] = [postgres.port(), proxies[server].addr().port()];
         let through = postgres.url().replace(&from.to_string(), &to.to_string());
@@ -68,16 +68,16 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
         (id.to_owned(), key.to_owned())
     });
     shop.check_history(&history, &stored.collect());
-    let said = succeed(program().arg("audit")).await;
+    let said = succeed(process().arg("audit")).await;
     assert!(said.contains("the ledger is consistent"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
     let directory = directory_with_database().await;
-    let program = || stanchion(directory.path());
-    let key = clients_key(program()).await;
-    let serve = || program().args(["serve", "--listen", "127.0.0.1:0"]);
+    let process = || stanchion(directory.path());
+    let key = clients_key(process()).await;
+    let serve = || process().args(["serve", "--listen", "127.0.0.1:0"]);
     let shop = Shop::open(serve(), serve(), key).await;
     let history = shop
         .under_faults(&[60; 4], |round| {
@@ -97,6 +97,6 @@ async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
     let stored = stored.query_map([], |row| Ok((row.get(0)?, row.get(1)?)));
     let stored: Result<Stored, _> = stored.expect("rows").collect();
     shop.check_history(&history, &stored.expect("ids and keys"));
-    let said = succeed(program().arg("audit")).await;
+    let said = succeed(process().arg("audit")).await;
     assert!(said.contains("the ledger is consistent"), "{said}");
 }

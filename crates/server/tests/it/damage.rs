@@ -8,7 +8,7 @@ use reqwest::Method;
 use rusqlite::Connection;
 use stanchion_testkit::{Postgres, TempDir, eventually};
 
-use crate::program::{DEADLINE, directory_with_database};
+use crate::process::{DEADLINE, directory_with_database};
 use crate::server::{Server, serve};
 
 /// Overwrites a table and its indexes.
@@ -59,10 +59,10 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    let server = Server::with_key(program).await;
+    let server = Server::with_key(process).await;
     let damage = "CREATE FUNCTION damage() RETURNS trigger LANGUAGE plpgsql AS
             $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'XX001'; END $$;
         CREATE TRIGGER damage BEFORE INSERT ON stanchion_catalog.products EXECUTE FUNCTION damage();";

@@ -6,7 +6,7 @@ use serde_json::Value;
 use stanchion::demo;
 use stanchion_testkit::{Clock, Postgres, TempDir, eventually};
 
-use crate::program::{DEADLINE, stanchion, succeed};
+use crate::process::{DEADLINE, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 #[tokio::test]
@@ -197,10 +197,10 @@ async fn a_demo_start_continues_an_interrupted_fill() {
 async fn the_demo_runs_on_postgres() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = crate::program::fail(program().arg("--demo")).await;
+    let process = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    let complaint = crate::process::fail(process().arg("--demo")).await;
     assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
-    let migrating = program()
+    let migrating = process()
         .arg("--demo")
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     let server = Server::start_demo(migrating).await;

@@ -4,7 +4,7 @@ use reqwest::{Method, Response};
 use rusqlite::Connection;
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
 
-use crate::program::{DEADLINE, fail, stanchion, succeed};
+use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::{Server, product, serve};
 
 /// Creates a product of 9 kB.
@@ -19,8 +19,8 @@ async fn create_large(server: &Server, sku: &str) -> Response {
 async fn assert_few_errors_are_logged(server: &Server) {
     let mut errors = 1;
     for n in 0..20 {
-        let answer = create_large(server, &format!("LATER-{n}")).await;
-        errors += usize::from(answer.status() == 507);
+        let response = create_large(server, &format!("LATER-{n}")).await;
+        errors += usize::from(response.status() == 507);
     }
     let log = server.running.stderr();
     let lines = log.matches("database fault").count();
@@ -35,15 +35,15 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
         .expect("the file")
         .len();
     let bound = (size + 64 * 1024).to_string();
-    let program = serve(directory.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
-    let server = Server::with_key(program).await;
+    let process = serve(directory.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
+    let server = Server::with_key(process).await;
     let mut made = Vec::new();
     let refused = loop {
         let sku = format!("FILL-{}", made.len());
-        let answer = create_large(&server, &sku).await;
-        match answer.status().as_u16() {
+        let response = create_large(&server, &sku).await;
+        match response.status().as_u16() {
             201 => made.push(sku),
-            _ => break answer,
+            _ => break response,
         }
         assert!(made.len() < 1_000, "the size limit is enforced");
     };
@@ -82,8 +82,8 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
-    let server = Server::with_key(program).await;
+    let process = serve(directory.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
+    let server = Server::with_key(process).await;
     let other = Connection::open(directory.path().join("shop.db")).expect("opened");
     other.execute_batch("BEGIN IMMEDIATE").expect("locked");
     let refused = server.create(&server.key, "LOCK-1").await;
@@ -133,13 +133,13 @@ async fn metric(server: &Server, name: &str) -> f64 {
 async fn every_dependency_has_a_gauge() {
     let directory = TempDir::new().expect("a directory");
     // No server listens on port 1.
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_LIMITER__BACKEND", "redis")
         .env("STANCHION_LIMITER__URLS", "redis://127.0.0.1:1")
         .env("STANCHION_AUTH__JWKS", "http://127.0.0.1:1/jwks")
         .env("STANCHION_AUTH__ISSUER", "https://issuer.example")
         .env("STANCHION_AUTH__AUDIENCE", "shop");
-    let server = Server::with_key(program).await;
+    let server = Server::with_key(process).await;
     eventually("all states are known", DEADLINE, || async {
         let exposition = server.text("/metrics").await;
         let states = [
@@ -167,13 +167,13 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     let owner = format!("ALTER DATABASE {name} OWNER TO {user}");
     database.psql(&owner).await;
     let url = database.url().replace("postgres@", &format!("{user}@"));
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", url)
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         // Cached lists can be read without the database.
         .env("STANCHION_CACHE__L1_BYTES", "0")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     let end_sessions =
         format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{user}'");
     let returns = |status| {
@@ -209,8 +209,8 @@ async fn a_gauge_shows_that_postgres_is_read_only() {
     let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let program = serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let server = Server::start(program.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
+    let process = serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    let server = Server::start(process.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
     for (value, gauge) in [("on", 1), ("off", 0)] {
         let name = database.name();
         let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
@@ -240,27 +240,30 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
         // A server with cached products stays ready.
         .env("STANCHION_CACHE__WARM_PRODUCTS", "0");
-    let server = Server::with_key(program).await;
+    let server = Server::with_key(process).await;
     assert_eq!(server.create(&server.key, "PG-1").await.status(), 201);
     assert!((metric(&server, DATABASE_UP).await - 1.0).abs() < f64::EPSILON);
     wait_for_counted_jobs(&server).await;
 
     postgres.kill9().await;
-    let answer = server
+    let response = server
         .anonymous(Method::GET, "/v1/products")
         .send()
         .await
         .expect("an answer");
-    assert_eq!(answer.status(), 503);
-    assert_eq!(answer.headers()["content-type"], "application/problem+json");
-    assert!(answer.headers().contains_key("retry-after"));
+    assert_eq!(response.status(), 503);
+    assert_eq!(
+        response.headers()["content-type"],
+        "application/problem+json"
+    );
+    assert!(response.headers().contains_key("retry-after"));
     assert_eq!(server.status("/readyz").await, 503);
     assert_eq!(
         server.status("/healthz").await,

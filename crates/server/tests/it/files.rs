@@ -7,7 +7,7 @@ use std::path::Path;
 use rusqlite::Connection;
 use stanchion_testkit::{Certificate, TempDir, eventually};
 
-use crate::program::{DEADLINE, directory_with_database, fail, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed};
 use crate::server::{Server, product, serve};
 use crate::work::work;
 
@@ -95,12 +95,12 @@ async fn the_database_of_another_program_is_never_changed() {
         // The open connection keeps the log, which contains the table.
         let before = contents(directory.path());
         assert_eq!(before.contains_key("shop.db-wal"), journal == "WAL");
-        for program in [
+        for process in [
             serve(directory.path()),
             stanchion(directory.path()).arg("migrate"),
             stanchion(directory.path()).arg("export"),
         ] {
-            let complaint = fail(program).await;
+            let complaint = fail(process).await;
             assert!(complaint.contains("of another program"), "{complaint}");
             assert!(contents(directory.path()) == before, "{journal}");
         }

@@ -7,20 +7,20 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Program, Redis, RedisOptions, TempDir, eventually, hold,
+    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, eventually, hold,
 };
 
-use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
 
-fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Program {
+fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Process {
     let servers = servers.iter().flat_map(|server| ["--server", &server.base]);
-    let program = stanchion(directory)
+    let process = stanchion(directory)
         .env("STANCHION_KEY", key)
         .arg("mitigate");
-    program.args(servers).args(line.split(' '))
+    process.args(servers).args(line.split(' '))
 }
 
 async fn is_search_off(server: &Server) -> bool {
@@ -68,7 +68,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     let directory = home.path();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let on_postgres = |program: Program| program.env("STANCHION_DATABASE__URL", database.url());
+    let on_postgres = |process: Process| process.env("STANCHION_DATABASE__URL", database.url());
     succeed(on_postgres(stanchion(directory)).arg("migrate")).await;
     // No server gets a request with this key before the outage.
     let key = new_key(on_postgres(stanchion(directory)), "ops").await;
@@ -187,24 +187,24 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
         .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
-    let program = program
+    let process = process
         .env("STANCHION_LIMITER__ENABLED", "true")
         .env("STANCHION_LIMITER__BACKEND", "redis");
-    let program = program
+    let process = process
         .env("STANCHION_LIMITER__URLS", redis.url())
         .env("STANCHION_LIMITER__LEASES", "false");
-    let program = program
+    let process = process
         .env("STANCHION_CACHE__REDIS_URLS", redis.url())
         .env("STANCHION_CACHE__TTL_SECONDS", "1");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     // A reader of a named pipe waits like a reader of a lost network file system.
     let image = format!("/media/r-{}.jpg", "0".repeat(64));
     let pipe = directory.path().join(format!("stanchion-data{image}"));
-    succeed(Program::new("mkfifo").arg(&pipe)).await;
+    succeed(Process::new("mkfifo").arg(&pipe)).await;
     open_breaker(&server, "image_store", &image).await;
     redis.pause().await;
     for dependency in ["redis", "redis-cache"] {

@@ -20,9 +20,9 @@ mod uploads;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Azure, Postgres, Program, S3, eventually};
+use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
 
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use client::ImagesClient;
 
 /// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
@@ -112,22 +112,22 @@ async fn an_image_is_rendered_and_delivered_until_it_is_deleted() {
 async fn images_can_be_stored_on_s3_and_postgres() {
     let (database, cloud) = (Postgres::shared().await, S3::start().await);
     let database = database.empty_database().await;
-    let program = |program: Program| {
-        let program = program
+    let process = |process: Process| {
+        let process = process
             .env("STANCHION_DATABASE__URL", database.url())
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-        ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings())
+        ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings())
     };
-    assert_life_cycle(&ImagesClient::with(program).await).await;
+    assert_life_cycle(&ImagesClient::with(process).await).await;
 }
 
 #[tokio::test]
 #[ignore = "needs Azurite"]
 async fn images_can_be_stored_on_azure() {
     let cloud = Azure::start().await;
-    let program =
-        |program: Program| ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings());
-    assert_life_cycle(&ImagesClient::with(program).await).await;
+    let process =
+        |process: Process| ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings());
+    assert_life_cycle(&ImagesClient::with(process).await).await;
 }
 
 #[tokio::test]

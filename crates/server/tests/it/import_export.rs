@@ -1,6 +1,6 @@
-use stanchion_testkit::{Postgres, Program, TempDir, data};
+use stanchion_testkit::{Postgres, Process, TempDir, data};
 
-use crate::program::{directory_with_database, fail, finish, stanchion, succeed};
+use crate::process::{directory_with_database, fail, finish, stanchion, succeed};
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","price":{"amount":1,"currency":"EUR"},"attributes":{},"status":"active"}"#;
 
@@ -23,7 +23,7 @@ async fn export_import_export_is_byte_identical_from_sqlite_to_postgres() {
     round_trip(|| stanchion(directory.path()), on_postgres).await;
 }
 
-async fn round_trip(first: impl Fn() -> Program, second: impl Fn() -> Program) {
+async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
     let (_, lines) = data::retail_products();
     let printed = succeed(first().args(["import", "--create", "-"]).input(&lines)).await;
     assert_eq!(
@@ -167,7 +167,7 @@ async fn a_failed_export_keeps_the_previous_one() {
 
     // Without the signal, a write beyond the limit is an error.
     let script = r#"trap '' XFSZ; ulimit -f 200; exec "$@""#;
-    let limited = Program::new("sh").args(["-c", script, "sh", env!("CARGO_BIN_EXE_stanchion")]);
+    let limited = Process::new("sh").args(["-c", script, "sh", env!("CARGO_BIN_EXE_stanchion")]);
     let limited = limited.cwd(directory.path()).args(export);
     let complaint = fail(limited.env("STANCHION_DATABASE__URL", "sqlite:shop.db")).await;
     assert!(complaint.contains("cannot write"), "{complaint}");

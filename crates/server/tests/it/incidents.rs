@@ -10,7 +10,7 @@ use stanchion_kernel::Clock;
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
 
 use crate::events::shop::{SECRET, Webhook};
-use crate::program::{DEADLINE, fail, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 const PROTOBUF: &str = "application/x-protobuf";
@@ -29,9 +29,9 @@ impl Receiver {
         let command = || stanchion(directory.path()).envs(variables.iter().copied());
         succeed(command().arg("migrate")).await;
         let key = new_key(command(), "ops,telemetry:write").await;
-        let program =
+        let process =
             serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
-        let server = Server::start(program.envs(variables.iter().copied())).await;
+        let server = Server::start(process.envs(variables.iter().copied())).await;
         let line = server.running.wait_for_line("  OTLP ", DEADLINE).await;
         Self {
             server,
@@ -62,7 +62,7 @@ impl Receiver {
         text
     }
 
-    fn command(&self, arguments: &[&str]) -> stanchion_testkit::Program {
+    fn command(&self, arguments: &[&str]) -> stanchion_testkit::Process {
         stanchion(self.directory.path()).args(arguments).args([
             "--server",
             &self.server.base,

@@ -6,9 +6,9 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Program, TempDir, eventually, hold};
+use stanchion_testkit::{Process, TempDir, eventually, hold};
 
-use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 /// A server that detects expired leases quickly, with a key for jobs.
@@ -20,16 +20,16 @@ pub(crate) struct JobsClient {
 
 impl JobsClient {
     pub(crate) async fn open() -> Self {
-        Self::open_with(|program| program).await
+        Self::open_with(|process| process).await
     }
 
     /// Starts the server with a changed configuration.
-    pub(crate) async fn open_with(change: impl FnOnce(Program) -> Program) -> Self {
+    pub(crate) async fn open_with(change: impl FnOnce(Process) -> Process) -> Self {
         let directory = directory_with_database().await;
         let key = new_key(stanchion(directory.path()), "jobs:work,jobs:admin").await;
-        let program = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
+        let process = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
         Self {
-            server: Server::start(change(program)).await,
+            server: Server::start(change(process)).await,
             key,
             directory,
         }
@@ -37,9 +37,13 @@ impl JobsClient {
 
     pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
         let request = self.server.with(&self.key, Method::POST, path).json(&body);
-        let answer = request.send().await.expect("an answer");
-        assert!(answer.status().is_success(), "{path}: {}", answer.status());
-        answer.json().await.expect("JSON")
+        let response = request.send().await.expect("an answer");
+        assert!(
+            response.status().is_success(),
+            "{path}: {}",
+            response.status()
+        );
+        response.json().await.expect("JSON")
     }
 
     pub(crate) async fn enqueue(&self, kind: &str, args: Value) -> String {
@@ -61,8 +65,8 @@ impl JobsClient {
     pub(crate) async fn job(&self, id: &str) -> Value {
         let path = format!("/v1/jobs/{id}");
         let request = self.server.with(&self.key, Method::GET, &path);
-        let answer = request.send().await.expect("an answer");
-        answer.json().await.expect("JSON")
+        let response = request.send().await.expect("an answer");
+        response.json().await.expect("JSON")
     }
 
     pub(crate) async fn becomes(&self, id: &str, state: &str) -> Value {
@@ -74,16 +78,16 @@ impl JobsClient {
     }
 
     /// A `stanchion jobs` command on the database of the server.
-    fn command(&self, arguments: &[&str]) -> Program {
+    fn command(&self, arguments: &[&str]) -> Process {
         stanchion(self.directory.path()).arg("jobs").args(arguments)
     }
 
     /// An example worker with leases of one second.
-    pub(crate) fn worker(&self, program: &str, file: &str) -> Program {
+    pub(crate) fn worker(&self, process: &str, file: &str) -> Process {
         let path: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../../docs/examples/jobs")
             .join(file);
-        Program::new(program)
+        Process::new(process)
             .arg(path)
             .args(["--url", &self.server.base, "--queue", "mail"])
             .args(["--lease-seconds", "1"])
@@ -98,7 +102,7 @@ async fn jobs_of_a_dead_worker_are_retried_and_counted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_without_a_worker_still_detects_expired_leases() {
-    let idle = |program: Program| program.env("STANCHION_JOBS__INSIDE", "false");
+    let idle = |process: Process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false");
     assert_retried_after_a_lost_lease(JobsClient::open_with(idle).await).await;
 }
 
@@ -151,9 +155,9 @@ async fn a_waiting_claim_does_not_delay_a_stop() {
     })
     .await;
     client.server.stop().await;
-    let answer = waiting.await.expect("no panic").expect("an answer");
-    let answer: Value = answer.json().await.expect("JSON");
-    assert_eq!(answer, json!({"jobs": []}));
+    let response = waiting.await.expect("no panic").expect("an answer");
+    let response: Value = response.json().await.expect("JSON");
+    assert_eq!(response, json!({"jobs": []}));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

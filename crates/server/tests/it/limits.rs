@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, Program, Redis, RedisOptions, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, TempDir, eventually};
 
-use crate::program::{stanchion, succeed};
+use crate::process::{stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 /// Time until another server uses a changed limit. It is usually one or two seconds, and longer on a busy machine.
@@ -15,7 +15,7 @@ const WITHIN: Duration = Duration::from_secs(8);
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// `serve` in `directory` with these limits.
-fn limited(directory: &Path, limits: &str) -> Program {
+fn limited(directory: &Path, limits: &str) -> Process {
     serve(directory)
         .env("STANCHION_LIMITER__ENABLED", "true")
         .env("STANCHION_LIMITER__LIMITS", limits)
@@ -29,7 +29,7 @@ async fn get(server: &Server, path: &str) -> Response {
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_share_a_changed_limit() {
     let directory = TempDir::new().expect("a directory");
-    assert_change_is_shared(directory.path(), |program| program).await;
+    assert_change_is_shared(directory.path(), |process| process).await;
 }
 
 #[tokio::test]
@@ -38,12 +38,12 @@ async fn two_servers_on_postgres_share_a_changed_limit() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let url = database.url().to_owned();
-    let on = |program: Program| program.env("STANCHION_DATABASE__URL", &url);
+    let on = |process: Process| process.env("STANCHION_DATABASE__URL", &url);
     succeed(on(stanchion(directory.path())).arg("migrate")).await;
     assert_change_is_shared(directory.path(), on).await;
 }
 
-async fn assert_change_is_shared(directory: &Path, on: impl Fn(Program) -> Program) {
+async fn assert_change_is_shared(directory: &Path, on: impl Fn(Process) -> Process) {
     let first = Server::start(on(serve(directory))).await;
     let second = Server::start(on(serve(directory))).await;
     let create = [
@@ -83,18 +83,18 @@ async fn assert_change_is_shared(directory: &Path, on: impl Fn(Program) -> Progr
 #[tokio::test]
 async fn the_default_limit_applies_only_to_anonymous_callers() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path());
-    let server = Server::with_key(program.env("STANCHION_LIMITER__ENABLED", "true")).await;
-    let answer = get(&server, "/v1/products?limit=1").await;
-    assert_eq!(answer.status(), 200);
+    let process = serve(directory.path());
+    let server = Server::with_key(process.env("STANCHION_LIMITER__ENABLED", "true")).await;
+    let response = get(&server, "/v1/products?limit=1").await;
+    assert_eq!(response.status(), 200);
     assert_eq!(
-        answer.headers()["ratelimit-policy"],
+        response.headers()["ratelimit-policy"],
         "\"anonymous\";q=200;w=2"
     );
-    let answer = server.with(&server.key, Method::GET, "/v1/limits");
-    let answer = answer.send().await.expect("an answer");
-    assert!(!answer.headers().contains_key("ratelimit-policy"));
-    let limits: Value = answer.json().await.expect("JSON");
+    let response = server.with(&server.key, Method::GET, "/v1/limits");
+    let response = response.send().await.expect("an answer");
+    assert!(!response.headers().contains_key("ratelimit-policy"));
+    let limits: Value = response.json().await.expect("JSON");
     assert_eq!(limits["items"][0]["name"], "anonymous");
     assert_eq!(limits["items"][0]["source"], "config");
     let metrics = server.text("/metrics").await;
@@ -110,13 +110,13 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
     let server = Server::start(limited(directory.path(), limits)).await;
     assert_eq!(server.status("/v1/products").await, 200);
     eventually("a further request is rejected", MINUTE, || async {
-        let answer = get(&server, "/v1/products").await;
-        if answer.status() != 429 {
+        let response = get(&server, "/v1/products").await;
+        if response.status() != 429 {
             return false;
         }
-        assert_eq!(answer.headers()["retry-after"], "1");
-        assert_eq!(answer.headers()["ratelimit"], "\"tiny\";r=0;t=1");
-        let problem: Value = answer.json().await.expect("JSON");
+        assert_eq!(response.headers()["retry-after"], "1");
+        assert_eq!(response.headers()["ratelimit"], "\"tiny\";r=0;t=1");
+        let problem: Value = response.json().await.expect("JSON");
         problem["violated-policies"] == json!(["tiny"])
     })
     .await;
@@ -128,8 +128,8 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
 async fn limits_can_be_disabled() {
     let directory = TempDir::new().expect("a directory");
     let limits = "[{ name = 'never', rate = '1/day', burst = 1, per = 'global' }]";
-    let program = limited(directory.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
-    let server = Server::start(program).await;
+    let process = limited(directory.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
+    let server = Server::start(process).await;
     for _ in 0..3 {
         assert_eq!(get(&server, "/v1/products").await.status(), 200);
     }
@@ -175,19 +175,19 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
     let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
     let limits = "[{ name = 'daily', rate = '1/24h', burst = 1, per = 'route' }]";
-    let program = || {
+    let process = || {
         limited(directory.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__REPLY_MS", "2000")
             .env("STANCHION_LIMITER__URLS", redis.url())
     };
     for path in ["/v1/products", "/v1/categories"] {
-        let server = Server::start(program()).await;
+        let server = Server::start(process()).await;
         assert_eq!(admitted(&server, path).await, 1);
         assert_eq!(admitted(&server, "/v1/products").await, 0);
         server.stop().await;
     }
-    let checked = succeed(program().arg("--check")).await;
+    let checked = succeed(process().arg("--check")).await;
     assert!(checked.contains("first token takes 86400.0 s"), "{checked}");
 }
 
@@ -195,10 +195,10 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
 async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
     let directory = TempDir::new().expect("a directory");
     let limits = "[{ name = 'daily', rate = '1/day', burst = 1, per = 'client', shared = false }]";
-    let program = limited(directory.path(), limits)
+    let process = limited(directory.path(), limits)
         .env("STANCHION_LIMITER__IPV6_PREFIX", "48")
         .env("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     for (client, expected) in [
         ("2001:db8:1:1::1", 200),
         ("2001:db8:1:2::1", 429),
@@ -217,8 +217,8 @@ async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
 #[tokio::test]
 async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
     let directory = TempDir::new().expect("a directory");
-    let program = || serve(directory.path()).env("STANCHION_LIMITER__BACKEND", "memory");
-    let first = Server::start(program()).await;
+    let process = || serve(directory.path()).env("STANCHION_LIMITER__BACKEND", "memory");
+    let first = Server::start(process()).await;
     let create = "key create --name t --scopes limits:admin,limits:check --json";
     let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
     let made: Value = serde_json::from_str(&made).expect("JSON");
@@ -229,7 +229,7 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
     };
     put(86_400_000_000).await;
     // This server is younger than the limit, so its buckets start empty.
-    let second = Server::start(program()).await;
+    let second = Server::start(process()).await;
     put(1).await;
     let check = async |server: &Server, customer: &str| {
         let request = server.with(key, Method::POST, "/v1/limits/check?enforce");
@@ -251,13 +251,13 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let redis = Redis::start(RedisOptions::default()).await;
     let limits =
         "[{ name = 'mails', rate = '1000/s', burst = 10, per = 'check', fallback = 'share' }]";
-    let program = || {
+    let process = || {
         limited(directory.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__URLS", redis.url())
     };
-    let first = Server::start(program()).await;
-    let second = Server::start(program()).await;
+    let first = Server::start(process()).await;
+    let second = Server::start(process()).await;
     let create = "key create --name t --scopes limits:check --json";
     let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
     let made: Value = serde_json::from_str(&made).expect("JSON");
@@ -266,8 +266,8 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let check = async |server: &Server, cost: u64| {
         let request = server.with(key, Method::POST, "/v1/limits/check");
         let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
-        let answer = request.send().await.expect("an answer");
-        answer.json::<Value>().await.expect("JSON")
+        let response = request.send().await.expect("an answer");
+        response.json::<Value>().await.expect("JSON")
     };
     for server in [&first, &second] {
         // The whole limit would refill six tokens in 6 ms.

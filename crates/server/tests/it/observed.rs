@@ -3,7 +3,7 @@
 use serde_json::Value;
 use stanchion_testkit::TempDir;
 
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::server::{Server, serve};
 
 /// Trace id of the client.
@@ -15,17 +15,17 @@ pub(crate) const PARENT: &str = "00f067aa0ba902b7";
 pub(crate) async fn request_in_trace(server: &Server, path: &str) {
     let request = server.anonymous(reqwest::Method::GET, path);
     let request = request.header("traceparent", format!("00-{TRACE}-{PARENT}-01"));
-    let answer = request.send().await.expect("an answer");
-    assert!(answer.status().is_success());
+    let response = request.send().await.expect("an answer");
+    assert!(response.status().is_success());
 }
 
 #[tokio::test]
 async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_TELEMETRY__LOG", "json")
         .env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
     let line = server.running.wait_for_line(TRACE, DEADLINE).await;
     let line: Value = serde_json::from_str(&line).expect("JSON");
@@ -42,8 +42,8 @@ async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
 #[tokio::test]
 async fn metrics_can_have_a_separate_listener() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path()).env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
-    let server = Server::start(program).await;
+    let process = serve(directory.path()).env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
+    let server = Server::start(process).await;
     assert_eq!(server.status("/metrics").await, 404);
     let line = server.running.wait_for_line("  metrics ", DEADLINE).await;
     let url = line.split_whitespace().last().expect("a URL");

@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Program, TempDir};
+use stanchion_testkit::{Process, TempDir};
 
-use crate::program::{DEADLINE, configured};
+use crate::process::{DEADLINE, configured};
 use crate::server::Server;
 
 /// Starts a server after this `ulimit` command.
 async fn start(directory: &Path, ulimit: &str) -> Server {
     let script = format!(r#"{ulimit} && exec "$0" "$@""#);
-    let program = Program::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_stanchion")]);
-    let program = configured(program, directory).args(["serve", "--listen", "127.0.0.1:0"]);
-    Server::start(program).await
+    let process = Process::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_stanchion")]);
+    let process = configured(process, directory).args(["serve", "--listen", "127.0.0.1:0"]);
+    Server::start(process).await
 }
 
 #[tokio::test]

@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use rustix::process::geteuid;
-use stanchion_testkit::{Program, TempDir, eventually};
+use stanchion_testkit::{Process, TempDir, eventually};
 
-use crate::program::{DEADLINE, directory_with_database, fail, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed};
 use crate::server::Server;
 
 fn set_mode(path: &Path, mode: u32) {
@@ -15,14 +15,14 @@ fn set_mode(path: &Path, mode: u32) {
 }
 
 /// The binary as a user who cannot write a read-only file. The root user loses the capability to do so.
-pub(crate) fn with_permissions(directory: &Path) -> Program {
+pub(crate) fn with_permissions(directory: &Path) -> Process {
     let binary = env!("CARGO_BIN_EXE_stanchion");
-    let program = if geteuid().is_root() {
-        Program::new("setpriv").args(["--bounding-set=-dac_override", binary])
+    let process = if geteuid().is_root() {
+        Process::new("setpriv").args(["--bounding-set=-dac_override", binary])
     } else {
-        Program::new(binary)
+        Process::new(binary)
     };
-    program
+    process
         .cwd(directory)
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
 }
@@ -92,9 +92,9 @@ async fn a_public_file_with_secrets_causes_a_warning() {
     ] {
         std::fs::write(&config, text).expect("written");
         set_mode(&config, mode);
-        let program =
+        let process =
             stanchion(directory.path()).args(["key", "list", "--config", "stanchion.toml"]);
-        let (status, running) = crate::program::finish(program).await;
+        let (status, running) = crate::process::finish(process).await;
         assert!(status.success());
         let log = running.stderr();
         assert_eq!(log.contains("chmod 600"), is_warned, "{mode:o}: {log}");

@@ -6,10 +6,10 @@ use reqwest::Method;
 use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Program, Redis, RedisOptions, TempDir, eventually, free_port,
+    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, eventually, free_port,
 };
 
-use crate::program::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 async fn cache_status(server: &Server, path: &str) -> String {
@@ -34,8 +34,8 @@ async fn new_product(server: &Server) -> String {
 #[tokio::test]
 async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path());
-    let server = Server::with_key(program.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
+    let process = serve(directory.path());
+    let server = Server::with_key(process.env("STANCHION_CACHE__WARM_PRODUCTS", "0")).await;
     let path = new_product(&server).await;
     let id = path.rsplit('/').next().expect("an id");
     for purge in [&["cache", "purge", id][..], &["cache", "purge", "--all"]] {
@@ -77,8 +77,8 @@ async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
 async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_through() {
     for policy in ["aside", "through"] {
         let directory = TempDir::new().expect("a directory");
-        let program = serve(directory.path());
-        let server = Server::with_key(program.env("STANCHION_CACHE__POLICY", policy)).await;
+        let process = serve(directory.path());
+        let server = Server::with_key(process.env("STANCHION_CACHE__POLICY", policy)).await;
         let path = new_product(&server).await;
         wait_for_hit(&server, &path).await;
         let (mut hits, mut reads) = (0, 0);
@@ -110,13 +110,13 @@ async fn popular_products_are_cached_before_the_first_request() {
 async fn a_server_starts_although_it_cannot_load_popular_products() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    succeed(program().arg("migrate")).await;
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    succeed(process().arg("migrate")).await;
     let other = PgConnection::connect(database.url()).await;
     let mut other = other.expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.products");
     lock.execute(&mut other).await.expect("a lock");
-    let server = Server::start(program().args(["serve", "--listen", "127.0.0.1:0"])).await;
+    let server = Server::start(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
     assert_eq!(server.status("/readyz").await, 200);
     other.close().await.expect("the lock is free");
     server.stop().await;
@@ -127,10 +127,10 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
 async fn a_cached_product_that_differs_from_the_database_is_reported() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_DATABASE__URL", database.url())
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
-    let server = Server::with_key(program).await;
+    let server = Server::with_key(process).await;
     let path = new_product(&server).await;
     let is_cached = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
     eventually("the product is loaded", DEADLINE, is_cached).await;
@@ -153,8 +153,8 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
 async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
     let directory = TempDir::new().expect("a directory");
     let bytes = (1_u64 << 40).to_string();
-    let program = serve(directory.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
-    let complaint = fail(program).await;
+    let process = serve(directory.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
+    let complaint = fail(process).await;
     assert!(
         complaint.contains("`cache.l1_bytes` is 1099511627776"),
         "{complaint}"
@@ -168,8 +168,8 @@ async fn servers_share_products_through_redis() {
     // Transactions of other tests would delay the use of shared values.
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let redis = Redis::start(RedisOptions::default()).await;
-    let with = |program: Program, redis: String| {
-        program
+    let with = |process: Process, redis: String| {
+        process
             .env("STANCHION_DATABASE__URL", postgres.url())
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
             .env("STANCHION_CACHE__REDIS_URLS", redis)

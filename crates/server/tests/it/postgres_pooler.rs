@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{PgBouncer, Postgres, TempDir};
 
-use crate::program::{new_key, stanchion, succeed};
+use crate::process::{new_key, stanchion, succeed};
 use crate::server::{Server, product, serve};
 
 const CLIENTS: usize = 32;
@@ -15,9 +15,9 @@ const BURST: usize = 20;
 /// Sends a request and expects a success.
 async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value {
     let request = server.with(&server.key, method, path).json(&body);
-    let answer = request.send().await.expect("an answer");
-    let status = answer.status();
-    let text = answer.text().await.expect("a body");
+    let response = request.send().await.expect("an answer");
+    let status = response.status();
+    let text = response.text().await.expect("a body");
     assert!(status.is_success(), "{path}: {status} {text}");
     serde_json::from_str(&text).unwrap_or_default()
 }
@@ -59,8 +59,8 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let pooler = PgBouncer::start(postgres, 2).await;
     let database = postgres.empty_database().await;
     let pooled = pooler.url(database.url());
-    let on = |program: stanchion_testkit::Program| {
-        program
+    let on = |process: stanchion_testkit::Process| {
+        process
             .env("STANCHION_DATABASE__URL", &pooled)
             .env("STANCHION_DATABASE__POOLER", "transaction")
             .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")

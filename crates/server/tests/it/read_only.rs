@@ -4,21 +4,21 @@ use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use stanchion_testkit::{Postgres, PostgresOptions, Program, TempDir};
+use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir};
 
 use crate::permissions::with_permissions;
-use crate::program::{directory_with_database, fail, new_key, stanchion, succeed};
+use crate::process::{directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::product;
 
 /// Creates a product and a key.
-async fn fill(program: impl Fn() -> Program) {
-    let import = program().args(["import", "-"]);
+async fn fill(process: impl Fn() -> Process) {
+    let import = process().args(["import", "-"]);
     succeed(import.input(product("TENT").to_string().as_bytes())).await;
-    new_key(program(), "catalog:read").await;
+    new_key(process(), "catalog:read").await;
 }
 
 /// Runs all commands that read a database. `directory` is for the images and the backup.
-async fn assert_readable(program: impl Fn() -> Program, directory: &Path) {
+async fn assert_readable(process: impl Fn() -> Process, directory: &Path) {
     let media = format!("file:{}", directory.join("media").display());
     let backup = directory.join("backup").display().to_string();
     for (command, expected) in [
@@ -29,8 +29,8 @@ async fn assert_readable(program: impl Fn() -> Program, directory: &Path) {
         (&["backup", &backup], "0 missing"),
         (&["restore", "--check", &backup], "0 missing"),
     ] {
-        let program = program().env("STANCHION_MEDIA__STORE", &media);
-        let printed = succeed(program.args(command)).await;
+        let process = process().env("STANCHION_MEDIA__STORE", &media);
+        let printed = succeed(process.args(command)).await;
         assert!(printed.contains(expected), "{command:?}: {printed}");
     }
     let restored = || stanchion(directory).env("STANCHION_MEDIA__STORE", &media);
@@ -48,9 +48,9 @@ async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
     fill(|| stanchion(directory.path())).await;
     let set_mode = |mode| set_permissions(directory.path(), Permissions::from_mode(mode));
     set_mode(0o555).expect("our own directory");
-    let program = || with_permissions(directory.path());
-    assert_readable(program, other.path()).await;
-    let check = fail(program().args(["serve", "--check"])).await;
+    let process = || with_permissions(directory.path());
+    assert_readable(process, other.path()).await;
+    let check = fail(process().args(["serve", "--check"])).await;
     set_mode(0o755).expect("our own directory");
     assert!(check.contains("the database is read-only"), "{check}");
 }
@@ -61,18 +61,18 @@ async fn a_standby_of_postgres_can_be_read() {
     let other = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let url = postgres.url();
-    let program = || stanchion(other.path()).env("STANCHION_DATABASE__URL", &url);
-    succeed(program().arg("migrate")).await;
-    fill(program).await;
+    let process = || stanchion(other.path()).env("STANCHION_DATABASE__URL", &url);
+    succeed(process().arg("migrate")).await;
+    fill(process).await;
     let signal = postgres.directory().join("data/standby.signal");
     let signal = format!("COPY (SELECT) TO '{}'", signal.display());
     postgres.psql(&signal).await;
     postgres.stop().await;
     postgres.start_again().await;
     assert_eq!(postgres.psql("SELECT pg_is_in_recovery()").await, "t");
-    assert_readable(program, other.path()).await;
-    let migrating = program().env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    assert_readable(process, other.path()).await;
+    let migrating = process().env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     succeed(migrating.arg("export")).await;
-    let refused = fail(program().args(["serve", "--listen", "127.0.0.1:0"])).await;
+    let refused = fail(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
     assert!(refused.contains("it is a standby"), "{refused}");
 }

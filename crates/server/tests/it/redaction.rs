@@ -3,7 +3,7 @@
 use stanchion::config;
 use stanchion_testkit::TempDir;
 
-use crate::program::{fail, stanchion, succeed};
+use crate::process::{fail, stanchion, succeed};
 use crate::server::{Server, serve};
 
 const PASSWORD: &str = "hunter2x";
@@ -127,7 +127,7 @@ async fn a_public_address_without_tls_causes_a_warning() {
 async fn unknown_parameters_of_the_database_url_are_not_logged() {
     let directory = TempDir::new().expect("a directory");
     let url = format!("postgres://u@127.0.0.1:1/d?sslpassword={PASSWORD}");
-    let program = stanchion(directory.path()).args(["serve", "--check"]);
-    let complaint = fail(program.env("STANCHION_DATABASE__URL", url)).await;
+    let process = stanchion(directory.path()).args(["serve", "--check"]);
+    let complaint = fail(process.env("STANCHION_DATABASE__URL", url)).await;
     assert!(!complaint.contains(PASSWORD), "{complaint}");
 }

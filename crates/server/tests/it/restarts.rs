@@ -8,7 +8,7 @@ use reqwest::Client;
 use stanchion_testkit::{TempDir, hold};
 use tokio::time::{Interval, MissedTickBehavior};
 
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::server::{Server, serve};
 
 /// Interval between two health checks of a server.
@@ -43,7 +43,7 @@ impl Balancer {
             let mut ready = Vec::new();
             for server in servers {
                 let check = client.get(format!("{server}/readyz")).send().await;
-                if check.is_ok_and(|answer| answer.status().is_success()) {
+                if check.is_ok_and(|response| response.status().is_success()) {
                     ready.push(server);
                 }
             }
@@ -66,9 +66,9 @@ impl Balancer {
                 self.failures.lock().expect("no panic").push(failure);
                 continue;
             };
-            let answer = client.get(format!("{server}/v1/categories")).send().await;
-            let answer = answer.and_then(reqwest::Response::error_for_status);
-            match answer {
+            let response = client.get(format!("{server}/v1/categories")).send().await;
+            let response = response.and_then(reqwest::Response::error_for_status);
+            match response {
                 Ok(_) => {
                     self.answered.fetch_add(1, Ordering::Relaxed);
                 }

@@ -2,9 +2,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::Method;
-use stanchion_testkit::{Postgres, Program, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, TempDir, eventually};
 
-use crate::program::{fail, stanchion, succeed};
+use crate::process::{fail, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
 /// One second is promised; the rest allows for a busy machine.
@@ -13,7 +13,7 @@ const WITHIN: Duration = Duration::from_secs(4);
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
     let directory = TempDir::new().expect("a directory");
-    reject_a_revoked_key(directory.path(), |program| program).await;
+    reject_a_revoked_key(directory.path(), |process| process).await;
 }
 
 #[tokio::test]
@@ -28,13 +28,13 @@ async fn two_servers_on_postgres_reject_a_revoked_key() {
             .env("STANCHION_DATABASE__URL", &url),
     )
     .await;
-    reject_a_revoked_key(directory.path(), |program| {
-        program.env("STANCHION_DATABASE__URL", &url)
+    reject_a_revoked_key(directory.path(), |process| {
+        process.env("STANCHION_DATABASE__URL", &url)
     })
     .await;
 }
 
-async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Program) -> Program) {
+async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Process) -> Process) {
     let first = Server::start(on(serve(directory))).await;
     let second = Server::start(on(serve(directory))).await;
     let create = [

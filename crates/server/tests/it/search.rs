@@ -2,7 +2,7 @@
 
 use stanchion_testkit::eventually;
 
-use crate::program::{DEADLINE, directory_with_database, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, stanchion, succeed};
 use crate::server::{Server, product, serve};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Program, Running};
+use stanchion_testkit::{Process, Running};
 use stanchion_web::auth::Scope;
 
-use crate::program::{DEADLINE, new_key, stanchion};
+use crate::process::{DEADLINE, new_key, stanchion};
 
 pub(crate) struct Server {
     pub(crate) running: Running,
@@ -18,16 +18,16 @@ pub(crate) struct Server {
 }
 
 /// `serve` in `directory` on a free port.
-pub(crate) fn serve(directory: &Path) -> Program {
+pub(crate) fn serve(directory: &Path) -> Process {
     stanchion(directory).args(["serve", "--listen", "127.0.0.1:0"])
 }
 
 impl Server {
     /// Starts `program` and waits until it has printed its address.
-    pub(crate) async fn start(program: Program) -> Self {
+    pub(crate) async fn start(process: Process) -> Self {
         // The client supports TLS, which needs a cryptography provider.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let running = program.start();
+        let running = process.start();
         let greeting = running.wait_for_line("Stanchion ", DEADLINE).await;
         let base = greeting.rsplit(' ').next().expect("a URL").to_owned();
         let shown = running.wait_for_line("database   ", DEADLINE).await;
@@ -41,9 +41,9 @@ impl Server {
     }
 
     /// Starts `program` with an admin key. Use it instead of a demo, which renders 240 images.
-    pub(crate) async fn with_key(program: Program) -> Self {
-        let command = program.without_args();
-        let mut server = Self::start(program).await;
+    pub(crate) async fn with_key(process: Process) -> Self {
+        let command = process.without_args();
+        let mut server = Self::start(process).await;
         server.key = new_key(command, &Scope::ALL.map(Scope::as_str).join(",")).await;
         server
     }
@@ -54,8 +54,8 @@ impl Server {
     }
 
     /// Starts a program that creates an admin key, and waits for the key.
-    pub(crate) async fn start_demo(program: Program) -> Self {
-        let mut server = Self::start(program).await;
+    pub(crate) async fn start_demo(process: Process) -> Self {
+        let mut server = Self::start(process).await;
         let line = server.running.wait_for_line("admin key", DEADLINE).await;
         let key = line
             .split_whitespace()
@@ -81,13 +81,17 @@ impl Server {
 
     /// The body of a successful GET without a credential.
     pub(crate) async fn text(&self, path: &str) -> String {
-        let answer = self
+        let response = self
             .anonymous(Method::GET, path)
             .send()
             .await
             .expect("an answer");
-        assert!(answer.status().is_success(), "{path}: {}", answer.status());
-        answer.text().await.expect("a body")
+        assert!(
+            response.status().is_success(),
+            "{path}: {}",
+            response.status()
+        );
+        response.text().await.expect("a body")
     }
 
     /// The JSON body of a successful GET without a credential.
@@ -116,7 +120,7 @@ pub(crate) async fn status(request: RequestBuilder) -> u16 {
     request
         .send()
         .await
-        .map_or(0, |answer| answer.status().as_u16())
+        .map_or(0, |response| response.status().as_u16())
 }
 
 pub(crate) fn product(sku: &str) -> Value {

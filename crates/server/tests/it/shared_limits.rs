@@ -6,13 +6,13 @@ use std::time::Duration;
 use reqwest::{Client, Method};
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Postgres, Program, Redis, RedisOptions, TempDir, eventually, free_port};
+use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, TempDir, eventually, free_port};
 
-use crate::program::{DEADLINE, fail, stanchion, succeed};
+use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::{Server, serve, status};
 
-fn on_redis(program: Program, redis: &Redis) -> Program {
-    program
+fn on_redis(process: Process, redis: &Redis) -> Process {
+    process
         .env("STANCHION_LIMITER__BACKEND", "redis")
         .env("STANCHION_LIMITER__URLS", redis.url())
         .env("STANCHION_LIMITER__QUARANTINE_MS", "700")
@@ -33,9 +33,9 @@ async fn put_limit(server: &Server, name: &str, fallback: &str) {
 async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool) {
     let asked = server.with(key, Method::POST, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": cost}));
-    let answer = asked.send().await.expect("an answer");
-    let status = answer.status().as_u16();
-    let said: Value = answer.json().await.expect("JSON");
+    let response = asked.send().await.expect("an answer");
+    let status = response.status().as_u16();
+    let said: Value = response.json().await.expect("JSON");
     (status, said["allowed"] == true)
 }
 
@@ -51,7 +51,7 @@ async fn remaining(server: &Server, key: &str, limit: &str) -> Option<u64> {
 /// Starts two servers. `configure` gets the number of the server.
 async fn two_servers(
     directory: &Path,
-    configure: impl Fn(Program, usize) -> Program,
+    configure: impl Fn(Process, usize) -> Process,
 ) -> (Server, Server) {
     let demo = configure(serve(directory), 0);
     let first = Server::with_key(demo).await;
@@ -61,10 +61,10 @@ async fn two_servers(
 
 /// Lets two servers share buckets by gossip.
 #[cfg(feature = "gossip")]
-fn with_gossip() -> impl Fn(Program, usize) -> Program {
+fn with_gossip() -> impl Fn(Process, usize) -> Process {
     let peers = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
-    move |program, number| {
-        program
+    move |process, number| {
+        process
             .env("STANCHION_LIMITER__BACKEND", "gossip")
             .env("STANCHION_LIMITER__PEER_LISTEN", &peers[number])
             .env("STANCHION_LIMITER__PEERS", peers.join(","))
@@ -99,7 +99,7 @@ async fn assert_shared(first: &Server, second: &Server) {
 async fn two_servers_over_one_redis_share_a_limit() {
     let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
-    let on_redis = |program, _| on_redis(program, &redis);
+    let on_redis = |process, _| on_redis(process, &redis);
     let (first, second) = two_servers(directory.path(), on_redis).await;
     assert_shared(&first, &second).await;
     first.stop().await;
@@ -111,8 +111,8 @@ async fn two_servers_over_one_redis_share_a_limit() {
 async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let on_postgres = |program: Program, _| {
-        program
+    let on_postgres = |process: Process, _| {
+        process
             .env("STANCHION_DATABASE__URL", database.url())
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
     };
@@ -125,7 +125,7 @@ async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_servers_on_one_file_share_a_limit() {
     let directory = TempDir::new().expect("a directory");
-    let (first, second) = two_servers(directory.path(), |program, _| program).await;
+    let (first, second) = two_servers(directory.path(), |process, _| process).await;
     assert_shared(&first, &second).await;
     first.stop().await;
     second.stop().await;
@@ -238,20 +238,20 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
 async fn the_service_for_envoy_listens_on_its_configured_address() {
     let directory = TempDir::new().expect("a directory");
     let address = format!("127.0.0.1:{}", free_port());
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env("STANCHION_LIMITER__ENVOY_LISTEN", &address)
         .env(
             "STANCHION_LIMITER__ENVOY_RULES",
             "[{ domain = 'shop', entries = [{ key = 'remote_address' }], limit = 'anonymous' }]",
         );
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     let client = Client::builder()
         .http2_prior_knowledge()
         .timeout(Duration::from_secs(10));
     let client = client.build().expect("a client");
     let path = "envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit";
     // An empty message is a request without a domain, which is invalid.
-    let answer = client
+    let response = client
         .post(format!("http://{address}/{path}"))
         .header("content-type", "application/grpc")
         .header("te", "trailers")
@@ -259,6 +259,6 @@ async fn the_service_for_envoy_listens_on_its_configured_address() {
         .send()
         .await
         .expect("an answer");
-    assert_eq!(answer.headers()["grpc-status"], "3");
+    assert_eq!(response.headers()["grpc-status"], "3");
     server.stop().await;
 }

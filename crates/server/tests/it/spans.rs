@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::observed::{PARENT, TRACE, request_in_trace};
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::server::{Server, serve};
 
 /// Requests that a collector received.
@@ -74,13 +74,13 @@ fn is_complete(request: &[u8]) -> bool {
 async fn exported_spans_continue_the_trace_of_the_client() {
     let directory = TempDir::new().expect("a directory");
     let (address, received) = collector().await;
-    let program = serve(directory.path())
+    let process = serve(directory.path())
         .env(
             "STANCHION_TELEMETRY__OTLP_EXPORT",
             format!("http://{address}"),
         )
         .env("STANCHION_TELEMETRY__SERVICE_NAME", "shop-under-test");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
     server.stop().await;
     let holds = |wanted: &[u8]| {
@@ -109,9 +109,9 @@ async fn exported_spans_continue_the_trace_of_the_client() {
 #[tokio::test]
 async fn an_unreachable_collector_does_not_block_the_server() {
     let directory = TempDir::new().expect("a directory");
-    let program =
+    let process =
         serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");
-    let server = Server::start(program).await;
+    let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
     server.stop().await;
 }

@@ -20,7 +20,7 @@ const RUN_ONCE: [&str; 2] = ["store/src/archive/", "store/src/migrate/"];
 /// All statements for SQLite, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let product = crates.join("domain/catalog/src/port/sqlite/product_columns.sql");
+    let product = crates.join("domain/catalog/src/backend/sqlite/product_columns.sql");
     let product = fs::read_to_string(&product).expect("the columns of a product");
     let (mut directories, mut statements) = (vec![crates], Vec::new());
     while let Some(directory) = directories.pop() {

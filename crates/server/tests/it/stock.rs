@@ -6,9 +6,9 @@ use reqwest::Method;
 use rusqlite::Connection;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Postgres, Program, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, TempDir, eventually};
 
-use crate::program::{DEADLINE, fail, finish, new_key, stanchion, succeed};
+use crate::process::{DEADLINE, fail, finish, new_key, stanchion, succeed};
 use crate::server::{Server, serve};
 
 /// Time until an expired reservation is released, long enough for a busy machine.
@@ -16,15 +16,15 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn post(server: &Server, path: &str, body: Value) -> (u16, Value) {
     let request = server.with(&server.key, Method::POST, path).json(&body);
-    let answer = request.send().await.expect("an answer");
-    let status = answer.status().as_u16();
-    (status, answer.json().await.expect("JSON"))
+    let response = request.send().await.expect("an answer");
+    let status = response.status().as_u16();
+    (status, response.json().await.expect("JSON"))
 }
 
 async fn available(server: &Server, sku: &str) -> i64 {
     let request = server.with(&server.key, Method::GET, &format!("/v1/stock/{sku}"));
-    let answer = request.send().await.expect("an answer");
-    let stock: Value = answer.json().await.expect("JSON");
+    let response = request.send().await.expect("an answer");
+    let stock: Value = response.json().await.expect("JSON");
     stock["available"].as_i64().expect("a number")
 }
 
@@ -101,9 +101,9 @@ async fn an_expired_reservation_is_released_and_cannot_be_committed() {
 
 /// Sends a request and returns the status and the JSON of its answer.
 async fn send(request: reqwest::RequestBuilder) -> (u16, Value) {
-    let answer = request.send().await.expect("an answer");
-    let status = answer.status().as_u16();
-    (status, answer.json().await.expect("JSON"))
+    let response = request.send().await.expect("an answer");
+    let status = response.status().as_u16();
+    (status, response.json().await.expect("JSON"))
 }
 
 #[tokio::test]
@@ -140,9 +140,9 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
 }
 
 /// Changes the stock of a product while another client keeps its table locked. `program` has the settings of the database.
-async fn change_locked_stock(program: impl Fn() -> Program, lock: impl AsyncFnOnce()) -> Server {
-    succeed(program().arg("migrate")).await;
-    let serve = program()
+async fn change_locked_stock(process: impl Fn() -> Process, lock: impl AsyncFnOnce()) -> Server {
+    succeed(process().arg("migrate")).await;
+    let serve = process()
         .args(["serve", "--listen", "127.0.0.1:0"])
         .env("STANCHION_STOCK__DEADLINE_MS", "300")
         // Without its own deadline, the change would wait for these timeouts.
@@ -179,14 +179,14 @@ async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
 async fn a_locked_table_of_postgres_delays_a_change_of_stock_until_its_deadline() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let program = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let other = PgConnection::connect(database.url()).await;
     let mut other = other.expect("a session");
     let lock = async || {
         let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_stock.stock");
         lock.execute(&mut other).await.expect("a lock");
     };
-    let server = change_locked_stock(program, lock).await;
+    let server = change_locked_stock(process, lock).await;
     other.close().await.expect("the lock is free");
     server.stop().await;
 }

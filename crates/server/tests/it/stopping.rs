@@ -4,7 +4,7 @@ use stanchion_testkit::{TempDir, eventually};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::program::{DEADLINE, directory_with_database, stanchion};
+use crate::process::{DEADLINE, directory_with_database, stanchion};
 use crate::server::{Server, product, serve};
 
 /// Sends the first part of an import.
@@ -47,10 +47,13 @@ async fn open_requests_finish_after_ctrl_c() {
 
     send_chunk(&mut import, &product("SLOW-2").to_string()).await;
     import.write_all(b"0\r\n\r\n").await.expect("written");
-    let mut answer = String::new();
-    import.read_to_string(&mut answer).await.expect("an answer");
-    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-    assert!(answer.contains("\"created\":2"), "{answer}");
+    let mut response = String::new();
+    import
+        .read_to_string(&mut response)
+        .await
+        .expect("an answer");
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    assert!(response.contains("\"created\":2"), "{response}");
     let status = server.running.wait(DEADLINE).await;
     assert_eq!(status.code(), Some(0));
     assert!(server.running.stderr().contains("all requests finished"));
@@ -59,8 +62,8 @@ async fn open_requests_finish_after_ctrl_c() {
 #[tokio::test]
 async fn connections_are_closed_after_the_drain_timeout() {
     let directory = TempDir::new().expect("a directory");
-    let program = serve(directory.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
-    let server = Server::with_key(program).await;
+    let process = serve(directory.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
+    let server = Server::with_key(process).await;
     let _import = unfinished_import(&server).await;
     server.running.terminate();
     let status = server.running.wait(Duration::from_secs(20)).await;

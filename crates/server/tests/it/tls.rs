@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use reqwest::{Client, Response};
-use stanchion_testkit::{Certificate, Program, TempDir, eventually, free_port};
+use stanchion_testkit::{Certificate, Process, TempDir, eventually, free_port};
 
-use crate::program::{DEADLINE, fail, stanchion, succeed};
+use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
 
 fn write(directory: &Path, certificate: &Certificate) {
@@ -15,7 +15,7 @@ fn write(directory: &Path, certificate: &Certificate) {
 }
 
 /// The binary with TLS, on a port.
-fn with_tls(directory: &Path, port: u16) -> Program {
+fn with_tls(directory: &Path, port: u16) -> Process {
     stanchion(directory)
         .env("STANCHION_SERVER__LISTEN", format!("127.0.0.1:{port}"))
         .env("STANCHION_SERVER__TLS_CERTIFICATE", "chain.pem")
@@ -40,8 +40,8 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
     let directory = TempDir::new().expect("a directory");
     let [first, second, third] = std::array::from_fn(|_| Certificate::for_loopback());
     write(directory.path(), &first);
-    let program = with_tls(directory.path(), free_port()).arg("serve");
-    let server = Server::start(program).await;
+    let process = with_tls(directory.path(), free_port()).arg("serve");
+    let server = Server::start(process).await;
     assert!(is_served(&server, &first).await && !is_served(&server, &second).await);
     write(directory.path(), &second);
     server.running.hang_up();

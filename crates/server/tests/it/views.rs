@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use stanchion_testkit::eventually;
 
-use crate::program::{DEADLINE, directory_with_database, new_key, stanchion};
+use crate::process::{DEADLINE, directory_with_database, new_key, stanchion};
 use crate::server::{Server, serve, status};
 
 const CLIENTS: usize = 8;

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Program, Running, TempDir, eventually};
+use stanchion_testkit::{Process, Running, TempDir, eventually};
 
-use crate::program::{DEADLINE, directory_with_database, finish, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, finish, stanchion, succeed};
 
-pub(crate) fn work(directory: &Path) -> Program {
+pub(crate) fn work(directory: &Path) -> Process {
     stanchion(directory)
         .args(["work", "--metrics-listen", "127.0.0.1:0"])
-        .env("STANCHION_JOBS__LOOK_MS", "100")
+        .env("STANCHION_JOBS__INTERVAL_MS", "100")
         .env("STANCHION_JOBS__SCAN_MS", "100")
 }
 
@@ -17,8 +17,8 @@ pub(crate) fn work(directory: &Path) -> Program {
 pub(crate) async fn metrics_at(line: &str) -> String {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let url = line.split_whitespace().last().expect("a URL");
-    let answer = reqwest::get(url).await.expect("an answer");
-    answer.text().await.expect("a body")
+    let response = reqwest::get(url).await.expect("an answer");
+    response.text().await.expect("a body")
 }
 
 /// Returns the process ids of all workers that a supervisor has started.
@@ -127,8 +127,8 @@ async fn workers_read_the_configuration_of_their_supervisor() {
     let directory = directory_with_database().await;
     let file = directory.path().join("stanchion.toml");
     std::fs::write(&file, "[telemetry]\nlog = \"json\"\n").expect("written");
-    let program = work(directory.path()).args(["--min", "1", "--max", "1"]);
-    let supervisor = program.arg("--config").arg(&file).start();
+    let process = work(directory.path()).args(["--min", "1", "--max", "1"]);
+    let supervisor = process.arg("--config").arg(&file).start();
     supervisor.wait_for_line("Stanchion worker", DEADLINE).await;
     supervisor.terminate();
     assert_eq!(supervisor.wait(DEADLINE).await.code(), Some(0));

@@ -42,9 +42,9 @@ pub(crate) enum Topic {
 
 impl Topic {
     const ALL: [(&'static str, Self); 5] = [
-        (stanchion_catalog::port::TOPIC, Self::Product),
+        (stanchion_catalog::backend::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
-        (stanchion_catalog::port::IMAGE_TOPIC, Self::Image),
+        (stanchion_catalog::backend::IMAGE_TOPIC, Self::Image),
         (stanchion_jobs::TOPIC, Self::Job),
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
     ];

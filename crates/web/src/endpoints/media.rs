@@ -82,7 +82,7 @@ pub(crate) async fn get_rendition(
     if is_known {
         return Ok((StatusCode::NOT_MODIFIED, described).into_response());
     }
-    Ok(answer(found, wanted, described))
+    Ok(respond(found, wanted, described))
 }
 
 fn described(tag: &ETag, name: &str, caching: HeaderValue) -> HeaderMap {
@@ -98,7 +98,7 @@ fn described(tag: &ETag, name: &str, caching: HeaderValue) -> HeaderMap {
     ])
 }
 
-fn answer(found: Found, wanted: Wanted, mut headers: HeaderMap) -> Response {
+fn respond(found: Found, wanted: Wanted, mut headers: HeaderMap) -> Response {
     let length = found.range.end - found.range.start;
     headers.insert(CONTENT_LENGTH, HeaderValue::from(length));
     let status = if wanted == Wanted::All {

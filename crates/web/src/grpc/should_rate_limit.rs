@@ -6,8 +6,8 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use metrics::{Unit, counter, describe_counter};
-use stanchion_limiter::port::MAX_ASKS;
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError, Verdict};
+use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::{Check, Decision, Limit, LimiterError, Verdict};
 use tonic::Status;
 use tonic::server::Grpc;
 use tonic_prost::ProstCodec;
@@ -113,16 +113,16 @@ fn is_refused(buckets: &[Bucket]) -> bool {
 /// Takes the cost of all buckets, or of none. Postpaid costs are always taken.
 async fn check(service: &super::Inner, buckets: &[Bucket]) -> Result<Vec<Decision>, LimiterError> {
     let is_refused = is_refused(buckets);
-    let mut asks = Vec::with_capacity(buckets.len());
+    let mut checks = Vec::with_capacity(buckets.len());
     for bucket in buckets {
         let is_read_only = is_refused || bucket.exceeds_burst();
         let cost = if is_read_only { 0 } else { bucket.cost };
-        asks.push(match bucket.is_postpaid {
-            true => Ask::postpaid(&bucket.limit, &bucket.key, bucket.cost)?,
-            false => Ask::new(&bucket.limit, &bucket.key, cost)?,
+        checks.push(match bucket.is_postpaid {
+            true => Check::postpaid(&bucket.limit, &bucket.key, bucket.cost)?,
+            false => Check::new(&bucket.limit, &bucket.key, cost)?,
         });
     }
-    let mut decisions = service.limiter.check(&asks).await?;
+    let mut decisions = service.limiter.check(&checks).await?;
     if is_refused {
         for (bucket, decision) in buckets.iter().zip(&mut decisions) {
             decision.allowed = bucket.limit.is_shadow();

@@ -34,12 +34,12 @@ fn add(hasher: &mut Hasher, tag: u8, bytes: &[u8]) {
 fn add_json(hasher: &mut Hasher, json: &str, depth: u32) {
     let is = |first| depth < MAX_DEPTH && json.starts_with(first);
     if is('{')
-        && let Ok(mut members) = from_str::<BTreeMap<String, &RawValue>>(json)
+        && let Ok(mut fields) = from_str::<BTreeMap<String, &RawValue>>(json)
     {
         // A member of the request that is `null` has its default. Deeper ones may be data.
-        members.retain(|_, value| depth > 0 || value.get() != "null");
+        fields.retain(|_, value| depth > 0 || value.get() != "null");
         hasher.update(b"{");
-        for (name, value) in members {
+        for (name, value) in fields {
             add(hasher, b':', name.as_bytes());
             add_json(hasher, value.get(), depth + 1);
         }

@@ -7,7 +7,7 @@ use std::fmt;
 use serde::de::{
     DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
-use stanchion_kernel::json::{JsonError, push_member};
+use stanchion_kernel::json::{JsonError, push_field};
 
 use crate::problem::{Problem, ProblemKind};
 
@@ -26,7 +26,7 @@ pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
         (Some(place), _) => {
             let place: Vec<String> = place;
             let pointer = place.iter().rev().fold(String::new(), |mut pointer, name| {
-                push_member(&mut pointer, name);
+                push_field(&mut pointer, name);
                 pointer
             });
             Err(Problem::new(ProblemKind::InvalidJson)

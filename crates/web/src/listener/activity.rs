@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 /// Longest times that a connection waits for its client.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Patience {
+pub(super) struct Timeouts {
     /// From the start of the connection to its first complete request head.
     pub(super) first_request: Duration,
     /// From one request to the next.
@@ -82,7 +82,7 @@ impl Activity {
     }
 
     /// Completes when the server has waited for the client for too long.
-    pub(super) async fn overdue(&self, patience: Patience) {
+    pub(super) async fn overdue(&self, patience: Timeouts) {
         loop {
             let most = if self.unread.load(Ordering::Relaxed) > 0 {
                 patience.unread

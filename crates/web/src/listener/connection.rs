@@ -21,7 +21,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tower::Service as _;
 
-use super::activity::{Activity, Patience};
+use super::activity::{Activity, Timeouts};
 use super::connections::Open;
 use super::outgoing::Outgoing;
 use super::{OnlyProbes, host};
@@ -39,7 +39,7 @@ const GRACE: Duration = Duration::from_secs(1);
 /// Settings of connections.
 pub(super) struct Settings {
     protocol: Builder<TokioExecutor>,
-    patience: Patience,
+    patience: Timeouts,
     max_age: Duration,
 }
 
@@ -74,7 +74,7 @@ impl Settings {
             .max_header_list_size(u32::try_from(header_bytes).unwrap_or(u32::MAX));
         Self {
             protocol,
-            patience: Patience {
+            patience: Timeouts {
                 first_request: first_request.min(idle),
                 idle,
                 unread: config.request_timeout(),
@@ -122,7 +122,7 @@ async fn speak<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     ending: Ending,
 ) {
     let activity = &open.activity;
-    let service = service_fn(|request| answer(request, peer, &router, open));
+    let service = service_fn(|request| respond(request, peer, &router, open));
     let max_age = match open.activity.only_probes {
         true => Duration::ZERO,
         false => settings.max_age(peer),
@@ -142,7 +142,7 @@ async fn speak<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     // Open requests can finish.
     let overdue = async {
         tokio::time::sleep(GRACE).await;
-        let patience = Patience {
+        let patience = Timeouts {
             first_request: GRACE,
             idle: GRACE,
             ..settings.patience
@@ -172,7 +172,7 @@ async fn leave(activity: &Activity, draining: &Draining, max_age: Duration) {
     activity.http2().await;
 }
 
-fn answer(
+fn respond(
     request: Request<Incoming>,
     peer: SocketAddr,
     router: &Router,
@@ -180,7 +180,7 @@ fn answer(
 ) -> impl Future<Output = Result<axum::http::Response<Outgoing>, Infallible>> + Send + use<> {
     let is_http2 = request.version() == Version::HTTP_2;
     let busy = open.activity.request(is_http2);
-    let answer = host::check(&request).map(|()| {
+    let reply = host::check(&request).map(|()| {
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(ConnectInfo(peer));
         if open.activity.only_probes {
@@ -190,8 +190,8 @@ fn answer(
     });
     let (connections, activity) = (Arc::clone(&open.connections), Arc::clone(&open.activity));
     async move {
-        let mut response = match answer {
-            Ok(answer) => answer.await?,
+        let mut response = match reply {
+            Ok(reply) => reply.await?,
             Err(why) => {
                 let problem = Problem::new(ProblemKind::BadRequest).detail(why);
                 let body = Body::from(problem.to_json(""));

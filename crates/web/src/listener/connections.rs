@@ -203,7 +203,7 @@ mod tests {
         assert!(large.activity.evicted.is_cancelled());
         // The tasks of HTTP/2 responses end after their connection.
         drop(large);
-        let _answer = response(&small, 10);
+        let _response = response(&small, 10);
         assert!(!small.activity.evicted.is_cancelled());
     }
 }

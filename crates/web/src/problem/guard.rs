@@ -6,7 +6,7 @@ impl From<GuardError> for Problem {
     fn from(error: GuardError) -> Self {
         let conflict = Self::new(ProblemKind::MitigationConflict).detail(error.to_string());
         match &error {
-            GuardError::Invalid { member, why } => Self::invalid(format!("/{member}"), why),
+            GuardError::Invalid { field, why } => Self::invalid(format!("/{field}"), why),
             GuardError::NotFound => Self::new(ProblemKind::NotFound).detail(error.to_string()),
             GuardError::Contradiction(other) => conflict.with("mitigation", other.to_string()),
             _ => conflict,

@@ -307,10 +307,10 @@ async fn invalid_http_closes_only_its_connection() {
         let mut raw = Raw::connect(world.address).await;
         raw.try_send(bytes).await;
         raw.finish().await;
-        let answer = raw.rest().await;
+        let response = raw.rest().await;
         assert!(
-            answer.is_empty() || answer.starts_with("HTTP/1.1 400"),
-            "{bytes:?}: {answer}"
+            response.is_empty() || response.starts_with("HTTP/1.1 400"),
+            "{bytes:?}: {response}"
         );
     }
     let smuggled = "POST /v1/products HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello";
@@ -331,8 +331,8 @@ async fn a_request_without_one_valid_host_is_rejected() {
     ] {
         let mut raw = Raw::connect(world.address).await;
         raw.send(format!("{head}connection: close\r\n\r\n")).await;
-        let answer = raw.rest().await;
-        assert_eq!(answer[9..12], status.to_string(), "{head}: {answer}");
-        assert_eq!(answer.contains("/problems/bad-request"), status == 400);
+        let response = raw.rest().await;
+        assert_eq!(response[9..12], status.to_string(), "{head}: {response}");
+        assert_eq!(response.contains("/problems/bad-request"), status == 400);
     }
 }

@@ -81,8 +81,8 @@ async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
     }
     let of_topic = |topic| {
         let of_topic = changes.iter().filter(|change| change["topic"] == topic);
-        let members = |change: &Value| json!([change["key"], change["version"], change["kind"]]);
-        of_topic.map(members).collect::<Vec<Value>>()
+        let fields = |change: &Value| json!([change["key"], change["version"], change["kind"]]);
+        of_topic.map(fields).collect::<Vec<Value>>()
     };
     assert_eq!(
         of_topic("product"),

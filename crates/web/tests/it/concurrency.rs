@@ -6,8 +6,8 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, World, client, product};
 
-fn tag_of(answer: &reqwest::Response) -> String {
-    answer.headers()["etag"].to_str().unwrap().to_owned()
+fn tag_of(response: &reqwest::Response) -> String {
+    response.headers()["etag"].to_str().unwrap().to_owned()
 }
 
 on_both_databases! { only_one_of_several_concurrent_updates_of_a_version_succeeds }
@@ -29,11 +29,11 @@ async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: Wor
                 .fetch()
         };
         let all = (0..8).map(|n| put(if n % 2 == 0 { &first } else { &second }, n));
-        let answers = futures_util::future::join_all(all).await;
+        let responses = futures_util::future::join_all(all).await;
         let mut winners = Vec::new();
-        for answer in answers {
-            match answer.status() {
-                StatusCode::OK => winners.push(tag_of(&answer)),
+        for response in responses {
+            match response.status() {
+                StatusCode::OK => winners.push(tag_of(&response)),
                 other => assert_eq!(other, StatusCode::PRECONDITION_FAILED),
             }
         }

@@ -84,14 +84,14 @@ async fn a_response_can_be_sent_back_with_its_weakened_etag() {
     let put = |path: &str| world.request(Method::PUT, path).bearer_auth(&key);
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1});
     put("/v1/limits/mail").json(&limit).fetch().await;
-    for (path, member) in [(&*product, "weight_grams"), ("/v1/limits/mail", "burst")] {
+    for (path, field) in [(&*product, "weight_grams"), ("/v1/limits/mail", "burst")] {
         let read = world.get(path).bearer_auth(&key).fetch().await;
         let weak = format!("W/{}", read.headers()["etag"].to_str().unwrap());
         let mut body: Value = read.json().await.unwrap();
-        body[member] = json!(7);
+        body[field] = json!(7);
         let send = || put(path).header("if-match", &weak).json(&body);
         let changed = send().read_json().await;
-        assert_eq!(changed[member], 7, "{changed}");
+        assert_eq!(changed[field], 7, "{changed}");
         problem(send().fetch().await, "precondition-failed").await;
     }
 }

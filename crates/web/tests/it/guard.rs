@@ -14,10 +14,10 @@ use tokio::net::TcpStream;
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, problem};
 
 /// Starts a mitigation for ten minutes. Members that are `null` are removed.
-async fn start(world: &World, key: &str, name: &str, members: Value) -> Response {
+async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
     let mut body = json!({"ttl_seconds": 600, "reason": "test"});
     let all = body.as_object_mut().unwrap();
-    all.extend(members.as_object().unwrap().clone());
+    all.extend(fields.as_object().unwrap().clone());
     all.retain(|_, value| !value.is_null());
     let request = world.request(Method::PUT, &format!("/v1/mitigations/{name}"));
     request.bearer_auth(key).json(&body).fetch().await
@@ -117,10 +117,10 @@ async fn an_invalid_mitigation_and_a_dry_run_change_nothing() {
         problem(conflict, "mitigation-conflict").await["mitigation"],
         "first"
     );
-    let search = |member: &str, value: Value| {
+    let search = |field: &str, value: Value| {
         let mut body = json!({"switch": "search", "enabled": false});
-        body[member] = value;
-        (format!("/{member}"), body)
+        body[field] = value;
+        (format!("/{field}"), body)
     };
     let limit = |scope| {
         (

@@ -20,8 +20,8 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     let others = [json!(-1.5), json!("?"), json!({"?": null})];
     let mut all = others.map(|value| (value, false)).to_vec();
     all.push((json!([]), schema["type"] == "object"));
-    for (name, member) in schema["properties"].as_object().into_iter().flatten() {
-        let values = bodies(document, member).into_iter();
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        let values = bodies(document, field).into_iter();
         all.extend(values.map(|(value, flag)| (json!({name: value}), flag)));
     }
     if let Some(item) = schema.get("items") {

@@ -46,8 +46,8 @@ async fn a_stalled_request_body_times_out() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     let mut raw = Raw::connect(world.address).await;
     raw.send(half_a_post(&key)).await;
-    let answer = raw.until("/problems/request-timeout").await;
-    assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
+    let response = raw.until("/problems/request-timeout").await;
+    assert!(response.starts_with("HTTP/1.1 408"), "{response}");
 }
 
 #[tokio::test]
@@ -60,9 +60,12 @@ async fn a_slow_response_times_out() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     let mut raw = Raw::connect(world.address).await;
     raw.send(half_a_post(&key)).await;
-    let answer = raw.until("/problems/deadline-exceeded").await;
-    assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
-    assert!(answer.to_lowercase().contains("retry-after: 1"), "{answer}");
+    let response = raw.until("/problems/deadline-exceeded").await;
+    assert!(response.starts_with("HTTP/1.1 503"), "{response}");
+    assert!(
+        response.to_lowercase().contains("retry-after: 1"),
+        "{response}"
+    );
 }
 
 #[tokio::test]
@@ -195,10 +198,10 @@ async fn too_many_or_too_large_headers_are_rejected() {
         let mut raw = Raw::connect(world.address).await;
         raw.try_send(format!("GET /healthz HTTP/1.1\r\nhost: x\r\n{fields}\r\n"))
             .await;
-        let answer = raw.rest().await;
+        let response = raw.rest().await;
         assert!(
-            answer.is_empty() || answer.starts_with("HTTP/1.1 431"),
-            "{answer}"
+            response.is_empty() || response.starts_with("HTTP/1.1 431"),
+            "{response}"
         );
     }
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
@@ -213,10 +216,10 @@ async fn a_stalled_request_head_closes_its_connection() {
     .await;
     let mut raw = Raw::connect(world.address).await;
     raw.send("GET /healthz HTTP/1.1\r\nhost: ").await;
-    let answer = raw.rest().await;
+    let response = raw.rest().await;
     assert!(
-        answer.is_empty() || answer.starts_with("HTTP/1.1 408"),
-        "{answer}"
+        response.is_empty() || response.starts_with("HTTP/1.1 408"),
+        "{response}"
     );
 }
 

@@ -95,10 +95,10 @@ async fn requests_in_flight_are_completed_before_the_server_stops() {
     world.stop.cancel();
     assert_eq!(idle.rest().await, "", "an idle connection is closed");
     raw.send("bad\n").await;
-    let answer = raw.rest().await;
+    let response = raw.rest().await;
     assert!(
-        answer.contains("\"line\":2") && answer.contains("summary"),
-        "{answer}"
+        response.contains("\"line\":2") && response.contains("summary"),
+        "{response}"
     );
     let served = world.served.take().unwrap();
     let drained = tokio::time::timeout(SOON, served).await.unwrap().unwrap();

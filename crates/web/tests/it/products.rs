@@ -143,11 +143,11 @@ async fn concurrent_requests_with_one_key_create_one_product(world: World) {
             .json(&product("LAMP-1", "active"))
             .fetch()
     };
-    let answers = tokio::join!(send(), send(), send(), send());
+    let responses = tokio::join!(send(), send(), send(), send());
     let mut bodies = Vec::new();
-    for answer in [answers.0, answers.1, answers.2, answers.3] {
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        bodies.push(answer.text().await.unwrap());
+    for response in [responses.0, responses.1, responses.2, responses.3] {
+        assert_eq!(response.status(), StatusCode::CREATED);
+        bodies.push(response.text().await.unwrap());
     }
     assert!(bodies.windows(2).all(|pair| pair[0] == pair[1]));
 }

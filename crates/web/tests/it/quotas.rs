@@ -92,7 +92,7 @@ fn route_limit(name: &str, burst: u64, per: Per, callers: Callers) -> RouteLimit
 }
 
 /// Parses a header with structured values: names with parameters.
-fn members(response: &Response, field: &str) -> Vec<(String, Vec<(String, i64)>)> {
+fn fields(response: &Response, field: &str) -> Vec<(String, Vec<(String, i64)>)> {
     let fields = response.headers().get_all(field).into_iter();
     let text: Vec<&str> = fields.map(|value| value.to_str().unwrap()).collect();
     let list: List = Parser::new(&text.join(", ")).parse().unwrap();
@@ -137,8 +137,8 @@ async fn a_limit_can_be_created_read_updated_and_deleted(server: LimitedServer) 
     assert_ne!(replaced.headers()["etag"], first);
     let read = server.send(Method::GET, "/v1/limits/searches").await;
     let read: Value = read.json().await.unwrap();
-    for (member, value) in body.as_object().unwrap() {
-        assert_eq!(&read[member], value, "{member}");
+    for (field, value) in body.as_object().unwrap() {
+        assert_eq!(&read[field], value, "{field}");
     }
     assert_eq!(
         (&read["source"], &read["name"]),
@@ -263,9 +263,9 @@ async fn a_check_takes_tokens_until_the_bucket_is_empty() {
     server.put("searches", small()).await;
     let ask = async |cost: Value| -> Value {
         let body = json!({"limit": "searches", "key": "k", "cost": cost});
-        let answer = server.check("", body).await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        answer.json().await.unwrap()
+        let response = server.check("", body).await;
+        assert_eq!(response.status(), StatusCode::OK);
+        response.json().await.unwrap()
     };
     let peeked = ask(json!(0)).await;
     assert_eq!(
@@ -314,17 +314,17 @@ async fn an_enforced_check_returns_the_headers_and_the_status() {
     let allowed = server.check("?enforce", body.clone()).await;
     assert_eq!(allowed.status(), StatusCode::OK);
     let policy = [named("searches", [("q", 3), ("w", 30)])];
-    assert_eq!(members(&allowed, "ratelimit-policy"), policy);
+    assert_eq!(fields(&allowed, "ratelimit-policy"), policy);
     assert_eq!(
-        members(&allowed, "ratelimit"),
+        fields(&allowed, "ratelimit"),
         [named("searches", [("r", 0), ("t", 10)])]
     );
     let refused = server.check("?enforce=true", body.clone()).await;
     assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);
     assert_eq!(refused.headers()["retry-after"], "30");
-    assert_eq!(members(&refused, "ratelimit-policy"), policy);
+    assert_eq!(fields(&refused, "ratelimit-policy"), policy);
     assert_eq!(
-        members(&refused, "ratelimit"),
+        fields(&refused, "ratelimit"),
         [named("searches", [("r", 0), ("t", 30)])]
     );
     problem(refused, "quota-exceeded").await;
@@ -374,11 +374,11 @@ async fn invalid_checks_are_rejected() {
         let told = problem(server.check("", body.clone()).await, kind).await;
         assert!(kind != "cost-above-burst" || told["burst"] == 3, "{told}");
     }
-    let answer = server
+    let response = server
         .check("", json!({"limit": "a", "key": "k", "cost": 0}))
         .await;
-    let answer: Value = answer.json().await.unwrap();
-    assert_eq!(answer["remaining"], 3, "invalid checks take no tokens");
+    let response: Value = response.json().await.unwrap();
+    assert_eq!(response["remaining"], 3, "invalid checks take no tokens");
 }
 
 #[tokio::test]
@@ -409,14 +409,14 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
     let server = LimitedServer::open(vec![limit]).await;
     let world = &server.world;
     for left in [1, 0] {
-        let answer = world.get("/v1/products").fetch().await;
-        assert_eq!(answer.status(), StatusCode::OK);
+        let response = world.get("/v1/products").fetch().await;
+        assert_eq!(response.status(), StatusCode::OK);
         assert_eq!(
-            members(&answer, "ratelimit-policy"),
+            fields(&response, "ratelimit-policy"),
             [named("browsing", [("q", 2), ("w", 20)])]
         );
         assert_eq!(
-            members(&answer, "ratelimit")[0].1[0],
+            fields(&response, "ratelimit")[0].1[0],
             ("r".to_owned(), left)
         );
     }
@@ -424,7 +424,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
         let refused = world.get(path).fetch().await;
         assert_eq!(refused.headers()["retry-after"], "10", "{path}");
         assert_eq!(
-            members(&refused, "ratelimit"),
+            fields(&refused, "ratelimit"),
             [named("browsing", [("r", 0), ("t", 10)])]
         );
         let told = problem(refused, "quota-exceeded").await;
@@ -483,12 +483,12 @@ async fn limits_can_be_per_credential_per_route_or_global() {
         request.fetch().await
     };
     for _ in 0..3 {
-        let answer = get(&first, "/v1/products").await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        assert_eq!(members(&answer, "ratelimit").len(), 3);
+        let response = get(&first, "/v1/products").await;
+        assert_eq!(response.status(), StatusCode::OK);
+        assert_eq!(fields(&response, "ratelimit").len(), 3);
     }
-    let violated = async |answer: Response| {
-        problem(answer, "quota-exceeded").await["violated-policies"].clone()
+    let violated = async |response: Response| {
+        problem(response, "quota-exceeded").await["violated-policies"].clone()
     };
     assert_eq!(
         violated(get(&first, "/v1/products").await).await,
@@ -510,7 +510,7 @@ async fn limits_can_be_per_credential_per_route_or_global() {
     let anonymous = server.world.get("/v1/categories").fetch().await;
     assert_eq!(anonymous.status(), StatusCode::OK);
     assert_eq!(
-        members(&anonymous, "ratelimit").len(),
+        fields(&anonymous, "ratelimit").len(),
         1,
         "only the global limit applies"
     );
@@ -533,8 +533,8 @@ async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded()
         ..new.parse().unwrap()
     };
     let guess = guess.to_string();
-    let violated = async |answer: Response| {
-        problem(answer, "quota-exceeded").await["violated-policies"].clone()
+    let violated = async |response: Response| {
+        problem(response, "quota-exceeded").await["violated-policies"].clone()
     };
     for _ in 0..2 {
         problem(ask(&guess).await, "unauthenticated").await;
@@ -590,9 +590,9 @@ async fn a_shadow_limit_allows_all_requests_and_sends_no_headers() {
     limit.limit = Arc::new((*limit.limit).clone().in_shadow(true));
     let server = LimitedServer::open(vec![limit]).await;
     for _ in 0..3 {
-        let answer = server.world.get("/v1/products").fetch().await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        assert!(!answer.headers().contains_key("ratelimit-policy"));
+        let response = server.world.get("/v1/products").fetch().await;
+        assert_eq!(response.status(), StatusCode::OK);
+        assert!(!response.headers().contains_key("ratelimit-policy"));
     }
 }
 

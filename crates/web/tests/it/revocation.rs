@@ -51,9 +51,9 @@ async fn a_revoked_key_cannot_continue_an_import() {
             let _ = import.until("\"line\":2").await;
         }
         assert!(world.keys.revoke(id(&key)).await.unwrap());
-        let answer = import.rest().await;
-        assert!(answer.contains("/problems/unauthenticated"), "{answer}");
-        assert_eq!(answer.contains("summary"), lines.len() > 1, "{answer}");
+        let response = import.rest().await;
+        assert!(response.contains("/problems/unauthenticated"), "{response}");
+        assert_eq!(response.contains("summary"), lines.len() > 1, "{response}");
         assert_eq!(
             count(&world).await,
             0,
@@ -75,8 +75,8 @@ async fn an_expired_key_cannot_continue_an_import() {
     let (id, secret) = (made.record.id, made.secret);
     let key = ApiKey { id, secret }.to_string();
     let line = product("LAMP-1", "active").to_string();
-    let answer = open_import(&world, &key, &[&line]).await.rest().await;
-    assert!(answer.starts_with("HTTP/1.1 401"), "{answer}");
+    let response = open_import(&world, &key, &[&line]).await.rest().await;
+    assert!(response.starts_with("HTTP/1.1 401"), "{response}");
     assert_eq!(count(&world).await, 0);
 }
 

@@ -51,11 +51,11 @@ impl Shop {
     /// The members `on_hand` and `low_stock` of a SKU; `None` if no product has it.
     async fn stock(&self, sku: &str) -> Option<(i64, i64)> {
         let request = self.world.get(&format!("/v1/stock/{sku}"));
-        let answer = request.bearer_auth(&self.key).fetch().await;
-        if answer.status() == StatusCode::NOT_FOUND {
+        let response = request.bearer_auth(&self.key).fetch().await;
+        if response.status() == StatusCode::NOT_FOUND {
             return None;
         }
-        let stock: Value = answer.json().await.unwrap();
+        let stock: Value = response.json().await.unwrap();
         let of = |name: &str| stock[name].as_i64().unwrap();
         Some((of("on_hand"), of("low_stock")))
     }
@@ -139,10 +139,10 @@ async fn no_piece_is_lost_if_a_sku_changes_during_reservations(shop: Shop) {
         let (renamed, reservations) = tokio::join!(shop.rename(to), reservations);
         let is_renamed = renamed.status() == StatusCode::OK;
         let mut reserved = 0;
-        for answer in reservations {
-            if answer.status() == StatusCode::CREATED {
+        for response in reservations {
+            if response.status() == StatusCode::CREATED {
                 reserved += 1;
-                let made: Value = answer.json().await.unwrap();
+                let made: Value = response.json().await.unwrap();
                 let path = format!("/v1/reservations/{}/release", made["id"].as_str().unwrap());
                 let released = shop.send(Method::POST, &path, json!({})).await;
                 assert_eq!(released.status(), StatusCode::OK);

@@ -146,10 +146,10 @@ async fn a_connection_ends_at_its_maximum_age_without_failed_requests() {
     })
     .await;
     let mut first = Raw::connect(world.address).await;
-    let mut answer = String::new();
-    while !answer.contains("connection: close") {
+    let mut response = String::new();
+    while !response.contains("connection: close") {
         first.send(PROBE).await;
-        answer = first.until("ok\n").await;
+        response = first.until("ok\n").await;
     }
     assert_eq!(first.rest().await, "");
     let mut second = Unreading::connect(world.address).await;
@@ -175,9 +175,9 @@ async fn a_draining_server_moves_its_clients_and_still_serves_them() {
         assert_eq!(ask().await.status(), StatusCode::OK);
     }
     first.send(PROBE).await;
-    let answer = first.rest().await;
-    assert!(answer.contains("connection: close"), "{answer}");
-    assert!(answer.ends_with("ok\n"), "{answer}");
+    let response = first.rest().await;
+    assert!(response.contains("connection: close"), "{response}");
+    assert!(response.ends_with("ok\n"), "{response}");
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
 }
 

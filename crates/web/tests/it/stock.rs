@@ -44,12 +44,12 @@ impl Shop {
         request.json(&body).fetch().await
     }
 
-    async fn receive(&self, sku: &str, pieces: i64) -> Value {
+    async fn receive(&self, sku: &str, chunks: i64) -> Value {
         let path = format!("/v1/stock/{sku}/adjustments");
-        let answer = self.post(&path, None, json!({"delta": pieces, "reason": "delivery"}));
-        let answer = answer.await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        answer.json().await.unwrap()
+        let response = self.post(&path, None, json!({"delta": chunks, "reason": "delivery"}));
+        let response = response.await;
+        assert_eq!(response.status(), StatusCode::OK);
+        response.json().await.unwrap()
     }
 
     async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
@@ -62,12 +62,12 @@ impl Shop {
     }
 
     async fn held(&self, sku: &str, quantity: i64) -> String {
-        let answer = self
+        let response = self
             .reserve(None, json!([{"sku": sku, "quantity": quantity}]))
             .await;
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        let location = answer.headers()["location"].to_str().unwrap().to_owned();
-        let made: Value = answer.json().await.unwrap();
+        assert_eq!(response.status(), StatusCode::CREATED);
+        let location = response.headers()["location"].to_str().unwrap().to_owned();
+        let made: Value = response.json().await.unwrap();
         assert_eq!(made["state"], "held");
         assert_eq!(
             location,
@@ -111,8 +111,8 @@ async fn pieces_are_received_reserved_sold_and_released(shop: Shop) {
     let sold = shop.held("LAMP", 4).await;
     assert_eq!(shop.levels("LAMP").await, (10, 4, 6));
     let part = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
-    let answer = shop.post(&format!("{sold}/commit"), None, part).await;
-    let settled: Value = answer.json().await.unwrap();
+    let response = shop.post(&format!("{sold}/commit"), None, part).await;
+    let settled: Value = response.json().await.unwrap();
     assert_eq!(settled["state"], "committed");
     assert_eq!(
         settled["lines"][0],
@@ -120,10 +120,10 @@ async fn pieces_are_received_reserved_sold_and_released(shop: Shop) {
     );
     assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
     let returned = shop.held("LAMP", 7).await;
-    let answer = shop
+    let response = shop
         .post(&format!("{returned}/release"), None, json!({}))
         .await;
-    assert_eq!(answer.status(), StatusCode::OK);
+    assert_eq!(response.status(), StatusCode::OK);
     assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
     let shown: Value = shop.get(&returned).await.json().await.unwrap();
     assert_eq!(shown["state"], "released");
@@ -150,8 +150,8 @@ async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
     assert_eq!(shop.levels("LAMP").await, (10, 1, 9));
     for _ in 0..2 {
         let path = "/v1/stock/LAMP/adjustments";
-        let answer = shop.post(path, Some("b"), json!({"delta": 5})).await;
-        assert_eq!(answer.json::<Value>().await.unwrap()["on_hand"], 15);
+        let response = shop.post(path, Some("b"), json!({"delta": 5})).await;
+        assert_eq!(response.json::<Value>().await.unwrap()["on_hand"], 15);
     }
     let elsewhere = shop.post("/v1/stock/VASE/adjustments", Some("b"), json!({"delta": 5}));
     problem(elsewhere.await, "idempotency-key-reused").await;
@@ -162,9 +162,9 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
     shop.receive("LAMP", 10).await;
     let reserve = async |key, ttl: u32| {
         let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
-        let answer = shop.post("/v1/reservations", Some(key), body).await;
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        answer.json::<Value>().await.unwrap()
+        let response = shop.post("/v1/reservations", Some(key), body).await;
+        assert_eq!(response.status(), StatusCode::CREATED);
+        response.json::<Value>().await.unwrap()
     };
     let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
     let path = format!("/v1/reservations/{}/commit", sold["id"].as_str().unwrap());
@@ -197,14 +197,14 @@ async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
         ("d", &commit, json!({}), 200),
         ("e", &release, json!({}), 200),
     ] {
-        let answers = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;
+        let responses = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;
         assert!(
-            answers.iter().all(|answer| answer.status() == status),
-            "{answers:?}"
+            responses.iter().all(|response| response.status() == status),
+            "{responses:?}"
         );
-        let marks = answers
+        let marks = responses
             .iter()
-            .filter_map(|answer| answer.headers().get("idempotent-replayed"));
+            .filter_map(|response| response.headers().get("idempotent-replayed"));
         assert_eq!(marks.collect::<Vec<_>>(), ["true"; 2], "{path}");
     }
 }
@@ -324,8 +324,12 @@ async fn a_reservation_is_settled_once(shop: Shop) {
     problem(refused, "more-than-reserved").await;
     for _ in 0..2 {
         let request = shop.world.request(Method::POST, &format!("{held}/commit"));
-        let answer = request.bearer_auth(&shop.key).fetch().await;
-        assert_eq!(answer.status(), StatusCode::OK, "without a body, and again");
+        let response = request.bearer_auth(&shop.key).fetch().await;
+        assert_eq!(
+            response.status(),
+            StatusCode::OK,
+            "without a body, and again"
+        );
     }
     let late = shop.post(&format!("{held}/release"), None, json!({})).await;
     assert_eq!(late.status(), StatusCode::CONFLICT);
@@ -402,12 +406,12 @@ async fn a_low_stock_threshold_is_set() {
     let shop = Shop::from_world(World::start().await).await;
     shop.receive("LAMP", 3).await;
     let request = shop.world.request(Method::PUT, "/v1/stock/LAMP/low-stock");
-    let answer = request
+    let response = request
         .bearer_auth(&shop.key)
         .json(&json!({"threshold": 5}));
-    let answer: Value = answer.read_json().await;
+    let response: Value = response.read_json().await;
     assert_eq!(
-        (&answer["low_stock"], &answer["version"]),
+        (&response["low_stock"], &response["version"]),
         (&json!(5), &json!(2))
     );
 }

@@ -16,9 +16,9 @@ async fn import(world: &World, key: &str, body: Vec<u8>) -> Vec<Value> {
 
 async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<Value> {
     // The pieces do not end at line breaks, as on a real network.
-    let pieces: Vec<_> = body
+    let chunks: Vec<_> = body
         .chunks(7_001)
-        .map(|piece| Ok::<_, std::io::Error>(piece.to_vec()))
+        .map(|chunk| Ok::<_, std::io::Error>(chunk.to_vec()))
         .collect();
     let request = world
         .request(Method::POST, &format!("/v1/products/import{query}"))
@@ -26,7 +26,7 @@ async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<
     let request = request.header("content-type", "application/x-ndjson");
     let request = request.timeout(std::time::Duration::from_secs(60));
     let response = request
-        .body(reqwest::Body::wrap_stream(stream::iter(pieces)))
+        .body(reqwest::Body::wrap_stream(stream::iter(chunks)))
         .fetch()
         .await;
     assert_eq!(response.status(), StatusCode::OK);

@@ -11,9 +11,9 @@ use stanchion_catalog::Catalog;
 use stanchion_events::Events;
 use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Jobs, Ledger};
+use stanchion_jobs::{JobStore, Jobs};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::port::{Memory, MemoryConfig, Shadow};
+use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
 use stanchion_limiter::registry::{self, Registry};
 use stanchion_limiter::{Limit, Limiter};
 use stanchion_shop::{CatalogCache, CatalogCacheConfig, ImageSettings, Images, Incidents, Sales};
@@ -24,8 +24,8 @@ use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, TempDir};
 use stanchion_web::auth::{ApiKey, Authenticator, Scope};
 use stanchion_web::{
-    AuthConfig, Drained, Draining, Guard, HttpConfig, Listener, RouteInfo, RouteLimit, Services,
-    Surface,
+    AuthConfig, Drained, Draining, Guard, HttpConfig, Listener, RouteInfo, RouteLimit, Routers,
+    Services,
 };
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -70,7 +70,7 @@ pub(crate) struct World {
     pub(crate) catalog: Catalog,
     pub(crate) keys: Keys,
     pub(crate) stock: Stock,
-    pub(crate) ledger: Arc<dyn Ledger>,
+    pub(crate) job_store: Arc<dyn JobStore>,
     pub(crate) limits: Registry,
     pub(crate) guard: Guard,
     pub(crate) routes: Vec<RouteInfo>,
@@ -108,8 +108,8 @@ impl World {
         let bucket_clock = options.bucket_clock.unwrap_or_else(|| clock.clone());
         let limits = limits(&store, bucket_clock, options.limits).await;
         let (draining, stop) = (Draining::default(), CancellationToken::new());
-        let (ledger, media) = (stanchion_jobs::open(&store), TempDir::new().unwrap());
-        let jobs = Jobs::new(Arc::clone(&ledger), ids);
+        let (job_store, media) = (stanchion_jobs::open(&store), TempDir::new().unwrap());
+        let jobs = Jobs::new(Arc::clone(&job_store), ids);
         let images = images(&store, &catalog, &jobs, &media, options.rendition_bytes);
         let guard = guard(&store, &options.http, &stop).await;
         let services = Services {
@@ -124,7 +124,7 @@ impl World {
             stock: stock.clone(),
             images,
             jobs,
-            remote_workers: remote_workers(&ledger, &clock, &entropy, &stop),
+            remote_workers: remote_workers(&job_store, &clock, &entropy, &stop),
             auth: auth.await.unwrap(),
             limits: limits.clone(),
             route_limits: options.route_limits,
@@ -137,7 +137,7 @@ impl World {
         };
         let scheme = if options.http.tls() { "https" } else { "http" };
         let (listener, address) = listen(&options.http, &draining).await;
-        let surface = Surface::new(options.http, services, options.metrics_apart).unwrap();
+        let surface = Routers::new(options.http, services, options.metrics_apart).unwrap();
         Self {
             served: Some(tokio::spawn(listener.serve(surface.router, stop.clone()))),
             address,
@@ -146,7 +146,7 @@ impl World {
             catalog,
             keys,
             stock,
-            ledger,
+            job_store,
             limits,
             guard,
             routes: surface.routes,
@@ -292,7 +292,7 @@ async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr
 }
 
 fn remote_workers(
-    ledger: &Arc<dyn Ledger>,
+    job_store: &Arc<dyn JobStore>,
     clock: &Clock,
     entropy: &Entropy,
     stop: &CancellationToken,
@@ -301,8 +301,8 @@ fn remote_workers(
         max_waiting: 2,
         ..RemoteConfig::default()
     };
-    let (ledger, stop) = (Arc::clone(ledger), stop.clone());
-    RemoteWorkers::new(ledger, config, clock.clone(), entropy.clone(), stop)
+    let (job_store, stop) = (Arc::clone(job_store), stop.clone());
+    RemoteWorkers::new(job_store, config, clock.clone(), entropy.clone(), stop)
 }
 
 fn incidents(store: &Store, guard: &Guard) -> Incidents {

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use axum::Router;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::get;
-use stanchion_testkit::{Program, Running, free_port};
+use stanchion_testkit::{Process, Running, free_port};
 use tokio::net::TcpListener;
 
 use crate::server::wait_until_up;
@@ -30,9 +30,9 @@ impl Bare {
         let file = tempfile::NamedTempFile::new()?;
         std::fs::write(file.path(), body)?;
         let listen = format!("127.0.0.1:{}", free_port());
-        let program = Program::new(std::env::current_exe()?);
-        let program = program.args(["bare", "--listen", &listen, "--body"]);
-        let running = program.arg(file.path()).start();
+        let process = Process::new(std::env::current_exe()?);
+        let process = process.args(["bare", "--listen", &listen, "--body"]);
+        let running = process.arg(file.path()).start();
         wait_until_up(&listen, "/v1/products").await?;
         Ok(Self {
             base: format!("http://{listen}"),

@@ -6,7 +6,7 @@ use stanchion_testkit::Postgres;
 
 const WRITE: &str = include_str!("write.pgbench.sql");
 const TABLE: &str = include_str!("write_table.sql");
-/// Scale factor for 100,000 rows, which is the number of products in the study.
+/// Scale factor for 100,000 rows, which is the number of products in the benchmark.
 const SCALE: &str = "1";
 
 /// Measures the transactions per second of `pgbench --select-only`.
@@ -90,7 +90,7 @@ fn parse(text: &str) -> Option<Rate> {
 }
 
 fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
-    let mut command = Command::new(program()?);
+    let mut command = Command::new(process()?);
     command.args([
         "--host",
         "127.0.0.1",
@@ -103,7 +103,7 @@ fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
 }
 
 /// Finds pgbench. Debian installs it in a directory that is not in `PATH`.
-fn program() -> anyhow::Result<PathBuf> {
+fn process() -> anyhow::Result<PathBuf> {
     let debian = Path::new("/usr/lib/postgresql");
     let versions = std::fs::read_dir(debian).into_iter().flatten().flatten();
     let beside = versions

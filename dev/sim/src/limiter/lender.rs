@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_kernel::Clock;
 use stanchion_limiter::LimiterError;
-use stanchion_limiter::operation::{Answer, Operation};
-use stanchion_limiter::port::BucketStore;
+use stanchion_limiter::backend::BucketStore;
+use stanchion_limiter::operation::{Operation, Response};
 use tokio_util::sync::CancellationToken;
 
 use super::world::World;
@@ -50,7 +50,7 @@ impl SimLender {
         }
     }
 
-    async fn call(&self, operation: &Operation) -> Result<Answer, LimiterError> {
+    async fn call(&self, operation: &Operation) -> Result<Response, LimiterError> {
         let within = self.world.setup.reply_within;
         self.world.time.catch_up();
         if self.world.dice.permille(LOOKS) {
@@ -90,9 +90,9 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 #[async_trait]
 impl BucketStore for SimLender {
     /// Calls a node while the server lives. A crashed server never continues.
-    async fn perform(&self, operation: Operation) -> Result<Answer, LimiterError> {
+    async fn perform(&self, operation: Operation) -> Result<Response, LimiterError> {
         match self.life.run_until_cancelled(self.call(&operation)).await {
-            Some(answer) => answer,
+            Some(response) => response,
             None => std::future::pending().await,
         }
     }

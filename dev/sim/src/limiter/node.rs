@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use stanchion_limiter::Start;
+use stanchion_limiter::backend::{Epoch, Settled};
 use stanchion_limiter::bucket::{Bucket, Level};
 use stanchion_limiter::lease::{LeaseRecord, LendingBucket};
-use stanchion_limiter::operation::{Answer, BucketRef, DurableBuckets, Operation};
-use stanchion_limiter::port::{Epoch, Settled};
+use stanchion_limiter::operation::{BucketRef, DurableBuckets, Operation, Response};
 
 use super::Store;
 use super::setup::Setup;
@@ -24,7 +24,7 @@ pub(super) struct NodeEpoch {
 #[derive(Clone, Debug)]
 pub(super) struct Kept {
     epoch: NodeEpoch,
-    ledger: LendingBucket,
+    job_store: LendingBucket,
     /// Active leases, for a node with a defect.
     loans: Vec<LeaseRecord>,
 }
@@ -76,24 +76,28 @@ impl Node {
     }
 
     /// Performs an operation, and returns the keys of the changed buckets.
-    pub(super) fn answer(&mut self, now_us: u64, operation: &Operation) -> (Answer, Vec<String>) {
+    pub(super) fn respond(
+        &mut self,
+        now_us: u64,
+        operation: &Operation,
+    ) -> (Response, Vec<String>) {
         match self.store {
             Store::Redis => {
                 if !matches!(operation, Operation::Settle(..)) {
                     let moment = self.moment(now_us);
                     for of in operation.buckets() {
-                        let ledger = &mut self.bucket(moment, of).ledger;
-                        ledger.follow(of.shape, &of.origin, Start::default(), moment.at_us());
+                        let job_store = &mut self.bucket(moment, of).job_store;
+                        job_store.follow(of.shape, &of.origin, Start::default(), moment.at_us());
                     }
                 }
-                self.answer_like_redis(now_us, operation)
+                self.respond_like_redis(now_us, operation)
             }
-            Store::Database => (self.answer_like_a_database(now_us, operation), Vec::new()),
+            Store::Database => (self.respond_like_a_database(now_us, operation), Vec::new()),
         }
     }
 
     /// One transaction of the limiter's own database backend.
-    fn answer_like_a_database(&mut self, now_us: u64, operation: &Operation) -> Answer {
+    fn respond_like_a_database(&mut self, now_us: u64, operation: &Operation) -> Response {
         let rows = &mut self.data.rows;
         if self.wrong == Some(Wrong::DeletesUsedRows) {
             rows.retain(|_, row| LendingBucket::from_bytes(row).is_some_and(|row| row.lent() > 0));
@@ -103,30 +107,34 @@ impl Node {
             Some((bucket.key.clone(), LendingBucket::from_bytes(row)?))
         });
         let mut buckets = DurableBuckets::new(loaded.collect());
-        let answer = buckets.perform(now_us, operation);
+        let response = buckets.perform(now_us, operation);
         let changed = buckets.changed();
-        rows.extend(changed.map(|(key, ledger)| (key.clone(), ledger.to_bytes())));
+        rows.extend(changed.map(|(key, job_store)| (key.clone(), job_store.to_bytes())));
         rows.retain(|_, row| {
-            LendingBucket::from_bytes(row).is_some_and(|ledger| ledger.full_at_us() > now_us)
+            LendingBucket::from_bytes(row).is_some_and(|job_store| job_store.full_at_us() > now_us)
         });
-        answer
+        response
     }
 
-    fn answer_like_redis(&mut self, now_us: u64, operation: &Operation) -> (Answer, Vec<String>) {
+    fn respond_like_redis(
+        &mut self,
+        now_us: u64,
+        operation: &Operation,
+    ) -> (Response, Vec<String>) {
         let moment = self.moment(now_us);
         let mut changed = Vec::new();
         let (granted, levels) = match operation {
-            Operation::Check(asks) => self.check(moment, asks, &mut changed),
+            Operation::Check(checks) => self.check(moment, checks, &mut changed),
             Operation::Charge(of, cost) => {
                 changed.push(of.key.clone());
                 let kept = self.bucket(moment, of);
-                let level = kept.ledger.charge(of.shape, moment.at_us(), *cost);
+                let level = kept.job_store.charge(of.shape, moment.at_us(), *cost);
                 (level.holds, vec![level])
             }
             Operation::Refund(of, tokens) => {
                 changed.push(of.key.clone());
                 let kept = self.bucket(moment, of);
-                kept.ledger.refund(of.shape, moment.at_us(), *tokens);
+                kept.job_store.refund(of.shape, moment.at_us(), *tokens);
                 (true, Vec::new())
             }
             Operation::Lend {
@@ -160,13 +168,13 @@ impl Node {
         };
         let epoch = moment.epoch.name();
         let levels = levels.into_iter().map(later).collect();
-        let answer = Answer {
+        let response = Response {
             granted,
             is_quarantined: !granted && !waits.is_zero(),
             levels,
             epoch,
         };
-        (answer, changed)
+        (response, changed)
     }
 
     fn moment(&mut self, now_us: u64) -> Moment {
@@ -201,7 +209,7 @@ impl Node {
             };
             Kept {
                 epoch: moment.epoch,
-                ledger: LendingBucket::new(bucket, of.shape),
+                job_store: LendingBucket::new(bucket, of.shape),
                 loans: Vec::new(),
             }
         };
@@ -222,22 +230,22 @@ impl Node {
     fn check(
         &mut self,
         moment: Moment,
-        asks: &[(BucketRef, u64)],
+        checks: &[(BucketRef, u64)],
         changed: &mut Vec<String>,
     ) -> (bool, Vec<Level>) {
         let at_us = moment.at_us();
-        let peeks = asks.iter().map(|(of, cost)| {
+        let peeks = checks.iter().map(|(of, cost)| {
             let kept = self.bucket(moment, of);
-            kept.ledger.peek(of.shape, at_us, *cost)
+            kept.job_store.peek(of.shape, at_us, *cost)
         });
         let peeks: Vec<Level> = peeks.collect();
         if !peeks.iter().all(|level| level.holds) {
             return (false, peeks);
         }
-        let takes = asks.iter().map(|(of, cost)| {
+        let takes = checks.iter().map(|(of, cost)| {
             changed.push(of.key.clone());
             let kept = self.bucket(moment, of);
-            kept.ledger.take(of.shape, at_us, *cost)
+            kept.job_store.take(of.shape, at_us, *cost)
         });
         (true, takes.collect())
     }
@@ -247,9 +255,9 @@ impl Node {
         let at_us = moment.at_us();
         let kept = self.bucket(moment, of);
         if fills {
-            return kept.ledger.take(of.shape, at_us, loan.tokens);
+            return kept.job_store.take(of.shape, at_us, loan.tokens);
         }
-        let level = kept.ledger.lend(of.shape, at_us, loan);
+        let level = kept.job_store.lend(of.shape, at_us, loan);
         if level.holds && kept.loans.iter().all(|known| known.id != loan.id) {
             kept.loans.push(loan);
         }
@@ -272,10 +280,10 @@ impl Node {
         for one in settled.iter().filter(|one| one.epoch == epoch) {
             changed.push(of.key.clone());
             let is_known = kept.loans.iter().any(|loan| loan.id == one.id);
-            kept.ledger.settle(at_us, one.id, one.unspent);
+            kept.job_store.settle(at_us, one.id, one.unspent);
             kept.loans.retain(|loan| loan.id != one.id);
             if believes && !is_known {
-                kept.ledger.refund(of.shape, at_us, one.unspent);
+                kept.job_store.refund(of.shape, at_us, one.unspent);
             }
         }
     }
@@ -293,7 +301,7 @@ impl Kept {
         for loan in &self.loans {
             if loan.ends_us <= at_us {
                 let last_us = loan.ends_us.saturating_sub(1);
-                self.ledger.settle(last_us, loan.id, loan.tokens);
+                self.job_store.settle(last_us, loan.id, loan.tokens);
             }
         }
         self.loans.retain(|loan| loan.ends_us > at_us);

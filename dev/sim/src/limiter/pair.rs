@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
-use stanchion_limiter::operation::{Answer, Operation};
+use stanchion_limiter::operation::{Operation, Response};
 
 use super::node::{Data, Kept, Node, NodeEpoch};
 use super::setup::Setup;
@@ -95,13 +95,13 @@ impl Pair {
     }
 
     /// Handles a request at a moment of true time. Its changes reach the replica after `lag`.
-    pub(super) fn answer(
+    pub(super) fn respond(
         &mut self,
         which: Which,
         operation: &Operation,
         now: Duration,
         lag: Duration,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Response, Refusal> {
         let never_fenced = self.wrong == Some(Wrong::NeverFenced);
         let member = &mut self.members[which];
         let now_us = wall_us(&member.clock);
@@ -114,7 +114,7 @@ impl Pair {
         if !never_fenced && member.writes_until_us.is_some_and(|until| until <= now_us) {
             return Err(Refusal::Fenced);
         }
-        let (said, changed) = member.node.answer(now_us, operation);
+        let (said, changed) = member.node.respond(now_us, operation);
         if which == self.elected
             && let Some(link) = &mut self.link
         {

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
-use stanchion_limiter::port::{Backend as _, Leased, LeasedConfig};
+use stanchion_limiter::backend::{Backend as _, Leased, LeasedConfig};
 use stanchion_limiter::{Decision, Limit, LimiterError};
 use tokio_util::sync::CancellationToken;
 
@@ -119,9 +119,9 @@ impl Servers {
         let sent = time.elapsed();
         let mut decisions = None;
         if let Some(server) = self.server(number) {
-            let answer = self.serve(&server, &parts, changed);
-            let answer = server.lender.life.run_until_cancelled(answer).await;
-            decisions = answer.and_then(Result::ok);
+            let response = self.serve(&server, &parts, changed);
+            let response = server.lender.life.run_until_cancelled(response).await;
+            decisions = response.and_then(Result::ok);
         }
         let outcome = match &decisions {
             Some(all) if all.iter().all(|decision| decision.allowed) => Outcome::Admitted,
@@ -155,14 +155,14 @@ impl Servers {
         changed: Option<&Limit>,
     ) -> Result<Vec<Decision>, LimiterError> {
         server.lender.awake().await;
-        let asks: Result<Vec<_>, _> = parts
+        let checks: Result<Vec<_>, _> = parts
             .iter()
-            .map(|part| self.world.setup.ask(part, changed))
+            .map(|part| self.world.setup.check(part, changed))
             .collect();
-        let asks = asks?;
+        let checks = checks?;
         match &server.leased {
-            Some(leased) => leased.check(&asks).await,
-            None => server.lender.check(&asks).await,
+            Some(leased) => leased.check(&checks).await,
+            None => server.lender.check(&checks).await,
         }
     }
 

@@ -1,9 +1,9 @@
 use std::num::NonZeroU16;
 use std::time::Duration;
 
+use stanchion_limiter::backend::DRIFT;
 use stanchion_limiter::lease::Terms;
-use stanchion_limiter::port::DRIFT;
-use stanchion_limiter::{Ask, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 
 use super::Store;
 use super::history::{Part, Rule};
@@ -109,12 +109,12 @@ impl Setup {
         (0..BUCKETS.len()).map(rule).collect()
     }
 
-    pub(super) fn ask<'a>(
+    pub(super) fn check<'a>(
         &'a self,
         part: &Part,
         changed: Option<&'a Limit>,
-    ) -> Result<Ask<'a>, LimiterError> {
+    ) -> Result<Check<'a>, LimiterError> {
         let limit = changed.unwrap_or(self.limit(part.bucket));
-        Ask::new(limit, BUCKETS[part.bucket].1, part.cost)
+        Check::new(limit, BUCKETS[part.bucket].1, part.cost)
     }
 }

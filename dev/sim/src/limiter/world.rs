@@ -1,7 +1,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use stanchion_kernel::Clock;
-use stanchion_limiter::operation::{Answer, Operation};
+use stanchion_limiter::operation::{Operation, Response};
 use tokio::sync::oneshot;
 
 use super::history::{Event, Recorder};
@@ -27,7 +27,7 @@ pub(super) struct World {
 }
 
 /// Answer or rejection of a node.
-pub(super) type Reply = Result<Answer, Refusal>;
+pub(super) type Reply = Result<Response, Refusal>;
 
 /// Receives the first answer to a request.
 type Mailbox = Arc<Mutex<Option<oneshot::Sender<Reply>>>>;
@@ -91,8 +91,8 @@ impl World {
         node: Which,
         operation: &Operation,
     ) -> oneshot::Receiver<Reply> {
-        let (answer, answered) = oneshot::channel();
-        let mailbox: Mailbox = Arc::new(Mutex::new(Some(answer)));
+        let (response, answered) = oneshot::channel();
+        let mailbox: Mailbox = Arc::new(Mutex::new(Some(response)));
         let copies = 1 + usize::from(self.strikes(self.weather.twice, "twice"));
         for _ in 0..copies {
             let (world, operation) = (Arc::clone(self), operation.clone());
@@ -113,11 +113,11 @@ impl World {
         }
         let most = u64::try_from(self.setup.longest_lag.as_millis()).unwrap_or(1);
         let lag = self.dice.millis(0, most);
-        let answer = {
+        let response = {
             let mut pair = self.pair();
-            pair.answer(node, operation, self.time.elapsed(), lag)
+            pair.respond(node, operation, self.time.elapsed(), lag)
         };
-        if self.strikes(self.weather.lost_answer, "lost answer") {
+        if self.strikes(self.weather.lost_response, "lost answer") {
             return;
         }
         self.travel().await;
@@ -127,7 +127,7 @@ impl World {
         let mut mailbox = mailbox.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(sender) = mailbox.take() {
             // The caller may have given up.
-            drop(sender.send(answer));
+            drop(sender.send(response));
         }
     }
 

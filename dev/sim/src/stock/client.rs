@@ -7,7 +7,7 @@ use std::time::Duration;
 use stanchion_stock::{StockError, Strategy};
 
 use crate::stock::database::Held;
-use crate::stock::history::{Answer, Request};
+use crate::stock::history::{Request, Response};
 use crate::stock::server::Servers;
 use crate::stock::workload::Workload;
 
@@ -79,16 +79,16 @@ impl Client {
         let dice = self.servers.dice();
         let tries = if request.key.is_some() { TRIES } else { 1 };
         for _ in 0..tries {
-            let answer = self.once(request).await;
-            self.workload.remember(&answer);
-            if is_final(&answer) {
+            let response = self.once(request).await;
+            self.workload.remember(&response);
+            if is_final(&response) {
                 return;
             }
             self.servers.database.time.pass(dice.millis(1, 80)).await;
         }
     }
 
-    async fn once(&self, request: &Request) -> Answer {
+    async fn once(&self, request: &Request) -> Response {
         let dice = self.servers.dice();
         let strategy = *dice.pick(&Strategy::ALL);
         let patience = if dice.permille(100) {
@@ -101,11 +101,11 @@ impl Client {
     }
 }
 
-fn is_final(answer: &Answer) -> bool {
-    match answer {
-        Answer::Reservation(_) | Answer::Row(_) => true,
-        Answer::Error(error) => matches!(error, StockError::Refused(_)),
-        Answer::Nothing => false,
+fn is_final(response: &Response) -> bool {
+    match response {
+        Response::Reservation(_) | Response::Row(_) => true,
+        Response::Error(error) => matches!(error, StockError::Refused(_)),
+        Response::Nothing => false,
     }
 }
 

@@ -12,9 +12,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Uuid;
+use stanchion_stock::backend::{DueSearch, RowLock};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
-use stanchion_stock::port::{DueSearch, RowLock};
 use stanchion_stock::{Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 

@@ -50,7 +50,7 @@ pub enum Event {
         /// The number of the call.
         call: usize,
         /// The answer.
-        answer: Answer,
+        response: Response,
     },
     /// The database decided commands.
     Decided(Decision),
@@ -151,7 +151,7 @@ pub enum Change {
 
 /// The answer to a client.
 #[derive(Clone, Debug)]
-pub enum Answer {
+pub enum Response {
     /// The reservation.
     Reservation(Reservation),
     /// The row.

@@ -1,9 +1,9 @@
 //! The oracle: decides all commands again, one after another, and compares the outcomes with the history.
 
-mod answers;
 mod effects;
 mod ledger;
 mod model;
+mod responses;
 
 use crate::breach::{Breach, TAIL};
 use crate::stock::history::{Decision, Event, History};
@@ -37,7 +37,7 @@ impl From<String> for Found {
 fn judge(history: &History) -> Result<(), Found> {
     let model = replay(history)?;
     ledger::check(&model, &history.left)?;
-    answers::check(history)?;
+    responses::check(history)?;
     Ok(effects::check(history)?)
 }
 
@@ -70,7 +70,7 @@ fn in_order(history: &History) -> Vec<(usize, &Event)> {
 
 fn decide(model: &mut Model, decision: &Decision) -> Result<(), String> {
     for (command, outcome) in &decision.decided {
-        let expected = model.answer(decision, command, outcome);
+        let expected = model.respond(decision, command, outcome);
         if *outcome != expected {
             return require_equal(&format!("the outcome of {command:?}"), outcome, &expected);
         }

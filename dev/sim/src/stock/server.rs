@@ -9,10 +9,10 @@ use stanchion_stock::{Adjust, Reserve, SetLowStock, Stock, StockConfig, StockErr
 use tokio_util::sync::CancellationToken;
 
 use crate::dice::Dice;
+use crate::stock::backend::SimStore;
 use crate::stock::database::Database;
 use crate::stock::fault_rates::FaultRates;
-use crate::stock::history::{Answer, Change, Event, Request};
-use crate::stock::port::SimPort;
+use crate::stock::history::{Change, Event, Request, Response};
 
 /// Largest clock skew of a server, in microseconds.
 const SKEW_US: u32 = 60_000_000;
@@ -64,7 +64,7 @@ impl Servers {
         let ahead_us = i64::try_from(skew).unwrap_or_default() - i64::from(SKEW_US);
         let clock = self.database.time.clock(ahead_us);
         let life = CancellationToken::new();
-        let port = SimPort {
+        let backend = SimStore {
             database: Arc::clone(&self.database),
             faults: Arc::clone(&self.faults),
             server: number,
@@ -74,7 +74,7 @@ impl Servers {
         };
         let ids = Ids::new(clock.clone(), self.dice().fork());
         let (entropy, config) = (self.dice().fork(), self.config.clone());
-        let stock = Stock::over(Arc::new(port), ids, clock, entropy, config);
+        let stock = Stock::over(Arc::new(backend), ids, clock, entropy, config);
         self.up()[number] = Some(Server { stock, life });
     }
 
@@ -94,7 +94,7 @@ impl Servers {
         request: &Request,
         strategy: Strategy,
         patience: Duration,
-    ) -> Answer {
+    ) -> Response {
         let call = self.calls.fetch_add(1, Ordering::SeqCst);
         self.database.recorder.record(Event::Requested {
             call,
@@ -103,19 +103,19 @@ impl Servers {
             request: request.clone(),
         });
         let server = self.up()[number].clone();
-        let answer = match server {
+        let response = match server {
             Some(server) => served(&server, request, strategy, patience).await,
-            None => Answer::Nothing,
+            None => Response::Nothing,
         };
         let loses = self.faults.happens(self.dice(), self.faults.client_loses);
-        let answer = if loses { Answer::Nothing } else { answer };
+        let response = if loses { Response::Nothing } else { response };
         self.database.time.catch_up();
         let event = Event::Answered {
             call,
-            answer: answer.clone(),
+            response: response.clone(),
         };
         self.database.recorder.record(event);
-        answer
+        response
     }
 
     /// Lets a server end expired reservations.
@@ -145,23 +145,23 @@ async fn served(
     request: &Request,
     strategy: Strategy,
     patience: Duration,
-) -> Answer {
+) -> Response {
     let (stock, request) = (server.stock.with_strategy(strategy), request.clone());
     let mut handler = tokio::spawn(async move { serve(&stock, request).await });
-    let answer = server.life.run_until_cancelled(&mut handler);
-    match tokio::time::timeout(patience, answer).await {
-        Ok(Some(Ok(answer))) => answer,
+    let response = server.life.run_until_cancelled(&mut handler);
+    match tokio::time::timeout(patience, response).await {
+        Ok(Some(Ok(response))) => response,
         Ok(Some(Err(failed))) if failed.is_panic() => {
             std::panic::resume_unwind(failed.into_panic())
         }
         _ => {
             handler.abort();
-            Answer::Nothing
+            Response::Nothing
         }
     }
 }
 
-async fn serve(stock: &Stock, request: Request) -> Answer {
+async fn serve(stock: &Stock, request: Request) -> Response {
     let Request {
         operation,
         change,
@@ -186,7 +186,7 @@ async fn serve(stock: &Stock, request: Request) -> Answer {
                 if_version,
                 key,
             };
-            return answer(stock.adjust(adjust, None).await.map(Answer::Row));
+            return respond(stock.adjust(adjust, None).await.map(Response::Row));
         }
         Change::SetLowStock { sku, threshold } => {
             let set = SetLowStock {
@@ -194,12 +194,12 @@ async fn serve(stock: &Stock, request: Request) -> Answer {
                 threshold,
                 key,
             };
-            return answer(stock.set_low_stock(set, None).await.map(Answer::Row));
+            return respond(stock.set_low_stock(set, None).await.map(Response::Row));
         }
     };
-    answer(reservation.map(Answer::Reservation))
+    respond(reservation.map(Response::Reservation))
 }
 
-fn answer(answer: Result<Answer, StockError>) -> Answer {
-    answer.unwrap_or_else(Answer::Error)
+fn respond(response: Result<Response, StockError>) -> Response {
+    response.unwrap_or_else(Response::Error)
 }

@@ -52,7 +52,7 @@ impl Simulation {
     pub fn run_beside_a_locked_row(self) -> History {
         self.play(async |dice| {
             let config = StockConfig {
-                lanes: *dice.pick(&[1, 2, 8]),
+                batch_queues: *dice.pick(&[1, 2, 8]),
                 shortest_ttl: Duration::from_micros(1),
                 ..StockConfig::default()
             };
@@ -168,7 +168,7 @@ fn config(dice: &Dice) -> StockConfig {
         deadline: *dice.pick(&[60, 500, 2000].map(Duration::from_millis)),
         first_pause: Duration::from_millis(2),
         longest_pause: Duration::from_millis(50),
-        lanes: *dice.pick(&[1, 2, 8]),
+        batch_queues: *dice.pick(&[1, 2, 8]),
         lane_queue: *dice.pick(&[1, 2, 4, 4096]),
         batch_lines: *dice.pick(&[1, 3, 1000]),
         keep_outcomes: *dice.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),

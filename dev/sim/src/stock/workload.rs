@@ -9,7 +9,7 @@ use stanchion_stock::{Line, Lines, Reservation};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::dice::Dice;
-use crate::stock::history::{Answer, Change, Request};
+use crate::stock::history::{Change, Request, Response};
 
 /// The SKUs that may get a row. `NO_SKU` never gets one.
 const SKUS: [&str; 4] = ["A", "B", "C", "D"];
@@ -47,8 +47,8 @@ impl Workload {
     /// The first receipt of each SKU.
     pub(crate) fn stocking(&self) -> Vec<Request> {
         let each = self.skus.iter().map(|sku| {
-            let pieces = self.dice.between(1, 25);
-            self.request(adjust(sku, i64::try_from(pieces).unwrap_or(1), None), true)
+            let units = self.dice.between(1, 25);
+            self.request(adjust(sku, i64::try_from(units).unwrap_or(1), None), true)
         });
         each.collect()
     }
@@ -97,14 +97,14 @@ impl Workload {
         }
     }
 
-    pub(crate) fn remember(&self, answer: &Answer) {
+    pub(crate) fn remember(&self, response: &Response) {
         let mut known = self.known();
-        match answer {
-            Answer::Reservation(reservation) => known.holds.push(reservation.clone()),
-            Answer::Row(row) => {
+        match response {
+            Response::Reservation(reservation) => known.holds.push(reservation.clone()),
+            Response::Row(row) => {
                 known.versions.insert(row.sku.clone(), row.version);
             }
-            Answer::Error(_) | Answer::Nothing => {}
+            Response::Error(_) | Response::Nothing => {}
         }
     }
 
@@ -152,11 +152,11 @@ impl Workload {
     }
 
     fn adjust(&self) -> Change {
-        let pieces = self.small(1, 8);
+        let units = self.small(1, 8);
         let delta = if self.dice.permille(350) {
-            -pieces
+            -units
         } else {
-            pieces
+            units
         };
         let sku = self.sku();
         let demands = self.dice.permille(400);

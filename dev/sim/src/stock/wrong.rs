@@ -12,7 +12,7 @@ pub enum Wrong {
     /// An unknown commit is repeated without a lookup, and no key is unique.
     TakesUnknownForFailed,
     /// The answer precedes the commit, which may fail.
-    AnswersBeforeCommit,
+    RespondsBeforeCommit,
     /// The server's clock decides whether a reservation has expired.
     AsksTheServersClock,
     /// Reservations do not change the version.
@@ -29,7 +29,7 @@ impl Wrong {
         Self::EndsTwice,
         Self::KeepsKeysOutside,
         Self::TakesUnknownForFailed,
-        Self::AnswersBeforeCommit,
+        Self::RespondsBeforeCommit,
         Self::AsksTheServersClock,
         Self::KeepsVersions,
         Self::ForgetsRefusals,

@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Broker, DEADLINE, listens};
 use crate::installed::{find_in, path, tools};
-use crate::{Program, Running, eventually};
+use crate::{Process, Running, eventually};
 
 const INSTALL: &str =
     "micromamba create -p \"$STANCHION_TOOLS/rabbitmq\" -c conda-forge 'rabbitmq-server=4.*'";
@@ -20,14 +20,14 @@ pub(super) async fn prepare(broker: &Broker) -> Running {
     let configuration = [include_str!("rabbitmq.conf"), listener].concat();
     broker.write("rabbitmq.conf", &configuration);
     broker.write("plugins", "[].\n");
-    let epmd = program(broker, "epmd").start();
+    let epmd = process(broker, "epmd").start();
     eventually("epmd listens", DEADLINE, || listens(broker.admin_port)).await;
     epmd
 }
 
 pub(super) async fn launch(broker: &Broker) -> Running {
     // With this variable the script becomes the Erlang VM instead of its parent, so that our signals reach the VM.
-    let server = program(broker, "rabbitmq-server").env("RUNNING_UNDER_SYSTEMD", "true");
+    let server = process(broker, "rabbitmq-server").env("RUNNING_UNDER_SYSTEMD", "true");
     let running = server.start();
     let version = running.wait_for_line("Starting RabbitMQ", DEADLINE).await;
     assert!(
@@ -39,10 +39,10 @@ pub(super) async fn launch(broker: &Broker) -> Running {
 }
 
 /// Returns a program of RabbitMQ or Erlang with the environment of this broker.
-pub(super) fn program(broker: &Broker, name: &str) -> Program {
+pub(super) fn process(broker: &Broker, name: &str) -> Process {
     let (home, directories) = (broker.path(), directories());
     let path = env::join_paths(&directories).expect("no directory contains a colon");
-    Program::new(find_in(&directories, name, INSTALL))
+    Process::new(find_in(&directories, name, INSTALL))
         .cwd(home)
         .env("PATH", path)
         .env("HOME", home)

@@ -6,7 +6,7 @@ use time::macros::format_description;
 
 use super::{BUCKET, START, settings, status};
 use crate::installed::find;
-use crate::{Program, Running, eventually, free_port};
+use crate::{Process, Running, eventually, free_port};
 
 const INSTALL: &str = "npm install azurite@3, with node_modules/.bin in PATH";
 const ACCOUNT: &str = "stanchion";
@@ -28,7 +28,7 @@ impl Azure {
     /// If Azurite is not installed (the message contains the install command) or is not ready within 60 s.
     pub async fn start() -> Self {
         let port = free_port();
-        let running = Program::new(find("azurite-blob", INSTALL))
+        let running = Process::new(find("azurite-blob", INSTALL))
             .args(["--blobHost", "127.0.0.1", "--blobPort", &port.to_string()])
             .args(["--inMemoryPersistence", "--silent", "--disableTelemetry"])
             .env(

@@ -1,6 +1,6 @@
 use super::{BUCKET, START, settings, status};
 use crate::installed::find;
-use crate::{Program, Running, eventually, free_port};
+use crate::{Process, Running, eventually, free_port};
 
 const INSTALL: &str = "pip install 'moto[server]==5.*', into a directory of PATH";
 
@@ -19,7 +19,7 @@ impl S3 {
     /// If moto is not installed (the message contains the install command) or is not ready within 60 s.
     pub async fn start() -> Self {
         let port = free_port();
-        let running = Program::new(find("moto_server", INSTALL))
+        let running = Process::new(find("moto_server", INSTALL))
             .args(["-H", "127.0.0.1", "-p", &port.to_string()])
             .start();
         let bucket = format!(

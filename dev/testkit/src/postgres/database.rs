@@ -139,8 +139,8 @@ async fn admin(server: &Arc<Server>, sql: &str) -> String {
 
 pub(super) async fn psql(server: &Arc<Server>, database: &str, sql: &str) -> String {
     let (server, database, owned) = (Arc::clone(server), database.to_owned(), sql.to_owned());
-    let answer = tokio::task::spawn_blocking(move || server.psql(&database, &owned)).await;
-    match answer.expect("psql's thread does not panic") {
+    let response = tokio::task::spawn_blocking(move || server.psql(&database, &owned)).await;
+    match response.expect("psql's thread does not panic") {
         Ok(rows) => rows,
         Err(error) => panic!("psql {sql:?}: {error}"),
     }

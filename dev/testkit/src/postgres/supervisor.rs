@@ -24,7 +24,7 @@ pub(super) struct Supervisor {
 struct Shell {
     child: Child,
     commands: Option<ChildStdin>,
-    answers: BufReader<ChildStdout>,
+    responses: BufReader<ChildStdout>,
 }
 
 impl Supervisor {
@@ -45,13 +45,13 @@ impl Supervisor {
             .spawn()
             .expect("a POSIX shell can be started");
         let commands = child.stdin.take();
-        let answers = BufReader::new(child.stdout.take().expect("the output is a pipe"));
+        let responses = BufReader::new(child.stdout.take().expect("the output is a pipe"));
         Self {
             directory,
             shell: Mutex::new(Shell {
                 child,
                 commands,
-                answers,
+                responses,
             }),
         }
     }
@@ -62,11 +62,11 @@ impl Supervisor {
     /// The last lines of both logs.
     pub(super) fn run(&self, command: &str) -> Result<(), String> {
         let mut shell = self.shell.lock().unwrap_or_else(PoisonError::into_inner);
-        let answer = shell.ask(command).unwrap_or_else(|error| error.to_string());
-        if answer.trim() == "ok" {
+        let response = shell.ask(command).unwrap_or_else(|error| error.to_string());
+        if response.trim() == "ok" {
             return Ok(());
         }
-        Err(format!("{command}: {answer}\n{}", self.logs()))
+        Err(format!("{command}: {response}\n{}", self.logs()))
     }
 
     fn logs(&self) -> String {
@@ -85,9 +85,9 @@ impl Shell {
     fn ask(&mut self, command: &str) -> std::io::Result<String> {
         let pipe = self.commands.as_mut().expect("open until dropped");
         writeln!(pipe, "{command}")?;
-        let mut answer = String::new();
-        self.answers.read_line(&mut answer)?;
-        Ok(answer)
+        let mut response = String::new();
+        self.responses.read_line(&mut response)?;
+        Ok(response)
     }
 }
 

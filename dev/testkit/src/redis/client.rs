@@ -41,10 +41,10 @@ impl Connection {
         }
         let sent = self.0.get_mut().write_all(request.as_bytes());
         sent.map_err(|error| error.to_string())?;
-        self.answer()
+        self.respond()
     }
 
-    fn answer(&mut self) -> Result<String, String> {
+    fn respond(&mut self) -> Result<String, String> {
         let mut line = String::new();
         let read = self.0.read_line(&mut line);
         read.map_err(|error| format!("no answer: {error}"))?;
@@ -61,7 +61,7 @@ impl Connection {
                 Err(_nil) => Ok(String::new()),
             },
             "*" => {
-                let elements = (0..count()?).map(|_| self.answer());
+                let elements = (0..count()?).map(|_| self.respond());
                 Ok(elements.collect::<Result<Vec<_>, _>>()?.join("\n"))
             }
             _ => Err(format!("invalid answer: {line:?}")),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{INSTALL, Redis, RedisOptions};
 use crate::installed::find;
-use crate::{Program, eventually};
+use crate::{Process, eventually};
 
 const NODES: usize = 6;
 const PRIMARIES: usize = 3;
@@ -161,7 +161,7 @@ impl RedisCluster {
     async fn join(&self) {
         let addresses = self.nodes.iter();
         let addresses = addresses.map(|node| format!("127.0.0.1:{}", node.port()));
-        let create = Program::new(find("redis-cli", INSTALL))
+        let create = Process::new(find("redis-cli", INSTALL))
             .args(["--cluster", "create"])
             .args(addresses)
             .args(["--cluster-replicas", "1", "--cluster-yes"])

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::{INSTALL, client};
 use crate::installed::find;
-use crate::{Program, Running, eventually, free_port};
+use crate::{Process, Running, eventually, free_port};
 
 const DEADLINE: Duration = Duration::from_secs(20);
 /// Name of the configuration file. Redis rewrites it after a command of a Sentinel.
@@ -17,7 +17,7 @@ const CONFIGURATION: &str = "redis.conf";
 
 #[derive(Debug)]
 pub(super) struct Server {
-    program: PathBuf,
+    process: PathBuf,
     port: u16,
     password: Option<String>,
     // This field is in front of the directory, so that the process ends before the directory is deleted.
@@ -28,13 +28,13 @@ pub(super) struct Server {
 impl Server {
     /// Starts `program` with the configuration `lines`, on `port` or on a free port.
     pub(super) async fn start(
-        program: &str,
+        process: &str,
         port: Option<u16>,
         password: Option<String>,
         lines: impl Fn() -> String,
     ) -> Self {
         let mut server = Self {
-            program: find(program, INSTALL),
+            process: find(process, INSTALL),
             port: 0,
             password,
             running: Mutex::new(None),
@@ -47,10 +47,10 @@ impl Server {
             match server.launch().await {
                 Ok(()) => return server,
                 Err(log) if port.is_none() && log.contains("Address already in use") => {}
-                Err(log) => panic!("{program} does not start:\n{log}"),
+                Err(log) => panic!("{process} does not start:\n{log}"),
             }
         }
-        panic!("{program} does not start: four ports were in use");
+        panic!("{process} does not start: four ports were in use");
     }
 
     fn configure(&self, lines: &str) {
@@ -61,13 +61,13 @@ impl Server {
 
     /// Starts the process and waits until it answers. The error contains its log.
     async fn launch(&self) -> Result<(), String> {
-        let program = Program::new(&self.program).arg(CONFIGURATION);
-        let running = program.cwd(self.directory.path()).start();
+        let process = Process::new(&self.process).arg(CONFIGURATION);
+        let running = process.cwd(self.directory.path()).start();
         // Another server can answer on this port. The process id identifies our server.
         let ours = format!("process_id:{}", running.pid());
         eventually("a Redis server answers", DEADLINE, || async {
-            let answer = self.ask(&["INFO", "server"]).await;
-            running.has_ended() || answer.is_ok_and(|info| info.lines().any(|line| line == ours))
+            let response = self.ask(&["INFO", "server"]).await;
+            running.has_ended() || response.is_ok_and(|info| info.lines().any(|line| line == ours))
         })
         .await;
         if running.has_ended() {

@@ -3,7 +3,7 @@ mod data;
 mod envoy;
 mod postgres;
 mod postgres_pgbouncer;
-mod program;
+mod process;
 mod proxy;
 mod redis;
 mod waiting;

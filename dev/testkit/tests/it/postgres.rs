@@ -13,9 +13,9 @@ const DEADLINE: Duration = Duration::from_secs(20);
 
 async fn number(url: &str, sql: &'static str) -> sqlx::Result<i64> {
     let mut connection = PgConnection::connect(url).await?;
-    let answer = sqlx::query_scalar(sql).fetch_one(&mut connection).await?;
+    let response = sqlx::query_scalar(sql).fetch_one(&mut connection).await?;
     connection.close().await?;
-    Ok(answer)
+    Ok(response)
 }
 
 async fn expect_gone(pid: u32, directory: &Path) {
@@ -109,13 +109,13 @@ async fn a_paused_server_keeps_connections_without_answers_until_it_continues() 
     let mut connection = PgConnection::connect(&postgres.url()).await.unwrap();
     postgres.pause().await;
 
-    let answer = sqlx::query_scalar::<_, i64>("SELECT 5::bigint").fetch_one(&mut connection);
-    tokio::pin!(answer);
-    let silence = tokio::time::timeout(Duration::from_millis(300), &mut answer).await;
+    let response = sqlx::query_scalar::<_, i64>("SELECT 5::bigint").fetch_one(&mut connection);
+    tokio::pin!(response);
+    let silence = tokio::time::timeout(Duration::from_millis(300), &mut response).await;
     assert!(silence.is_err());
 
     postgres.resume().await;
-    assert_eq!(answer.await.unwrap(), 5);
+    assert_eq!(response.await.unwrap(), 5);
 }
 
 #[tokio::test]

@@ -33,9 +33,9 @@ async fn connect(proxy: &Proxy) -> TcpStream {
 
 async fn echo(socket: &mut TcpStream, word: &[u8]) -> io::Result<Vec<u8>> {
     socket.write_all(word).await?;
-    let mut answer = vec![0; word.len()];
-    socket.read_exact(&mut answer).await?;
-    Ok(answer)
+    let mut response = vec![0; word.len()];
+    socket.read_exact(&mut response).await?;
+    Ok(response)
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use stanchion_testkit::{
-    Program, Proxy, Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions, TempDir,
+    Process, Proxy, Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions, TempDir,
     eventually, free_port,
 };
 
@@ -91,17 +91,17 @@ async fn a_paused_server_keeps_connections_without_answers_until_it_continues() 
     let mut socket = TcpStream::connect(("127.0.0.1", redis.port())).unwrap();
     let silence = Some(Duration::from_millis(200));
     socket.set_read_timeout(silence).unwrap();
-    let mut answers = BufReader::new(socket.try_clone().unwrap());
-    let mut answer = String::new();
+    let mut responses = BufReader::new(socket.try_clone().unwrap());
+    let mut response = String::new();
 
     redis.pause().await;
     socket.write_all(b"PING\r\n").unwrap();
-    assert!(answers.read_line(&mut answer).is_err());
+    assert!(responses.read_line(&mut response).is_err());
 
     redis.resume();
     socket.set_read_timeout(Some(DEADLINE)).unwrap();
-    answers.read_line(&mut answer).unwrap();
-    assert_eq!(answer, "+PONG\r\n");
+    responses.read_line(&mut response).unwrap();
+    assert_eq!(response, "+PONG\r\n");
 }
 
 #[tokio::test]
@@ -124,9 +124,9 @@ async fn clients_and_replicas_need_the_password() {
 
     let mut stranger = TcpStream::connect(("127.0.0.1", port)).unwrap();
     stranger.write_all(b"GET k\r\n").unwrap();
-    let mut answer = String::new();
-    BufReader::new(stranger).read_line(&mut answer).unwrap();
-    assert!(answer.starts_with("-NOAUTH"), "{answer}");
+    let mut response = String::new();
+    BufReader::new(stranger).read_line(&mut response).unwrap();
+    assert!(response.starts_with("-NOAUTH"), "{response}");
 }
 
 #[tokio::test]
@@ -315,7 +315,7 @@ async fn a_server_ends_with_a_test_that_panics() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_server_ends_when_the_test_process_is_killed() {
-    let holder = Program::new(env!("CARGO_BIN_EXE_private-redis")).start();
+    let holder = Process::new(env!("CARGO_BIN_EXE_private-redis")).start();
     let line = holder.wait_for_line("holding ", DEADLINE).await;
     let pid = line.trim_start_matches("holding ").parse().unwrap();
     assert!(is_alive(pid));
@@ -327,7 +327,7 @@ async fn a_server_ends_when_the_test_process_is_killed() {
 #[ignore = "needs Redis"]
 async fn a_missing_server_fails_the_test_with_the_command_that_installs_it() {
     let empty = TempDir::new().unwrap();
-    let holder = Program::new(env!("CARGO_BIN_EXE_private-redis"))
+    let holder = Process::new(env!("CARGO_BIN_EXE_private-redis"))
         .env("PATH", empty.path())
         .start();
     assert!(!holder.wait(DEADLINE).await.success());

@@ -12,14 +12,14 @@ const DOCUMENTS: &[&str] = &["README.md", "CONTRIBUTING.md"];
 /// Known command names. An empty list means that the program is not in the repository.
 struct Known {
     tasks: Vec<String>,
-    studies: Vec<String>,
+    benchmarks: Vec<String>,
     commands: Vec<String>,
 }
 
 pub(super) fn check(files: &[File], tasks: &[String]) -> Vec<Violation> {
     let known = Known {
         tasks: tasks.to_owned(),
-        studies: modules(files, "dev/lab/src/studies/"),
+        benchmarks: modules(files, "dev/lab/src/benchmarks/"),
         commands: modules(files, "crates/server/src/commands/"),
     };
     files
@@ -71,7 +71,7 @@ fn problem(line: &str, known: &Known) -> Option<String> {
             let argument = words().nth(2);
             match subcommand {
                 "xtask" => unknown("cargo xtask", argument, &known.tasks),
-                "lab" => unknown("cargo lab", argument, &known.studies),
+                "lab" => unknown("cargo lab", argument, &known.benchmarks),
                 "run" => unknown("stanchion", after_dashes(words()), &known.commands),
                 _ if subcommand.starts_with(['+', '-']) || CARGO.contains(&subcommand) => None,
                 _ => Some(format!("cargo has no `{subcommand}` here")),
@@ -101,7 +101,7 @@ mod tests {
         let readme = format!("`cargo nonsense` in prose\n\n```sh\n{line}\n```\n");
         let files = [
             file("README.md", &readme),
-            file("dev/lab/src/studies/catalog.rs", ""),
+            file("dev/lab/src/benchmarks/catalog.rs", ""),
             file("crates/server/src/commands/serve.rs", ""),
             file("crates/server/src/commands/key/create.rs", ""),
             file("crates/server/src/commands/key.rs", ""),

@@ -28,18 +28,18 @@ pub(super) fn divide(text: &str) -> Parts {
     let mut before = ' ';
     while let Some(first) = rest.chars().next() {
         let (kind, length) = next(rest, before);
-        let (piece, after) = rest.split_at(length);
-        let blank = blanked(piece);
+        let (chunk, after) = rest.split_at(length);
+        let blank = blanked(chunk);
         parts
             .code
-            .push_str(if kind == Kind::Code { piece } else { &blank });
+            .push_str(if kind == Kind::Code { chunk } else { &blank });
         parts
             .comments
-            .push_str(if kind == Kind::Comment { piece } else { &blank });
+            .push_str(if kind == Kind::Comment { chunk } else { &blank });
         if kind == Kind::Text {
-            parts.strings.push((line, inside(piece).to_owned()));
+            parts.strings.push((line, inside(chunk).to_owned()));
         }
-        line += piece.matches('\n').count();
+        line += chunk.matches('\n').count();
         before = if kind == Kind::Code { first } else { ' ' };
         rest = after;
     }
@@ -127,7 +127,7 @@ fn character(rest: &str) -> Option<usize> {
     after.starts_with('\'').then_some(first.len_utf8() + 2)
 }
 
-fn blanked(piece: &str) -> String {
+fn blanked(chunk: &str) -> String {
     let blank = |symbol: char| {
         if symbol == '\n' {
             "\n".to_owned()
@@ -135,7 +135,7 @@ fn blanked(piece: &str) -> String {
             " ".repeat(symbol.len_utf8())
         }
     };
-    piece.chars().map(blank).collect()
+    chunk.chars().map(blank).collect()
 }
 
 fn inside(literal: &str) -> &str {

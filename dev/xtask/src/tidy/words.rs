@@ -12,7 +12,7 @@ const LIMIT: usize = 15;
 /// A part with fewer lines of prose than this counts towards the whole repository only.
 const SMALLEST: usize = 100;
 /// Generated or historical text.
-const SKIPPED: &[&str] = &["docs/studies/", "CHANGELOG"];
+const SKIPPED: &[&str] = &["docs/benchmarks/", "CHANGELOG"];
 /// Words that always stand in for a noun.
 const NOUNLESS: &[&str] = &[
     "what", "whoever", "whomever", "whatever", "nobody", "somebody",

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use super::transfer::{Digest, transfer};
 use super::{ArchiveError, Counts, Event, Schema};
 use crate::StoreError;
-use crate::objects::place::{Place, answers, at};
+use crate::objects::place::{Place, at, responds};
 
 const REFERENCED: &str = include_str!("referenced_objects.sql");
 const ADD: &str = include_str!("add_object.sql");
@@ -133,7 +133,7 @@ async fn skip_unreadable(
     let mut is_repeated = false;
     loop {
         match copy().await {
-            Err(error @ ArchiveError::Unreadable { .. }) if answers(store).await => {
+            Err(error @ ArchiveError::Unreadable { .. }) if responds(store).await => {
                 if is_repeated {
                     tracing::warn!(%error, "skipped an object");
                     return Ok(None);

@@ -46,17 +46,17 @@ pub(super) async fn transfer(
     }
     let copy = async {
         let (mut hasher, mut bytes) = (blake3::Hasher::new(), 0);
-        let mut pieces = found.into_stream();
-        while let Some(piece) = pieces.next().await {
-            let piece = piece.map_err(|error| unreadable(from, error))?;
-            hasher.update(&piece);
-            bytes += piece.len() as u64;
+        let mut chunks = found.into_stream();
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.map_err(|error| unreadable(from, error))?;
+            hasher.update(&chunk);
+            bytes += chunk.len() as u64;
             match &mut upload {
                 Some(upload) => {
                     upload.wait_for_capacity(PARTS).await?;
-                    upload.put(piece);
+                    upload.put(chunk);
                 }
-                None if to.is_some() => whole.extend_from_slice(&piece),
+                None if to.is_some() => whole.extend_from_slice(&chunk),
                 None => {}
             }
         }

@@ -58,7 +58,7 @@ pub(crate) fn at((store, prefix): &Place, key: &str) -> Place {
 }
 
 /// Whether an object store answers. If so, the error of an earlier request concerns one object only.
-pub(crate) async fn answers((store, prefix): &Place) -> bool {
+pub(crate) async fn responds((store, prefix): &Place) -> bool {
     let found = store.head(&join(prefix, "ping")).await;
     matches!(found, Ok(_) | Err(object_store::Error::NotFound { .. }))
 }

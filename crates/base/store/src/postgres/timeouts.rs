@@ -61,9 +61,9 @@ impl Timeouts {
         // Declared after `run`, so that it is dropped first.
         let mut unanswered = Unanswered(Some(self));
         match run.await {
-            Ok(answer) => {
+            Ok(response) => {
                 unanswered.0 = None;
-                answer
+                response
             }
             Err(_) => Err(lost()),
         }

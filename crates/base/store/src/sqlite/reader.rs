@@ -83,15 +83,15 @@ impl Readers {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         let queued_at = self.clock.monotonic();
         let wait = calls::begin(CallKind::Pool, "sqlite-read");
         let job: Job = Box::new(move |connection, started| {
             drop(wait);
             observe::pool_wait("sqlite-read", started.saturating_sub(queued_at));
             // Without its caller the read is not needed any more.
-            if !answer.is_closed() {
-                let _caller_is_gone = answer.send(in_one_snapshot(connection, read));
+            if !response.is_closed() {
+                let _caller_is_gone = response.send(in_one_snapshot(connection, read));
             }
         });
         self.enqueue(job)?;

@@ -31,9 +31,9 @@ impl SqliteTx {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         let run = Box::new(move |connection: &Connection| {
-            let _caller_is_gone = answer.send(under_savepoint(connection, step));
+            let _caller_is_gone = response.send(under_savepoint(connection, step));
         });
         self.steps.send(Step::Run(run)).map_err(|_| rolled_back())?;
         answered.await.map_err(|_| rolled_back())?
@@ -44,9 +44,9 @@ impl SqliteTx {
     /// # Errors
     /// [`StoreError::CommitUnknown`] if the disk failed during the commit. After any other error nothing is stored.
     pub async fn commit(self) -> Result<(), StoreError> {
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         self.steps
-            .send(Step::Commit(answer))
+            .send(Step::Commit(response))
             .map_err(|_| rolled_back())?;
         answered.await.map_err(|_| rolled_back())?
     }
@@ -59,16 +59,16 @@ fn rolled_back() -> StoreError {
 /// Begins a transaction on the writer thread, runs its steps, and ends it in every case.
 pub(super) fn serve(
     connection: &Connection,
-    answer: oneshot::Sender<Result<SqliteTx, StoreError>>,
+    response: oneshot::Sender<Result<SqliteTx, StoreError>>,
     idle: Duration,
 ) {
     if let Err(error) = connection.execute_batch("BEGIN IMMEDIATE") {
-        let _caller_is_gone = answer.send(Err(error.into()));
+        let _caller_is_gone = response.send(Err(error.into()));
         return;
     }
     let (steps, queue) = mpsc::channel();
     let committed =
-        answer.send(Ok(SqliteTx { steps })).is_ok() && serve_steps(connection, &queue, idle);
+        response.send(Ok(SqliteTx { steps })).is_ok() && serve_steps(connection, &queue, idle);
     if !committed
         && !connection.is_autocommit()
         && let Err(error) = connection.execute_batch("ROLLBACK")
@@ -89,14 +89,14 @@ fn serve_steps(connection: &Connection, queue: &mpsc::Receiver<Step>, idle: Dura
                     return false;
                 }
             }
-            Ok(Step::Commit(answer)) => {
+            Ok(Step::Commit(response)) => {
                 let result = connection.execute_batch("COMMIT");
                 let result = result.map_err(|error| StoreError::of_sqlite_commit(&error));
                 let committed = result.is_ok();
                 if committed {
                     observe::committed();
                 }
-                let _caller_is_gone = answer.send(result);
+                let _caller_is_gone = response.send(result);
                 return committed;
             }
             Err(mpsc::RecvTimeoutError::Timeout) => {

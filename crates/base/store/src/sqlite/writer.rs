@@ -82,12 +82,12 @@ impl Writer {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         let queued_at = self.clock.monotonic();
         let grouped = Grouped {
             write: Some(write),
             result: None,
-            answer,
+            response,
         };
         self.enqueue(job(Box::new(grouped))).await?;
         // The thread may have ended after the commit.
@@ -102,8 +102,8 @@ impl Writer {
     }
 
     pub(super) async fn begin(&self) -> Result<SqliteTx, StoreError> {
-        let (answer, answered) = oneshot::channel();
-        self.enqueue(Job::Session(answer)).await?;
+        let (response, answered) = oneshot::channel();
+        self.enqueue(Job::Session(response)).await?;
         answered.await.map_err(|_| closed())?
     }
 
@@ -148,7 +148,7 @@ impl Thread {
             match job {
                 Job::Grouped(first) => next = self.run_group(first),
                 Job::Alone(write) => self.run_alone(write),
-                Job::Session(answer) => session::serve(&self.connection, answer, self.idle),
+                Job::Session(response) => session::serve(&self.connection, response, self.idle),
                 Job::Close(closing) => self.close(closing),
             }
             if next.is_none() {
@@ -215,7 +215,7 @@ impl Thread {
             let error = StoreError::from_sqlite(error);
             match job {
                 Job::Grouped(write) | Job::Alone(write) => write.settle(Err(error)),
-                Job::Session(answer) => drop(answer.send(Err(error))),
+                Job::Session(response) => drop(response.send(Err(error))),
                 Job::Close(closing) => self.close(closing),
             }
         }
@@ -276,7 +276,7 @@ fn settle_all(writes: Vec<Box<dyn Write>>, error: impl Fn() -> StoreError) {
 struct Grouped<T, E, F> {
     write: Option<F>,
     result: Option<Result<T, E>>,
-    answer: oneshot::Sender<Result<T, E>>,
+    response: oneshot::Sender<Result<T, E>>,
 }
 
 impl<T, E, F> Write for Grouped<T, E, F>
@@ -304,6 +304,6 @@ where
             (Err(error), _) => Err(error.into()),
             (Ok(()), None) => Err(rolled_back().into()),
         };
-        let _caller_is_gone = self.answer.send(result);
+        let _caller_is_gone = self.response.send(result);
     }
 }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use stanchion_store::Store;
-use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredAnswer};
+use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredResponse};
 use stanchion_testkit::eventually;
 
 use crate::databases::{Guard, on_both};
@@ -26,8 +26,8 @@ fn key(caller: &str, fingerprint: u8) -> IdempotencyKey {
     }
 }
 
-fn answer() -> StoredAnswer {
-    StoredAnswer {
+fn respond() -> StoredResponse {
+    StoredResponse {
         status: 201,
         headers: "{}".to_owned(),
         body: b"made".to_vec(),
@@ -39,7 +39,7 @@ async fn request(store: &Store, key: &IdempotencyKey, keep: Duration) -> Claim {
     let mut tx = store.begin().await.unwrap();
     let claim = key.claim(&mut tx, keep).await.unwrap();
     if claim == Claim::Fresh {
-        key.answer(&mut tx, &answer()).await.unwrap();
+        key.respond(&mut tx, &respond()).await.unwrap();
     }
     tx.commit().await.unwrap();
     claim
@@ -50,7 +50,7 @@ async fn a_retry_gets_the_first_response(store: Store, _guard: Guard) {
     for _ in 0..2 {
         assert_eq!(
             request(&store, &key("a", 1), HOUR).await,
-            Claim::Answered(answer())
+            Claim::Answered(respond())
         );
     }
 }

@@ -146,7 +146,7 @@ async fn url_parameters_that_would_be_ignored_are_rejected() {
     let url = "redis://h?ssl=true".to_owned();
     let (connect, reply) = (Duration::ZERO, Duration::ZERO);
     let timeouts = redis::Timeouts { connect, reply };
-    assert!(redis::Connector::new(&redis::Place::Single(url.clone()), timeouts).is_err());
+    assert!(redis::Connector::new(&redis::RedisAddress::Single(url.clone()), timeouts).is_err());
     assert!(redis::cluster_client(&[url], timeouts, 0).is_err());
 }
 

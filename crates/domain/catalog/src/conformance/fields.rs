@@ -2,8 +2,8 @@ use serde_json::{Value, json};
 
 use super::Subject;
 use super::imports::import;
+use crate::backend::{Edit, Precondition};
 use crate::model::{AttributeValue, NewProduct, PriceInput, Product, ProductInput, Scalar, Status};
-use crate::port::{Edit, Precondition};
 
 /// A product in which every field depends on `n`, from 0 to 2. Optional fields are not set for 0.
 fn input(n: usize) -> ProductInput {
@@ -33,8 +33,8 @@ fn fields(product: &Value) -> Vec<String> {
     let mut fields = Vec::new();
     for (name, value) in product.as_object().expect("an object") {
         match value {
-            Value::Object(members) => {
-                fields.extend(members.keys().map(|member| format!("/{name}/{member}")));
+            Value::Object(entries) => {
+                fields.extend(entries.keys().map(|field| format!("/{name}/{field}")));
             }
             _ => fields.push(format!("/{name}")),
         }
@@ -69,16 +69,16 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
         id, mut version, ..
     } = subject.create(valid(&products[0])).await;
     for field in fields(&products[1]) {
-        let member = field.split('/').nth(1).expect("a member");
+        let entry = field.split('/').nth(1).expect("a member");
         for way in ["PATCH", "PUT", "import"] {
-            if (way, member) == ("import", "sku") {
+            if (way, entry) == ("import", "sku") {
                 // An import with another SKU creates another product.
                 continue;
             }
             for from in [1, 2, 0] {
                 let changed = with_field(&products[0], &field, &products[from]);
                 let edit = match way {
-                    "PATCH" => Edit::Patch(json!({ member: changed.get(member) })),
+                    "PATCH" => Edit::Patch(json!({ entry: changed.get(entry) })),
                     "PUT" => Edit::Replace(Box::new(valid(&changed))),
                     _ => {
                         import(&subject, changed.to_string()).await;

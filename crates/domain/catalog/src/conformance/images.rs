@@ -3,8 +3,8 @@ use stanchion_store::feed::{Kind, Start};
 
 use super::{Subject, product};
 use crate::CatalogError;
+use crate::backend::{IMAGE_TOPIC, Precondition};
 use crate::model::{ImageState, NewImage, Rendition};
-use crate::port::{IMAGE_TOPIC, Precondition};
 
 fn image(n: u8, product_id: Uuid) -> NewImage {
     NewImage {

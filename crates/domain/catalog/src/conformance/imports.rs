@@ -4,9 +4,9 @@ use tokio::sync::mpsc;
 
 use super::{Subject, active, product, product_with};
 use crate::EarlierLine;
+use crate::backend::{Edit, Precondition};
 use crate::import::{ImportEvent, ImportOptions, ImportSummary, Reason};
 use crate::model::{Product, Status};
-use crate::port::{Edit, Precondition};
 use crate::row::Prepared;
 
 /// Imports lines with the default options. Returns the counts, and the lines with errors by number.
@@ -111,8 +111,8 @@ pub(super) async fn an_invalid_line_is_reported_and_skipped(subject: Subject) {
 
 /// Reads a product by its SKU.
 async fn stored(subject: &Subject, sku: &str) -> Product {
-    let port = subject.catalog.port();
-    let mut found = port.products_by_sku(&[sku], 1).await.expect("an answer");
+    let backend = subject.catalog.backend();
+    let mut found = backend.products_by_sku(&[sku], 1).await.expect("an answer");
     found.remove(0).expect("a product")
 }
 
@@ -229,7 +229,7 @@ pub(super) async fn errors_name_members_and_types_of_json(subject: Subject) {
 }
 
 pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
-    let members = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"color":1,"barcode":"1""#;
+    let fields = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"color":1,"barcode":"1""#;
     let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /color /name /price";
     for (replace, sku, more) in [
         (false, "\"A\"", ""),
@@ -240,7 +240,7 @@ pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
             replace,
             ..ImportOptions::default()
         };
-        let (_, bad) = import_with(&subject, format!("{{\"sku\":{sku},{members}}}"), options).await;
+        let (_, bad) = import_with(&subject, format!("{{\"sku\":{sku},{fields}}}"), options).await;
         let [(1, Reason::Invalid(errors))] = &bad[..] else {
             panic!("{bad:?}")
         };
@@ -284,7 +284,7 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     subject: Subject,
 ) {
     let exists = &Precondition::Exists;
-    let (catalog, port) = (&subject.catalog, subject.catalog.port());
+    let (catalog, backend) = (&subject.catalog, subject.catalog.backend());
     let mut read = Vec::new();
     for sku in ["EDITED", "RENAMED", "DELETED", "SAME"] {
         read.push(subject.create(product(sku, "Old")).await);
@@ -303,13 +303,16 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     for stale in read[..3].iter().map(next).chain([new]) {
         let sku = stale.product.sku.clone();
         assert_eq!(
-            port.upsert(vec![stale]).await.expect("no error"),
+            backend.upsert(vec![stale]).await.expect("no error"),
             [None],
             "{sku}"
         );
     }
     let batch = vec![next(&read[0]), next(&read[3])];
-    assert_eq!(port.upsert(batch).await.expect("no error"), [None, Some(2)]);
+    assert_eq!(
+        backend.upsert(batch).await.expect("no error"),
+        [None, Some(2)]
+    );
     assert_eq!(subject.found("edited").await, ["CREATED", "EDITED"]);
     assert_eq!(subject.found("new").await, ["SAME"]);
 }

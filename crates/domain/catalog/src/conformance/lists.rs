@@ -1,7 +1,7 @@
 use super::{Subject, active, product, product_with};
 use crate::CatalogError;
+use crate::backend::Precondition;
 use crate::model::{AttributeValue, Scalar, Status};
-use crate::port::Precondition;
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Sort};
 
 fn sorted(sort: Sort, limit: u32) -> ListQuery {

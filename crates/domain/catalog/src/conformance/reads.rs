@@ -2,8 +2,8 @@ use futures_util::future::join_all;
 use stanchion_kernel::Uuid;
 
 use super::{Subject, product, product_with};
+use crate::backend::{Edit, Precondition};
 use crate::model::Status;
-use crate::port::{Edit, Precondition};
 
 /// Some callers are aborted. The others must still get their answers.
 pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {

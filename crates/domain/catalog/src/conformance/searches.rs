@@ -1,6 +1,6 @@
 use super::{Subject, active, product, product_with};
+use crate::backend::{Edit, Precondition};
 use crate::model::{AttributeValue, Scalar};
-use crate::port::{Edit, Precondition};
 use crate::query::{ListQuery, Sort};
 
 pub(super) async fn all_words_must_occur_as_prefixes(subject: Subject) {

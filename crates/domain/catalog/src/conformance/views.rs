@@ -4,8 +4,8 @@ use tokio::task::JoinSet;
 
 use super::{Subject, active, product, product_with};
 use crate::CatalogError;
+use crate::backend::{Precondition, View};
 use crate::model::{Product, Status};
-use crate::port::{Precondition, View};
 use crate::query::{ListQuery, Sort};
 
 /// A day in the future, so that its counts are recent.

@@ -4,8 +4,8 @@ use stanchion_store::feed::{Kind, Start};
 
 use super::{Subject, product, product_with};
 use crate::CatalogError;
+use crate::backend::{Edit, Precondition, TOPIC};
 use crate::model::{AttributeValue, Scalar, Status};
-use crate::port::{Edit, Precondition, TOPIC};
 
 pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
     let new = product_with("A-1", "Ünïcode ☂ 'quoted' \"twice\"", |input| {

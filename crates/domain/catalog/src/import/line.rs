@@ -5,10 +5,10 @@ use stanchion_kernel::json;
 use utoipa::ToSchema;
 
 use super::seen::MAX_SKUS;
-use super::unique::UniqueMembers;
+use super::unique::UniqueFields;
 use crate::CatalogError;
+use crate::backend::Edit;
 use crate::model::{FieldError, NewProduct, Product, check_sku};
-use crate::port::Edit;
 
 /// A line with errors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -107,7 +107,7 @@ impl SkuLine {
             Err(CatalogError::Invalid(errors)) => errors,
             Err(error) => return Err(error.into()),
         };
-        if let Ok(patch) = members(&text)
+        if let Ok(patch) = fields(&text)
             && let Err(CatalogError::Invalid(mut others)) = crate::patch::apply(None, &patch)
         {
             // Without a SKU it is unknown whether the line must be complete.
@@ -127,7 +127,7 @@ impl SkuLine {
 
     /// The edit of the product with this SKU: a merge patch, or with `replace` the complete product.
     pub(super) fn edit(&self, replace: bool) -> Result<Edit, CatalogError> {
-        let document = members(&self.text)?;
+        let document = fields(&self.text)?;
         if replace {
             let product = NewProduct::from_json(document)?;
             return Ok(Edit::Replace(Box::new(product)));
@@ -137,8 +137,8 @@ impl SkuLine {
 }
 
 /// Parses the members that clients set.
-fn members(line: &str) -> Result<serde_json::Value, CatalogError> {
-    let UniqueMembers(document) = json::from_slice(line.as_bytes())?;
+fn fields(line: &str) -> Result<serde_json::Value, CatalogError> {
+    let UniqueFields(document) = json::from_slice(line.as_bytes())?;
     Ok(json::without(document, Product::READ_ONLY))
 }
 

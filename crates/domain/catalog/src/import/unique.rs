@@ -4,9 +4,9 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use serde_json::{Map, Value};
 
 /// A JSON value whose objects have no duplicate members.
-pub(super) struct UniqueMembers(pub(super) Value);
+pub(super) struct UniqueFields(pub(super) Value);
 
-impl<'de> Deserialize<'de> for UniqueMembers {
+impl<'de> Deserialize<'de> for UniqueFields {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(ValueVisitor).map(Self)
     }
@@ -47,22 +47,22 @@ impl<'de> Visitor<'de> for ValueVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Value, A::Error> {
         let mut values = Vec::new();
-        while let Some(UniqueMembers(value)) = seq.next_element()? {
+        while let Some(UniqueFields(value)) = seq.next_element()? {
             values.push(value);
         }
         Ok(values.into())
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
-        let mut members = Map::new();
-        while let Some((name, UniqueMembers(value))) = map.next_entry::<String, _>()? {
-            if members.contains_key(&name) {
+        let mut fields = Map::new();
+        while let Some((name, UniqueFields(value))) = map.next_entry::<String, _>()? {
+            if fields.contains_key(&name) {
                 // The text is the one of `serde`, so that `JsonError` recognises it.
                 return Err(A::Error::custom(format_args!("duplicate field `{name}`")));
             }
-            members.insert(name, value);
+            fields.insert(name, value);
         }
-        Ok(members.into())
+        Ok(fields.into())
     }
 }
 
@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn a_duplicate_member_is_rejected_at_any_depth() {
-        let parse = serde_json::from_str::<UniqueMembers>;
+        let parse = serde_json::from_str::<UniqueFields>;
         let text = r#"{"a":[null,true,-1,18446744073709551615,1.5,"x",{"a":{}}]}"#;
         assert_eq!(parse(text).ok().unwrap().0.to_string(), text);
         for text in [r#"{"a":1,"a":1}"#, r#"[{"b":{"a":1,"a":2}}]"#] {

@@ -7,7 +7,7 @@ use super::batch::Batch;
 use super::line::SkuLine;
 use super::seen::SeenSkus;
 use super::{BadLine, ImportEvent, ImportFailure, ImportSummary};
-use crate::port::Upserted;
+use crate::backend::Upserted;
 use crate::upsert::Edited;
 use crate::{Catalog, CatalogError};
 

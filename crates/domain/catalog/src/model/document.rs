@@ -60,8 +60,8 @@ fn repair(document: &mut Value, pointer: &str) -> Option<()> {
     let (parent, name) = pointer.rsplit_once('/')?;
     let name = name.replace("~1", "/").replace("~0", "~");
     match (document.pointer_mut(parent)?, valid.pointer(pointer)) {
-        (Value::Object(members), Some(value)) => drop(members.insert(name, value.clone())),
-        (Value::Object(members), None) => drop(members.remove(&name)?),
+        (Value::Object(fields), Some(value)) => drop(fields.insert(name, value.clone())),
+        (Value::Object(fields), None) => drop(fields.remove(&name)?),
         (items, _) => *items.get_mut(name.parse::<usize>().ok()?)? = Value::Bool(true),
     }
     Some(())

@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use async_trait::async_trait;
 use futures_util::FutureExt as _;
-use stanchion_catalog::conformance::{self, Subject};
-use stanchion_catalog::port::{
-    CheckedQuery, ImagePort, IndexPort, Listed, Port, Position, Prepared, RowKey, View, ViewPort,
+use stanchion_catalog::backend::{
+    CatalogStore, CheckedQuery, ImageRecords, IndexStore, Listed, Position, Prepared, RowKey, View,
+    ViewStore,
 };
+use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::{
     AddedImage, Catalog, CatalogError, Category, Edit, Image, ImageState, ImportOptions, Language,
     NewImage, Precondition, Product, Rendition, Revision, RowState, Status,
@@ -48,7 +49,7 @@ enum Fault {
 
 #[derive(Debug)]
 struct Faulty {
-    inner: Arc<dyn Port>,
+    inner: Arc<dyn CatalogStore>,
     fault: Fault,
     upserts: AtomicU32,
 }
@@ -56,7 +57,7 @@ struct Faulty {
 impl Faulty {
     fn catalog(subject: &Subject, fault: Fault) -> Catalog {
         let faulty = Self {
-            inner: subject.catalog.port(),
+            inner: subject.catalog.backend(),
             fault,
             upserts: AtomicU32::new(0),
         };
@@ -82,7 +83,7 @@ impl Faulty {
 }
 
 #[async_trait]
-impl Port for Faulty {
+impl CatalogStore for Faulty {
     async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError> {
         let found = self.inner.products(ids).await?;
         if self.is(Fault::DeletedIsStillRead) && found.is_empty() {
@@ -232,7 +233,7 @@ impl Port for Faulty {
 }
 
 #[async_trait]
-impl ImagePort for Faulty {
+impl ImageRecords for Faulty {
     async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         self.inner.product_of_image(id).await
     }
@@ -300,7 +301,7 @@ impl ImagePort for Faulty {
 }
 
 #[async_trait]
-impl IndexPort for Faulty {
+impl IndexStore for Faulty {
     fn language(&self) -> Language {
         self.inner.language()
     }
@@ -319,7 +320,7 @@ impl IndexPort for Faulty {
 }
 
 #[async_trait]
-impl ViewPort for Faulty {
+impl ViewStore for Faulty {
     async fn count_views(&self, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError> {
         let mut views = views.to_vec();
         if self.is(Fault::ViewsAreLost) {
@@ -430,7 +431,11 @@ async fn a_failed_import_counts_the_lines_that_were_committed() {
     let (events, _) = mpsc::channel(1);
     let import = catalog.import(input, ImportOptions::default(), events);
     let committed = import.await.unwrap_err().committed;
-    let stored = subject.catalog.port().products_by_sku(&skus, 1 << 20).await;
+    let stored = subject
+        .catalog
+        .backend()
+        .products_by_sku(&skus, 1 << 20)
+        .await;
     let stored = stored.unwrap().iter().flatten().count();
     assert_eq!((committed.created, committed.lines), (1, 1));
     assert_eq!(stored, 1);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use stanchion_kernel::Uuid;
 
-use crate::port::Applied;
+use crate::backend::Applied;
 use crate::traffic::LastMinute;
 use crate::{Action, Effect, Entry, GuardError, Mitigation, Scope, Switch, SwitchState};
 

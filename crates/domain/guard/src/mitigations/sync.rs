@@ -7,7 +7,7 @@ use metrics::gauge;
 use stanchion_store::StoreError;
 use tokio::sync::watch;
 
-use crate::port::{self, Applied};
+use crate::backend::{self, Applied};
 use crate::{Entry, Mitigations, Switch};
 
 /// Interval at which a server reads the entries.
@@ -56,7 +56,7 @@ impl Mitigations {
     pub async fn leave(&self) {
         let leave = async {
             self.exchange().await?;
-            port::register(
+            backend::register(
                 &self.0.store,
                 self.server(),
                 &Applied::new(),
@@ -77,7 +77,7 @@ impl Mitigations {
         if !confirmation.is_stored {
             return false;
         }
-        let Ok(servers) = port::servers(&self.0.store).await else {
+        let Ok(servers) = backend::servers(&self.0.store).await else {
             return false;
         };
         confirmation.confirmed.truncate(1);
@@ -98,7 +98,7 @@ impl Mitigations {
     /// Stores the entries of this server and reads all present ones. Entries are also read if the database rejects writes.
     pub(super) async fn exchange(&self) -> Result<(), StoreError> {
         let stored = self.store_entries().await;
-        let current = port::current(&self.0.store).await?;
+        let current = backend::current(&self.0.store).await?;
         self.state_mut().replace(current, self.now_us());
         stored
     }
@@ -108,7 +108,7 @@ impl Mitigations {
             let Some(held) = self.state().unstored.front().cloned() else {
                 return Ok(());
             };
-            port::append(&self.0.store, &held.entry, held.remaining(self.now_us())).await?;
+            backend::append(&self.0.store, &held.entry, held.remaining(self.now_us())).await?;
             self.state_mut().unstored.pop_front();
         }
     }
@@ -138,7 +138,8 @@ impl Mitigations {
     async fn stay_registered(&self, mut changed: watch::Receiver<Applied>) {
         loop {
             let applied = changed.borrow_and_update().clone();
-            let registered = port::register(&self.0.store, self.server(), &applied, EXPIRY).await;
+            let registered =
+                backend::register(&self.0.store, self.server(), &applied, EXPIRY).await;
             let pause = if registered.is_ok() {
                 RENEW
             } else {

@@ -111,13 +111,13 @@ impl Origin {
                 || text.chars().count() > MAX_TEXT
                 || text.contains(char::is_control)
         };
-        for (member, text, is_required) in [
+        for (field, text, is_required) in [
             ("author", &self.author, false),
             ("reason", &self.reason, needs_reason),
         ] {
             if text.as_ref().map_or(is_required, is_invalid) {
                 let why = format!("must be one line of 1 to {MAX_TEXT} characters");
-                return Err(GuardError::Invalid { member, why });
+                return Err(GuardError::Invalid { field, why });
             }
         }
         Ok(())

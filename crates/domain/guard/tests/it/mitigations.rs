@@ -201,8 +201,8 @@ async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
         SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
     database.psql(fill).await;
     for sql in [
-        include_str!("../../src/port/postgres/current.sql"),
-        include_str!("../../src/port/postgres/history.sql"),
+        include_str!("../../src/backend/postgres/current.sql"),
+        include_str!("../../src/backend/postgres/history.sql"),
     ] {
         let plan = database.plan(sql, Plan::Generic).await;
         assert!(
@@ -217,8 +217,8 @@ fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
     let connection = rusqlite::Connection::open_in_memory().unwrap();
     connection.execute_batch(MIGRATIONS.sqlite[0].sql).unwrap();
     for sql in [
-        include_str!("../../src/port/sqlite/current.sql"),
-        include_str!("../../src/port/sqlite/history.sql"),
+        include_str!("../../src/backend/sqlite/current.sql"),
+        include_str!("../../src/backend/sqlite/history.sql"),
     ] {
         let mut plan = connection
             .prepare(&format!("EXPLAIN QUERY PLAN {sql}"))

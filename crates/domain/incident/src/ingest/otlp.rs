@@ -121,7 +121,7 @@ impl Encoding {
     /// Encodes the response to an export request with the number of dropped items.
     #[must_use]
     pub fn response(self, signal: Signal, rejected: u64, reason: &str) -> Vec<u8> {
-        let member = match signal {
+        let field = match signal {
             Signal::Traces => "rejectedSpans",
             Signal::Metrics => "rejectedDataPoints",
             Signal::Logs => "rejectedLogRecords",
@@ -133,7 +133,7 @@ impl Encoding {
         match self {
             Self::Protobuf => Response { partial_success }.encode_to_vec(),
             Self::Json if rejected == 0 => b"{}".to_vec(),
-            Self::Json => serde_json::json!({"partialSuccess": {member: rejected.to_string(), "errorMessage": reason}}).to_string().into(),
+            Self::Json => serde_json::json!({"partialSuccess": {field: rejected.to_string(), "errorMessage": reason}}).to_string().into(),
         }
     }
 

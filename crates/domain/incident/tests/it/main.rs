@@ -2,11 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod backend;
 mod bad_input;
 mod causes;
 mod files;
 mod life_cycle;
 mod otlp;
-mod port;
 mod shop;
 mod tap;

@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use super::enqueues::unique;
 use super::{LONG, SHORT, Subject, dead, retry};
+use crate::backend::{Cancelled, Heartbeat, LeaseStatus};
 use crate::model::{Enqueued, Outcome, Progress, Reason};
-use crate::port::{Cancelled, Heartbeat, LeaseStatus};
 use crate::states::State;
 
 pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
@@ -18,14 +18,14 @@ pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
         (State::Cancelled, Some(Reason::Cancelled))
     );
     assert!(subject.claim(9, LONG).await.is_empty());
-    let again = subject.port.cancel(id).await.expect("an answer");
+    let again = subject.backend.cancel(id).await.expect("an answer");
     assert_eq!(again, Cancelled::Ended(State::Cancelled));
-    let missing = subject.port.cancel(subject.id()).await;
+    let missing = subject.backend.cancel(subject.id()).await;
     assert_eq!(missing.expect("an answer"), Cancelled::NoJob);
     // The unique key is free again.
     let next = unique(&subject, "a");
     let id = next.id;
-    let enqueued = subject.port.enqueue(vec![next]).await;
+    let enqueued = subject.backend.enqueue(vec![next]).await;
     assert_eq!(enqueued.expect("an answer"), [Enqueued::New(id)]);
 }
 
@@ -36,13 +36,13 @@ pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject:
         fence: claimed.fence,
         progress: None,
     };
-    let statuses = subject.port.renew(vec![heartbeat.clone()], LONG).await;
+    let statuses = subject.backend.renew(vec![heartbeat.clone()], LONG).await;
     assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
     let cancelled = subject.other.cancel(id).await.expect("an answer");
     assert_eq!(cancelled, Cancelled::Requested);
     let job = subject.job(id).await;
     assert_eq!((job.state, job.cancel_requested), (State::Running, true));
-    let statuses = subject.port.renew(vec![heartbeat], LONG).await;
+    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
     assert_eq!(statuses.expect("an answer"), [LeaseStatus::CancelRequested]);
     subject.end(claimed.fence, Outcome::Cancelled).await;
     assert_eq!(subject.state(id).await, State::Cancelled);
@@ -51,7 +51,7 @@ pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject:
 pub(super) async fn a_cancelled_job_of_a_dead_worker_is_not_requeued(subject: Subject) {
     let id = subject.enqueue_one("a").await;
     let claimed = subject.claim_for(SHORT).await;
-    subject.port.cancel(id).await.expect("an answer");
+    subject.backend.cancel(id).await.expect("an answer");
     subject.wait_for_expiry(&claimed).await;
     let rescued = subject.rescue().await;
     assert_eq!(
@@ -83,7 +83,7 @@ pub(super) async fn a_job_that_fails_after_its_cancellation_is_cancelled(subject
         subject.enqueue(vec![job]).await;
         let claimed = subject.claim_one().await;
         assert_eq!(claimed.fence.job, id, "the unique key is free again");
-        subject.port.cancel(id).await.expect("an answer");
+        subject.backend.cancel(id).await.expect("an answer");
         let attempts = usize::from(outcome != Outcome::Completed);
         subject.end(claimed.fence, outcome.clone()).await;
         let job = subject.job(id).await;
@@ -98,7 +98,7 @@ pub(super) async fn only_the_holder_reports_progress(subject: Subject) {
     let claimed = subject.claim_one().await;
     let report = async |fence, progress: Option<Progress>| {
         let heartbeat = Heartbeat { fence, progress };
-        let statuses = subject.port.renew(vec![heartbeat], LONG).await;
+        let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
         statuses.expect("an answer")[0]
     };
     let half = Progress::new(50, "half of it");

@@ -4,8 +4,8 @@ use std::time::Duration;
 use stanchion_store::Backend;
 
 use super::{LONG, Subject, ids, priority, queue, retry};
+use crate::backend::{Claim, Quota};
 use crate::model::{JobId, NewJob, Outcome, RunAt};
-use crate::port::{Claim, Quota};
 
 pub(super) async fn every_job_is_claimed_once_by_two_servers(subject: Subject) {
     let jobs: Vec<NewJob> = (0..400)
@@ -13,18 +13,21 @@ pub(super) async fn every_job_is_claimed_once_by_two_servers(subject: Subject) {
         .collect();
     let all: HashSet<JobId> = jobs.iter().map(|job| job.id).collect();
     subject.enqueue(jobs).await;
-    let empty = async |port: &dyn crate::port::Ledger| {
+    let empty = async |backend: &dyn crate::backend::JobStore| {
         let mut mine = Vec::new();
         // Claims skip locked jobs, so the queue is empty only after several empty results.
         let mut idle = 0;
         while idle < 20 {
-            let claimed = port.claim(subject.request(7, LONG)).await.expect("claimed");
+            let claimed = backend
+                .claim(subject.request(7, LONG))
+                .await
+                .expect("claimed");
             idle = if claimed.is_empty() { idle + 1 } else { 0 };
             mine.extend(ids(&claimed));
         }
         mine
     };
-    let (one, two) = tokio::join!(empty(&*subject.port), empty(&*subject.other));
+    let (one, two) = tokio::join!(empty(&*subject.backend), empty(&*subject.other));
     let both: Vec<JobId> = one.into_iter().chain(two).collect();
     let distinct: HashSet<JobId> = both.iter().copied().collect();
     assert_eq!(both.len(), distinct.len(), "claimed twice");
@@ -69,7 +72,7 @@ pub(super) async fn quotas_limit_each_queue_and_priority(subject: Subject) {
         most: 99,
         starts: false,
     };
-    let claimed = subject.port.claim(claim).await.expect("claimed");
+    let claimed = subject.backend.claim(claim).await.expect("claimed");
     let of = |(name, level): (&str, u8)| {
         let key = (queue(name), priority(level));
         let mine = claimed.iter();
@@ -105,7 +108,7 @@ pub(super) async fn quotas_are_filled_in_order_up_to_the_limit(subject: Subject)
         while levels.len() < expected.len() {
             let most = expected.len() - levels.len();
             let most = u32::try_from(most).expect("a small number");
-            let claimed = subject.port.claim(claim(most)).await.expect("claimed");
+            let claimed = subject.backend.claim(claim(most)).await.expect("claimed");
             levels.extend(claimed.iter().map(|one| one.priority.level()));
         }
         levels.sort_by_key(|level| std::cmp::Reverse(*level));
@@ -121,7 +124,7 @@ pub(super) async fn a_delayed_job_is_claimed_when_it_is_due(subject: Subject) {
     let at_once = past.id;
     subject.enqueue(vec![past]).await;
     assert_eq!(subject.claim_one().await.fence.job, at_once);
-    let now = subject.port.now().await.expect("a clock");
+    let now = subject.backend.now().await.expect("a clock");
     let delay = Duration::from_millis(60);
     let delayed = NewJob {
         run_at: RunAt::After(delay),
@@ -157,7 +160,7 @@ pub(super) async fn a_job_of_a_slow_transaction_is_claimed(subject: Subject) {
     let slow = subject.work("slow");
     let id = slow.id;
     let mut tx = subject.store.begin().await.expect("begun");
-    let enqueued = subject.port.enqueue_in(&mut tx, vec![slow]).await;
+    let enqueued = subject.backend.enqueue_in(&mut tx, vec![slow]).await;
     enqueued.expect("enqueued");
     let later = subject.enqueue_one("later").await;
     // Both servers claim past the position of the slow job.

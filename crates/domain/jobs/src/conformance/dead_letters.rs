@@ -4,8 +4,8 @@ use stanchion_store::feed::{Kind, Start};
 
 use super::enqueues::unique;
 use super::{LONG, SHORT, Subject, kind, queue};
+use crate::backend::{Filter, Requeue, Requeued, Retention, Selection, SkipReason, TOPIC};
 use crate::model::{Args, InputHash, JobId, MAX_ARGS_BYTES, NewJob, Outcome, Reason};
-use crate::port::{Filter, Requeue, Requeued, Retention, Selection, SkipReason, TOPIC};
 use crate::states::State;
 
 impl Subject {
@@ -15,7 +15,7 @@ impl Subject {
             edit: None,
             dry_run: false,
         };
-        let requeued = self.port.requeue(requeue, limit).await;
+        let requeued = self.backend.requeue(requeue, limit).await;
         requeued.expect("an answer")
     }
 }
@@ -74,7 +74,11 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
         edit: Some(edit),
         dry_run: false,
     };
-    let requeued = subject.port.requeue(requeue, 9).await.expect("an answer");
+    let requeued = subject
+        .backend
+        .requeue(requeue, 9)
+        .await
+        .expect("an answer");
     assert_eq!(requeued.jobs, [id]);
     let job = subject.job(id).await;
     let expected = Args::parse(r#"{"size":2}"#).expect("JSON");
@@ -96,7 +100,11 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
         edit: Args::parse(&too_large).ok(),
         dry_run: false,
     };
-    let left = subject.port.requeue(requeue, 9).await.expect("an answer");
+    let left = subject
+        .backend
+        .requeue(requeue, 9)
+        .await
+        .expect("an answer");
     assert_eq!(left.left, [(id, SkipReason::ArgsTooLarge)]);
     assert_eq!(subject.state(id).await, State::Dead);
 }
@@ -109,7 +117,7 @@ pub(super) async fn a_dry_run_changes_nothing(subject: Subject) {
         edit: None,
         dry_run: true,
     };
-    let requeued = subject.port.requeue(requeue, 9).await;
+    let requeued = subject.backend.requeue(requeue, 9).await;
     assert_eq!(requeued.expect("an answer").jobs, [id]);
     assert_eq!(subject.job(id).await, before);
     assert!(subject.claim(9, LONG).await.is_empty());
@@ -173,15 +181,18 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
         .dead_letter(unique(&subject, "a"), Reason::Error)
         .await;
     let cancelled = subject.enqueue_one("cancelled").await;
-    subject.port.cancel(cancelled).await.expect("cancelled");
+    subject.backend.cancel(cancelled).await.expect("cancelled");
     let waiting = subject.enqueue_one("waiting").await;
     let young = Retention {
         suspected: LONG,
         done: LONG,
         dead: LONG,
     };
-    assert_eq!(subject.port.prune(young, 99).await.expect("an answer"), 0);
-    let now = subject.port.now().await.expect("a clock");
+    assert_eq!(
+        subject.backend.prune(young, 99).await.expect("an answer"),
+        0
+    );
+    let now = subject.backend.now().await.expect("a clock");
     subject.wait_past(now).await;
     let old = Retention {
         suspected: LONG,
@@ -190,11 +201,11 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     };
     let mut pruned = Vec::new();
     for _ in 0..3 {
-        pruned.push(subject.port.prune(old, 4).await.expect("an answer"));
+        pruned.push(subject.backend.prune(old, 4).await.expect("an answer"));
     }
     assert_eq!(pruned, [4, 2, 0]);
     for id in done.into_iter().chain([cancelled]) {
-        assert_eq!(subject.port.job(id).await.expect("an answer"), None);
+        assert_eq!(subject.backend.job(id).await.expect("an answer"), None);
     }
     assert_eq!(subject.state(letter).await, State::Dead);
     assert_eq!(subject.state(waiting).await, State::Waiting);
@@ -203,8 +214,8 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
         done: LONG,
         dead: Duration::ZERO,
     };
-    assert_eq!(subject.port.prune(old, 4).await.expect("an answer"), 1);
-    assert_eq!(subject.port.job(letter).await.expect("an answer"), None);
+    assert_eq!(subject.backend.prune(old, 4).await.expect("an answer"), 1);
+    assert_eq!(subject.backend.job(letter).await.expect("an answer"), None);
 }
 
 pub(super) async fn only_dead_letters_appear_in_the_feed(subject: Subject) {

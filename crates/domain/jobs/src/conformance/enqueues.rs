@@ -61,7 +61,7 @@ pub(super) async fn a_unique_job_is_enqueued_once_by_two_servers(subject: Subjec
         let args = format!("round {round}");
         let (one, two) = (unique(&subject, &args), unique(&subject, &args));
         let (first, second) = tokio::join!(
-            subject.port.enqueue(vec![one.clone()]),
+            subject.backend.enqueue(vec![one.clone()]),
             subject.other.enqueue(vec![two.clone()])
         );
         let (first, second) = (first.expect("an answer")[0], second.expect("an answer")[0]);
@@ -71,7 +71,7 @@ pub(super) async fn a_unique_job_is_enqueued_once_by_two_servers(subject: Subjec
             Enqueued::Duplicate { of } => (of, one.id),
         };
         assert_eq!(subject.state(new).await, State::Waiting);
-        assert_eq!(subject.port.job(kept).await.expect("an answer"), None);
+        assert_eq!(subject.backend.job(kept).await.expect("an answer"), None);
     }
 }
 
@@ -84,7 +84,7 @@ pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: S
         let is_duplicate = async || {
             let another = scoped(&subject, &args, scope);
             let mut tx = subject.store.begin().await.expect("begun");
-            let enqueued = subject.port.enqueue_in(&mut tx, vec![another]).await;
+            let enqueued = subject.backend.enqueue_in(&mut tx, vec![another]).await;
             tx.rollback().await.expect("undone");
             enqueued.expect("an answer")[0] == Enqueued::Duplicate { of: id }
         };
@@ -102,7 +102,7 @@ pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: S
             let claimed = subject.claim_one().await;
             subject.end(claimed.fence, Outcome::Completed).await;
             let again = scoped(&subject, "another", scope);
-            let again = subject.port.enqueue(vec![again]).await;
+            let again = subject.backend.enqueue(vec![again]).await;
             assert_eq!(again.expect("an answer")[0].id(), id);
         }
     }
@@ -115,7 +115,7 @@ pub(super) async fn the_first_of_two_jobs_with_a_unique_key_is_enqueued(subject:
         subject.work("a"),
     ];
     let ids: Vec<_> = jobs.iter().map(|job| job.id).collect();
-    let enqueued = subject.port.enqueue(jobs).await;
+    let enqueued = subject.backend.enqueue(jobs).await;
     let expected = [
         Enqueued::New(ids[0]),
         Enqueued::Duplicate { of: ids[0] },

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use super::{LONG, Subject, dead, kind, priority, queue};
+use crate::backend::{Cancelled, Claim, Filter, Holder, QueueDepth, Throughput};
 use crate::model::{JobId, JobRow, NewJob, Outcome, Reason, RunAt, Worker};
-use crate::port::{Cancelled, Claim, Filter, Holder, QueueDepth, Throughput};
 use crate::states::State;
 
 pub(super) async fn pages_contain_every_job_once(subject: Subject) {
@@ -15,7 +15,7 @@ pub(super) async fn pages_contain_every_job_once(subject: Subject) {
     }
     let (mut found, mut before) = (Vec::new(), None);
     loop {
-        let page = subject.port.jobs(Filter::default(), before, 2).await;
+        let page = subject.backend.jobs(Filter::default(), before, 2).await;
         let page = page.expect("a page");
         assert!(page.jobs.len() <= 2);
         found.extend(page.jobs.iter().map(|job| job.id));
@@ -84,7 +84,7 @@ pub(super) async fn filters_are_exact(subject: Subject) {
         (on_input, vec![waiting]),
     ];
     for (filter, jobs) in expected {
-        let page = subject.port.jobs(filter.clone(), None, 10).await;
+        let page = subject.backend.jobs(filter.clone(), None, 10).await;
         let found: Vec<JobId> = page
             .expect("a page")
             .jobs
@@ -96,7 +96,7 @@ pub(super) async fn filters_are_exact(subject: Subject) {
 }
 
 pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Subject) {
-    assert_eq!(subject.port.depth(100).await.expect("an answer"), []);
+    assert_eq!(subject.backend.depth(100).await.expect("an answer"), []);
     for n in 0..6 {
         subject.enqueue_one(&format!("main {n}")).await;
     }
@@ -112,7 +112,7 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
     let claimed = subject.claim(3, LONG).await;
     subject.end(claimed[0].fence, Outcome::Park).await;
     subject.end(claimed[1].fence, dead(Reason::Error)).await;
-    let now = subject.port.now().await.expect("a clock");
+    let now = subject.backend.now().await.expect("a clock");
     subject.wait_past(now).await;
     let aged = |mut depth: Vec<QueueDepth>| {
         for one in &mut depth {
@@ -132,13 +132,13 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         retrying: 0,
         dead: u64::from(queue_name == "main"),
     };
-    let found = subject.port.depth(100).await.expect("an answer");
+    let found = subject.backend.depth(100).await.expect("an answer");
     let expected = [
         depth("aside", 0, [1, 2, 0, 0]),
         depth("main", 4, [3, 0, 1, 1]),
     ];
     assert_eq!(aged(found), expected);
-    let found = subject.port.depth(2).await.expect("an answer");
+    let found = subject.backend.depth(2).await.expect("an answer");
     let expected = [
         depth("aside", 0, [1, 2, 0, 0]),
         depth("main", 4, [2, 0, 1, 1]),
@@ -157,7 +157,7 @@ pub(super) async fn recent_jobs_have_their_times(subject: Subject) {
     subject
         .dead_letter(subject.work("dead"), Reason::Error)
         .await;
-    let recent = subject.port.recent(2).await.expect("samples");
+    let recent = subject.backend.recent(2).await.expect("samples");
     let started: Vec<_> = recent.iter().map(|sample| sample.started_at).collect();
     let expected = [Some(done[2].claimed_at), Some(done[1].claimed_at)];
     assert_eq!(started, expected);
@@ -175,9 +175,9 @@ fn took(job: &JobRow) -> Option<Duration> {
 }
 
 pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
-    let now = async || subject.port.now().await.expect("a clock");
+    let now = async || subject.backend.now().await.expect("a clock");
     let throughput = async |since, until, count_to| {
-        let throughput = subject.port.throughput(since, until, count_to).await;
+        let throughput = subject.backend.throughput(since, until, count_to).await;
         throughput.expect("an answer")
     };
     // Waits until the clock advances, so that the periods are distinct.
@@ -188,8 +188,8 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     };
     let before = next_period().await;
     let cancelled = subject.enqueue_one("cancelled").await;
-    let answer = subject.port.cancel(cancelled).await.expect("an answer");
-    assert_eq!(answer, Cancelled::Now);
+    let response = subject.backend.cancel(cancelled).await.expect("an answer");
+    assert_eq!(response, Cancelled::Now);
     let mut ran = Duration::ZERO;
     for outcome in [Outcome::Completed, Outcome::Completed, dead(Reason::Error)] {
         let id = subject.enqueue_one("main").await;
@@ -210,7 +210,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     };
     let aside_id = aside.id;
     subject.enqueue(vec![aside]).await;
-    subject.port.cancel(aside_id).await.expect("an answer");
+    subject.backend.cancel(aside_id).await.expect("an answer");
     let after = next_period().await;
     let main = Throughput {
         queue: queue("main"),
@@ -246,7 +246,7 @@ pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Su
             worker: Worker::new(name).expect("a name"),
             ..request.holder.clone()
         };
-        let claimed = subject.port.claim(Claim { holder, ..request }).await;
+        let claimed = subject.backend.claim(Claim { holder, ..request }).await;
         claimed.expect("claimed")
     };
     let mine = claim("b", 2).await;
@@ -268,7 +268,7 @@ pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Su
 pub(super) async fn retrying_jobs_are_counted_separately_and_can_run_now(subject: Subject) {
     let failed = subject.enqueue_one("failed").await;
     let claimed = subject.claim_one().await;
-    assert!(!subject.port.run_now(failed).await.expect("an answer"));
+    assert!(!subject.backend.run_now(failed).await.expect("an answer"));
     subject.end(claimed.fence, super::retry(LONG)).await;
     let later = NewJob {
         run_at: RunAt::After(LONG),
@@ -277,18 +277,21 @@ pub(super) async fn retrying_jobs_are_counted_separately_and_can_run_now(subject
     let ids = [failed, later.id];
     subject.enqueue(vec![later]).await;
     for count_to in [1, 100] {
-        let depth = &subject.port.depth(count_to).await.expect("an answer")[0];
+        let depth = &subject.backend.depth(count_to).await.expect("an answer")[0];
         assert_eq!((depth.backlog, depth.scheduled, depth.retrying), (0, 1, 1));
     }
     let queues = vec![(queue("main"), claimed.priority)];
-    assert_eq!(subject.port.rewind(queues, 9).await.expect("an answer"), 0);
+    assert_eq!(
+        subject.backend.rewind(queues, 9).await.expect("an answer"),
+        0
+    );
     for id in ids {
         assert!(subject.other.run_now(id).await.expect("an answer"));
         let claimed = subject.claim_one().await;
         assert_eq!(claimed.fence.job, id);
         subject.end(claimed.fence, dead(Reason::Error)).await;
     }
-    let depth = &subject.port.depth(100).await.expect("an answer")[0];
+    let depth = &subject.backend.depth(100).await.expect("an answer")[0];
     assert_eq!((depth.unfinished(), depth.dead), (0, 2));
 }
 
@@ -301,11 +304,18 @@ pub(super) async fn a_wait_does_not_include_earlier_attempts(subject: Subject) {
         .wait_past(ran_until.saturating_add(Duration::from_millis(2)))
         .await;
     subject.end(first.fence, Outcome::GiveBack).await;
-    let age = subject.port.depth(9).await.expect("an answer")[0].oldest_age;
-    assert!(age <= subject.port.now().await.expect("a clock").since(ran_until));
+    let age = subject.backend.depth(9).await.expect("an answer")[0].oldest_age;
+    assert!(
+        age <= subject
+            .backend
+            .now()
+            .await
+            .expect("a clock")
+            .since(ran_until)
+    );
     let second = subject.claim_one().await;
     assert!(second.waiting_since >= ran_until);
     subject.end(second.fence, Outcome::Completed).await;
-    let recent = subject.port.recent(1).await.expect("samples");
+    let recent = subject.backend.recent(1).await.expect("samples");
     assert_eq!(recent[0].run_at, second.waiting_since);
 }

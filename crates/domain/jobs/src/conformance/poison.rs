@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead, ids, queue};
+use crate::backend::Retention;
 use crate::model::{Claimed, NewJob, Outcome, Reason};
-use crate::port::Retention;
 use crate::states::State;
 
 impl Subject {
@@ -36,7 +36,7 @@ pub(super) async fn only_inputs_of_started_jobs_are_suspected(subject: Subject) 
     }
     let mut request = subject.request(2, SHORT);
     request.starts = false;
-    let claimed = subject.port.claim(request).await.expect("claimed");
+    let claimed = subject.backend.claim(request).await.expect("claimed");
     let (started, waited) = (&claimed[0], &claimed[1]);
     subject.start(started).await;
     subject.crash(&claimed).await;
@@ -262,7 +262,10 @@ pub(super) async fn new_jobs_with_a_suspected_input_are_set_aside(subject: Subje
 
 pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject) {
     let has_suspected = async || {
-        let found = subject.port.has_suspected(vec![queue("main")], LONG).await;
+        let found = subject
+            .backend
+            .has_suspected(vec![queue("main")], LONG)
+            .await;
         found.expect("an answer")
     };
     subject.enqueue_one("a").await;
@@ -270,7 +273,10 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
     let claimed = subject.claim_for(SHORT).await;
     subject.crash(&[claimed]).await;
     assert!(has_suspected().await);
-    let elsewhere = subject.port.has_suspected(vec![queue("other")], LONG).await;
+    let elsewhere = subject
+        .backend
+        .has_suspected(vec![queue("other")], LONG)
+        .await;
     assert!(!elsewhere.expect("an answer"));
     subject
         .claim_suspected(LONG)
@@ -299,7 +305,7 @@ pub(super) async fn a_quarantine_ends_after_its_retention(subject: Subject) {
             suspected,
             ..Retention::default()
         };
-        subject.port.prune(keep, 9).await.expect("an answer");
+        subject.backend.prune(keep, 9).await.expect("an answer");
         subject.enqueue_one("image").await;
         assert_eq!(subject.claim(9, LONG).await.len(), claimed);
     }

@@ -3,8 +3,8 @@ use std::time::Duration;
 use crate::error::JobsError;
 
 use super::{LONG, SHORT, Subject, ids, queue};
+use crate::backend::{Heartbeat, LeaseStatus, RescueRules, RescueScope};
 use crate::model::{NewJob, Outcome, Policy, Reason};
-use crate::port::{Heartbeat, LeaseStatus, RescueRules, RescueScope};
 use crate::states::State;
 
 pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: Subject) {
@@ -12,7 +12,7 @@ pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: 
     let claimed = subject.claim_for(SHORT).await;
     subject.wait_for_expiry(&claimed).await;
     let (mine, others) = tokio::join!(
-        subject.port.rescue(RescueRules::default(), 10),
+        subject.backend.rescue(RescueRules::default(), 10),
         subject.other.rescue(RescueRules::default(), 10)
     );
     let rescued = [mine.expect("an answer"), others.expect("an answer")].concat();
@@ -41,7 +41,7 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
         fence: claimed[0].fence,
         progress: None,
     };
-    let statuses = subject.port.renew(vec![heartbeat], LONG).await;
+    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
     assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
     subject.wait_for_expiry(&claimed[1]).await;
     let rescued = subject.other.rescue(RescueRules::default(), 10).await;
@@ -54,7 +54,7 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
         fence: claimed[0].fence,
         progress: None,
     };
-    let statuses = subject.port.renew(vec![heartbeat], SHORT).await;
+    let statuses = subject.backend.renew(vec![heartbeat], SHORT).await;
     assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
     assert_eq!(subject.job(kept).await.leased_until, until);
 }
@@ -74,7 +74,7 @@ pub(super) async fn a_job_that_loses_too_many_leases_is_dead(subject: Subject) {
         let mut request = subject.request(1, SHORT);
         request.starts = false;
         let claimed = loop {
-            let claimed = subject.port.claim(request.clone()).await;
+            let claimed = subject.backend.claim(request.clone()).await;
             if let Some(claimed) = claimed.expect("an answer").pop() {
                 break claimed;
             }
@@ -101,7 +101,7 @@ pub(super) async fn a_rescue_is_limited(subject: Subject) {
     subject.wait_for_expiry(&claimed[4]).await;
     let mut rescued = Vec::new();
     for _ in 0..3 {
-        let some = subject.port.rescue(RescueRules::default(), 2).await;
+        let some = subject.backend.rescue(RescueRules::default(), 2).await;
         rescued.push(some.expect("an answer").len());
     }
     assert_eq!(rescued, [2, 2, 1]);
@@ -116,7 +116,7 @@ pub(super) async fn an_expired_lease_is_valid_until_it_is_rescued(subject: Subje
         fence: claimed.fence,
         progress: None,
     };
-    let statuses = subject.port.renew(vec![heartbeat], LONG).await;
+    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
     assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
     assert_eq!(subject.rescue().await, []);
     subject.end(claimed.fence, Outcome::Completed).await;
@@ -143,7 +143,7 @@ pub(super) async fn a_slow_rescue_changes_nothing(subject: Subject) {
         patience: Duration::ZERO,
         ..RescueRules::default()
     };
-    let late = subject.port.rescue(hasty, 10).await;
+    let late = subject.backend.rescue(hasty, 10).await;
     assert!(matches!(late, Err(JobsError::SlowRescue)), "{late:?}");
     assert_eq!(subject.rescue().await.len(), 1);
 }
@@ -158,8 +158,10 @@ pub(super) async fn a_rescue_ends_only_leases_in_its_scope(subject: Subject) {
             uptime,
         };
         // A new ledger searches from the start.
-        let port = subject.port.reopen(LONG).await.expect("a ledger");
-        let rescued = port.rescue_within(scope, RescueRules::default(), 9).await;
+        let backend = subject.backend.reopen(LONG).await.expect("a ledger");
+        let rescued = backend
+            .rescue_within(scope, RescueRules::default(), 9)
+            .await;
         rescued.expect("an answer").len()
     };
     assert_eq!(rescue("main", Duration::ZERO).await, 0);

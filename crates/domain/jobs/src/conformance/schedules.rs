@@ -5,7 +5,7 @@ use crate::model::Enqueued;
 
 pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
     let begins = Timestamp::from_micros(60);
-    let last = subject.port.last_fired("nightly", begins).await;
+    let last = subject.backend.last_fired("nightly", begins).await;
     assert_eq!(last.expect("an answer"), begins);
     // The schedule exists now, so another start has no effect.
     let later = Timestamp::from_micros(120_000_000);
@@ -16,7 +16,7 @@ pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
         let (one, two) = (subject.work("tick"), subject.work("tick"));
         let ids = [one.id, two.id];
         let (first, second) = tokio::join!(
-            subject.port.fire("nightly", tick, one),
+            subject.backend.fire("nightly", tick, one),
             subject.other.fire("nightly", tick, two)
         );
         let fired = [first.expect("an answer"), second.expect("an answer")];
@@ -33,7 +33,7 @@ pub(super) async fn a_tick_before_the_last_one_is_not_fired(subject: Subject) {
     let fire = async |schedule: &str, us: i64| {
         let tick = Timestamp::from_micros(us);
         let fired = subject
-            .port
+            .backend
             .fire(schedule, tick, subject.work("tick"))
             .await;
         fired.expect("an answer").is_some()
@@ -48,10 +48,10 @@ pub(super) async fn a_tick_before_the_last_one_is_not_fired(subject: Subject) {
 }
 
 pub(super) async fn a_schedule_that_is_ahead_of_the_clock_starts_again(subject: Subject) {
-    let now = subject.port.now().await.expect("a clock");
+    let now = subject.backend.now().await.expect("a clock");
     let fire = async |after| {
         let fired = subject
-            .port
+            .backend
             .fire("a", now.saturating_add(after), subject.work("tick"));
         fired.await.expect("an answer").is_some()
     };

@@ -1,8 +1,10 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead, kind, queue, retry};
+use crate::backend::{
+    Cancelled, Heartbeat, LeaseStatus, Requeue, RunningAttempt, Selection, Verdict,
+};
 use crate::model::{Fence, LeaseId, MAX_ATTEMPTS_KEPT, NewJob, Outcome, Reason, Settlement};
-use crate::port::{Cancelled, Heartbeat, LeaseStatus, Requeue, RunningAttempt, Selection, Verdict};
 use crate::states::State;
 
 pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
@@ -12,7 +14,7 @@ pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
     assert_eq!((running.state, running.attempt), (State::Running, 1));
     assert_eq!(running.worker.as_deref(), Some("tester"));
     assert!(running.leased_until > Some(claimed.claimed_at));
-    let found = subject.port.running(vec![claimed.fence]).await;
+    let found = subject.backend.running(vec![claimed.fence]).await;
     let expected = RunningAttempt {
         lease: Some(LONG),
         fence: claimed.fence,
@@ -73,11 +75,11 @@ pub(super) async fn an_expired_fence_changes_nothing(subject: Subject) {
             fence,
             progress: None,
         };
-        let statuses = subject.port.renew(vec![heartbeat], LONG).await;
+        let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
         assert_eq!(statuses.expect("an answer"), [LeaseStatus::Lost]);
-        let started = subject.port.start(vec![fence]).await;
+        let started = subject.backend.start(vec![fence]).await;
         assert_eq!(started.expect("an answer"), [Verdict::Lost]);
-        let running = subject.port.running(vec![fence]).await;
+        let running = subject.backend.running(vec![fence]).await;
         assert_eq!(running.expect("an answer"), []);
         assert_eq!(subject.job(id).await, before, "changed by {fence:?}");
     }
@@ -94,14 +96,18 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
     assert_eq!(subject.rescue().await, []);
     let verdict = subject.settle(claimed.fence, Outcome::GiveBack).await;
     assert_eq!(verdict, Verdict::Lost);
-    let cancelled = subject.port.cancel(id).await.expect("an answer");
+    let cancelled = subject.backend.cancel(id).await.expect("an answer");
     assert_eq!(cancelled, Cancelled::Ended(State::Completed));
     let requeue = Requeue {
         selection: Selection::Ids(vec![id]),
         edit: None,
         dry_run: false,
     };
-    let requeued = subject.port.requeue(requeue, 10).await.expect("an answer");
+    let requeued = subject
+        .backend
+        .requeue(requeue, 10)
+        .await
+        .expect("an answer");
     assert_eq!(requeued.jobs, []);
     assert!(subject.claim(9, LONG).await.is_empty());
     assert!(subject.claim_suspected(LONG).await.is_none());
@@ -151,7 +157,11 @@ pub(super) async fn attempt_numbers_only_increase(subject: Subject) {
         edit: None,
         dry_run: false,
     };
-    subject.port.requeue(requeue, 10).await.expect("requeued");
+    subject
+        .backend
+        .requeue(requeue, 10)
+        .await
+        .expect("requeued");
     attempts.push(subject.claim_one().await.fence.attempt);
     assert_eq!(attempts, [1, 2, 3, 4, 5]);
     assert_eq!(leases.len(), 4, "every claim has a lease of its own");
@@ -219,7 +229,7 @@ pub(super) async fn each_settlement_of_a_batch_needs_a_valid_fence(subject: Subj
         fence: claimed[0].fence,
         outcome: retry(LONG),
     });
-    let verdicts = subject.port.settle(settlements).await;
+    let verdicts = subject.backend.settle(settlements).await;
     let held = Verdict::Held;
     let expected = [held, held, held, Verdict::Lost, Verdict::Lost];
     assert_eq!(verdicts.expect("an answer"), expected);
@@ -273,7 +283,7 @@ pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subjec
     subject.end(claimed.fence, Outcome::Park).await;
     let mut request = subject.request(1, LONG);
     request.quotas[0].queue = queue("elsewhere");
-    let claimed = subject.port.claim(request).await.expect("claimed");
+    let claimed = subject.backend.claim(request).await.expect("claimed");
     subject.end(claimed[0].fence, Outcome::Park).await;
 
     let known = vec![kind("work")];
@@ -282,13 +292,13 @@ pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subjec
         (vec![queue("nowhere")], 0),
         (vec![queue("nowhere"), queue("elsewhere")], 1),
     ] {
-        let answer = subject.other.unpark(queues, known.clone(), 10).await;
-        assert_eq!(answer.expect("an answer"), unparked);
+        let response = subject.other.unpark(queues, known.clone(), 10).await;
+        assert_eq!(response.expect("an answer"), unparked);
     }
     let states = (subject.state(here).await, subject.state(there).await);
     assert_eq!(states, (State::Parked, State::Waiting));
     let all = vec![queue("elsewhere"), queue("main")];
-    let answer = subject.other.unpark(all, known, 10).await;
-    assert_eq!(answer.expect("an answer"), 1);
+    let response = subject.other.unpark(all, known, 10).await;
+    assert_eq!(response.expect("an answer"), 1);
     assert_eq!(subject.claim_one().await.fence.job, here);
 }

@@ -1,24 +1,24 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead};
+use crate::backend::{RescueRules, Verdict};
 use crate::model::{Outcome, Reason, Settlement};
-use crate::port::{RescueRules, Verdict};
 use crate::states::State;
 
 pub(super) async fn a_job_is_enqueued_only_if_its_transaction_commits(subject: Subject) {
     let (undone, done) = (subject.work("undone"), subject.work("done"));
     let (undone_id, done_id) = (undone.id, done.id);
     let mut tx = subject.store.begin().await.expect("begun");
-    let enqueued = subject.port.enqueue_in(&mut tx, vec![undone]).await;
+    let enqueued = subject.backend.enqueue_in(&mut tx, vec![undone]).await;
     enqueued.expect("enqueued");
     tx.rollback().await.expect("undone");
     let mut tx = subject.store.begin().await.expect("begun");
-    let enqueued = subject.port.enqueue_in(&mut tx, vec![done]).await;
+    let enqueued = subject.backend.enqueue_in(&mut tx, vec![done]).await;
     enqueued.expect("enqueued");
     let early = subject.other.job(done_id).await.expect("an answer");
     assert_eq!(early, None, "the job is visible before the commit");
     tx.commit().await.expect("committed");
-    let gone = subject.port.job(undone_id).await.expect("an answer");
+    let gone = subject.backend.job(undone_id).await.expect("an answer");
     assert_eq!(gone, None, "the job exists after a rollback");
     assert_eq!(subject.claim_one().await.fence.job, done_id);
     assert!(subject.claim(9, LONG).await.is_empty());
@@ -38,11 +38,11 @@ pub(super) async fn an_effect_and_the_completion_are_atomic(subject: Subject) {
         let effect = subject.work("effect");
         let effect_id = effect.id;
         let mut tx = subject.store.begin().await.expect("begun");
-        let held = subject.port.hold(&mut tx, claimed.fence).await;
+        let held = subject.backend.hold(&mut tx, claimed.fence).await;
         assert_eq!(held.expect("an answer"), Verdict::Held);
-        let settled = subject.port.settle_in(&mut tx, completed()).await;
+        let settled = subject.backend.settle_in(&mut tx, completed()).await;
         assert_eq!(settled.expect("an answer"), [Verdict::Held]);
-        let enqueued = subject.port.enqueue_in(&mut tx, vec![effect]).await;
+        let enqueued = subject.backend.enqueue_in(&mut tx, vec![effect]).await;
         enqueued.expect("enqueued");
         let state = if is_committed {
             tx.commit().await.expect("committed");
@@ -54,7 +54,7 @@ pub(super) async fn an_effect_and_the_completion_are_atomic(subject: Subject) {
         };
         // The database rolls the transaction back a little later.
         subject.settles_to(id, state).await;
-        let there = subject.port.job(effect_id).await.expect("an answer");
+        let there = subject.backend.job(effect_id).await.expect("an answer");
         assert_eq!(there.is_some(), is_committed);
     }
 }
@@ -69,12 +69,12 @@ pub(super) async fn a_job_is_dead_only_if_its_transaction_commits(subject: Subje
         }]
     };
     let mut tx = subject.store.begin().await.expect("begun");
-    let settled = subject.port.settle_in(&mut tx, letter()).await;
+    let settled = subject.backend.settle_in(&mut tx, letter()).await;
     assert_eq!(settled.expect("an answer"), [Verdict::Held]);
     // The process dies before the commit.
     drop(tx);
     subject.settles_to(id, State::Running).await;
-    let settled = subject.port.settle(letter()).await;
+    let settled = subject.backend.settle(letter()).await;
     assert_eq!(settled.expect("an answer"), [Verdict::Held]);
     let letter = subject.job(id).await;
     assert_eq!(
@@ -92,26 +92,26 @@ pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
     let claimed = subject.claim_for(SHORT).await;
     subject.wait_for_expiry(&claimed).await;
     let mut tx = subject.store.begin().await.expect("begun");
-    let held = subject.port.hold(&mut tx, claimed.fence).await;
+    let held = subject.backend.hold(&mut tx, claimed.fence).await;
     assert_eq!(held.expect("an answer"), Verdict::Held);
     for _ in 0..5 {
         let rescued = subject.other.rescue(RescueRules::default(), 10).await;
         assert_eq!(rescued.expect("an answer"), []);
     }
     // A heartbeat does not wait for the transaction of its job.
-    let heartbeat = crate::port::Heartbeat {
+    let heartbeat = crate::backend::Heartbeat {
         fence: claimed.fence,
         progress: None,
     };
     let renewed = subject.other.renew(vec![heartbeat], LONG);
     let renewed = tokio::time::timeout(Duration::from_secs(3), renewed).await;
     let pulse = renewed.expect("at once").expect("an answer")[0];
-    assert_eq!(pulse, crate::port::LeaseStatus::Held);
+    assert_eq!(pulse, crate::backend::LeaseStatus::Held);
     let completed = Settlement {
         fence: claimed.fence,
         outcome: Outcome::Completed,
     };
-    let settled = subject.port.settle_in(&mut tx, vec![completed]).await;
+    let settled = subject.backend.settle_in(&mut tx, vec![completed]).await;
     assert_eq!(settled.expect("an answer"), [Verdict::Held]);
     tx.commit().await.expect("committed");
     assert_eq!(subject.state(id).await, State::Completed);
@@ -126,14 +126,14 @@ pub(super) async fn an_expired_fence_cannot_be_held(subject: Subject) {
     assert_eq!(subject.rescue().await.len(), 1);
     let current = subject.claim_suspected(LONG).await.expect("the job");
     let mut tx = subject.store.begin().await.expect("begun");
-    let held = subject.port.hold(&mut tx, expired.fence).await;
+    let held = subject.backend.hold(&mut tx, expired.fence).await;
     assert_eq!(held.expect("an answer"), Verdict::Lost);
-    let held = subject.port.hold(&mut tx, current.fence).await;
+    let held = subject.backend.hold(&mut tx, current.fence).await;
     assert_eq!(held.expect("an answer"), Verdict::Held);
     tx.rollback().await.expect("undone");
     subject.end(current.fence, Outcome::Completed).await;
     let mut tx = subject.store.begin().await.expect("begun");
-    let held = subject.port.hold(&mut tx, current.fence).await;
+    let held = subject.backend.hold(&mut tx, current.fence).await;
     assert_eq!(held.expect("an answer"), Verdict::Lost);
     tx.rollback().await.expect("undone");
 }
@@ -143,7 +143,7 @@ impl Subject {
     async fn settles_to(&self, id: crate::model::JobId, state: State) {
         for _ in 0..500 {
             // A write waits for the rollback.
-            let probe = self.port.cancel(self.id()).await;
+            let probe = self.backend.cancel(self.id()).await;
             probe.expect("an answer");
             if self.state(id).await == state {
                 return;

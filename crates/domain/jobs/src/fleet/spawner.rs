@@ -20,9 +20,9 @@ impl Spawner {
         let (requests, received) = mpsc::channel();
         let run = move || {
             let _entered = runtime.enter();
-            while let Ok((index, answer)) = received.recv() {
+            while let Ok((index, response)) = received.recv() {
                 // If the fleet is gone, its processes end with this thread.
-                let _not_received = oneshot::Sender::send(answer, starter.start(index));
+                let _not_received = oneshot::Sender::send(response, starter.start(index));
             }
         };
         thread::Builder::new()
@@ -34,8 +34,8 @@ impl Spawner {
     /// Starts the worker with this index.
     pub(super) async fn start(&self, index: u32) -> io::Result<Started> {
         let panicked = || io::Error::other("the thread that starts workers panicked");
-        let (answer, started) = oneshot::channel();
-        self.0.send((index, answer)).map_err(|_| panicked())?;
+        let (response, started) = oneshot::channel();
+        self.0.send((index, response)).map_err(|_| panicked())?;
         started.await.map_err(|_| panicked())?
     }
 }

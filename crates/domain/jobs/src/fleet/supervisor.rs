@@ -13,16 +13,16 @@ use super::process::{End, supervise};
 use super::spawner::Spawner;
 use super::table::Table;
 use super::{Started, Workers};
+use crate::backend::JobStore;
 use crate::model::Worker;
 use crate::observe;
-use crate::port::Ledger;
 
 /// Time limit for the question how many jobs each worker holds.
 const HOLDERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Supervisor {
     pub(super) table: Table,
-    pub(super) ledger: Arc<dyn Ledger>,
+    pub(super) job_store: Arc<dyn JobStore>,
     pub(super) clock: Clock,
     pub(super) stop_timeout: Duration,
     pub(super) spawner: Spawner,
@@ -89,7 +89,7 @@ impl Supervisor {
 
     /// Returns the number of jobs that each worker holds; empty if the database does not answer.
     async fn holders(&self) -> HashMap<Worker, u64> {
-        let holders = tokio::time::timeout(HOLDERS_TIMEOUT, self.ledger.holders()).await;
+        let holders = tokio::time::timeout(HOLDERS_TIMEOUT, self.job_store.holders()).await;
         match holders {
             Ok(Ok(holders)) => holders.into_iter().collect(),
             Ok(Err(error)) => {

@@ -98,18 +98,18 @@ fn merge(target: &str, patch: &RawValue, depth: u32) -> serde_json::Result<Box<R
     if depth == 0 {
         return Err(serde::de::Error::custom("the patch is nested too deeply"));
     }
-    let mut members: BTreeMap<String, Box<RawValue>> = BTreeMap::new();
+    let mut fields: BTreeMap<String, Box<RawValue>> = BTreeMap::new();
     if target.trim_start().starts_with('{') {
-        members = serde_json::from_str(target)?;
+        fields = serde_json::from_str(target)?;
     }
     let changes: BTreeMap<String, &RawValue> = serde_json::from_str(patch.get())?;
     for (name, change) in changes {
-        let old = members.remove(&name).unwrap_or_default();
+        let old = fields.remove(&name).unwrap_or_default();
         if change.get() != "null" {
-            members.insert(name, merge(old.get(), change, depth - 1)?);
+            fields.insert(name, merge(old.get(), change, depth - 1)?);
         }
     }
-    to_raw_value(&members)
+    to_raw_value(&fields)
 }
 
 /// Hash of a job's input. Jobs with the same hash are expected to crash for the same reason.

@@ -8,12 +8,12 @@ use futures_util::{StreamExt as _, stream};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Batcher, StoreError};
 
+use crate::backend::{
+    Heartbeat, JobStore, LeaseStatus, RescueRules, RunningAttempt, Verdict, is_rejection,
+};
 use crate::ending::{AttemptEnd, Decision};
 use crate::model::{Fence, Settlement};
 use crate::observe;
-use crate::port::{
-    Heartbeat, LeaseStatus, Ledger, RescueRules, RunningAttempt, Verdict, is_rejection,
-};
 
 /// Number of reports from which on a batch is full.
 const FULL_BATCH: usize = 500;
@@ -37,7 +37,7 @@ pub(super) enum Renewal {
 /// Parts that each batch needs.
 #[derive(Clone, Debug)]
 pub(super) struct Parts {
-    pub(super) ledger: Arc<dyn Ledger>,
+    pub(super) job_store: Arc<dyn JobStore>,
     pub(super) rules: RescueRules,
     pub(super) clock: Clock,
     pub(super) entropy: Entropy,
@@ -45,11 +45,11 @@ pub(super) struct Parts {
 
 impl Reports {
     pub(super) fn new(parts: Parts, default_lease: Duration) -> Self {
-        let ledger = Arc::clone(&parts.ledger);
+        let job_store = Arc::clone(&parts.job_store);
         Self {
             ends: Batcher::new(FULL_BATCH, move |ends| end_all(parts.clone(), ends)),
             heartbeats: Batcher::new(FULL_BATCH, move |heartbeats| {
-                renew_all(Arc::clone(&ledger), default_lease, heartbeats)
+                renew_all(Arc::clone(&job_store), default_lease, heartbeats)
             }),
         }
     }
@@ -82,7 +82,7 @@ fn interrupted() -> StoreError {
 
 async fn end_all(parts: Parts, ends: Vec<(Fence, AttemptEnd)>) -> Vec<Result<Verdict, StoreError>> {
     let fences: Vec<Fence> = ends.iter().map(|(fence, _)| *fence).collect();
-    let running = match running(&*parts.ledger, fences.clone()).await {
+    let running = match running(&*parts.job_store, fences.clone()).await {
         Ok(running) => running,
         Err(error) => return vec![Err(error); fences.len()],
     };
@@ -100,7 +100,7 @@ async fn end_all(parts: Parts, ends: Vec<(Fence, AttemptEnd)>) -> Vec<Result<Ver
         Some(Settlement { fence, outcome })
     };
     let settlements: Vec<Settlement> = ends.into_iter().filter_map(settlement).collect();
-    let settle = |settlements| parts.ledger.settle(settlements);
+    let settle = |settlements| parts.job_store.settle(settlements);
     let verdicts = each(settlements.clone(), settle).await;
     let now = parts.clock.now();
     for (settlement, verdict) in settlements.iter().zip(&verdicts) {
@@ -125,7 +125,7 @@ async fn end_all(parts: Parts, ends: Vec<(Fence, AttemptEnd)>) -> Vec<Result<Ver
 }
 
 async fn renew_all(
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     default_lease: Duration,
     heartbeats: Vec<(Heartbeat, Option<Duration>)>,
 ) -> Vec<Result<Renewal, StoreError>> {
@@ -133,8 +133,8 @@ async fn renew_all(
     let fences = heartbeats.iter().map(|(heartbeat, _)| heartbeat.fence);
     let found = async {
         Ok((
-            running(&*ledger, fences.collect()).await?,
-            ledger.now().await?,
+            running(&*job_store, fences.collect()).await?,
+            job_store.now().await?,
         ))
     };
     let (running, now) = match found.await {
@@ -160,7 +160,7 @@ async fn renew_all(
         }
     }
     for (lease, (places, heartbeats)) in by_lease {
-        let statuses = each(heartbeats, |heartbeats| ledger.renew(heartbeats, lease)).await;
+        let statuses = each(heartbeats, |heartbeats| job_store.renew(heartbeats, lease)).await;
         for (place, status) in places.into_iter().zip(statuses) {
             results[place] = status.map(Renewal::Status);
         }
@@ -169,10 +169,10 @@ async fn renew_all(
 }
 
 async fn running(
-    ledger: &dyn Ledger,
+    job_store: &dyn JobStore,
     fences: Vec<Fence>,
 ) -> Result<HashMap<Fence, RunningAttempt>, StoreError> {
-    let running = ledger.running(fences).await?.into_iter();
+    let running = job_store.running(fences).await?.into_iter();
     Ok(running.map(|attempt| (attempt.fence, attempt)).collect())
 }
 

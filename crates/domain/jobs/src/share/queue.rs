@@ -2,8 +2,8 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::{FREE_PERMILLE, SHARES_PERMILLE};
+use crate::backend::Quota;
 use crate::model::{Priority, QueueName};
-use crate::port::Quota;
 
 /// Increase of the pass by one job at a weight of one; large, so that rounding does not matter.
 const WHOLE: u64 = 1 << 40;

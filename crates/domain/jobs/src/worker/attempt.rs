@@ -65,8 +65,8 @@ impl Held {
     }
 
     async fn attempt(self, shared: &Arc<Shared>) {
-        let ledger = Arc::clone(shared.ledger());
-        let context = Context::new(self.claimed.clone(), ledger, Arc::clone(&self.lease));
+        let job_store = Arc::clone(shared.job_store());
+        let context = Context::new(self.claimed.clone(), job_store, Arc::clone(&self.lease));
         let began = shared.now();
         let timeout = began.saturating_add(self.claimed.policy.timeout);
         self.lease.renew_until(Some(timeout));

@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 use super::attempt::Held;
 use super::capacity::FreeSlots;
 use super::shared::{Shared, Slot};
+use crate::backend::{Holder, Verdict};
 use crate::claims::Claims;
 use crate::ending::{AttemptEnd, StopReason};
 use crate::leases::HeldLeases;
 use crate::model::{Claimed, Fence, LeaseId};
 use crate::observe;
-use crate::port::{Holder, Verdict};
 use crate::share::Shares;
 
 /// Pauses after a failed claim.
@@ -49,7 +49,7 @@ impl Claimer {
     pub(super) fn new(shared: Arc<Shared>, stop: CancellationToken) -> Self {
         let config = shared.config();
         Self {
-            listener: shared.ledger().listen(),
+            listener: shared.job_store().listen(),
             shares: Mutex::new(Shares::new(&config.queues, config.ageing)),
             waiting: VecDeque::new(),
             running: JoinSet::new(),
@@ -133,7 +133,7 @@ impl Claimer {
     async fn claim(&mut self, free: FreeSlots) -> Result<bool, StoreError> {
         let (shared, waiting) = (&self.shared, &mut self.waiting);
         let claims = Claims {
-            ledger: &**shared.ledger(),
+            job_store: &**shared.job_store(),
             clock: &shared.runner.clock,
             shares: &self.shares,
             queues: &shared.config().open_queues(),
@@ -217,7 +217,7 @@ impl Claimer {
         let verdicts = if fences.is_empty() {
             Ok(Vec::new())
         } else {
-            self.shared.ledger().start(fences).await
+            self.shared.job_store().start(fences).await
         };
         if let Err(error) = &verdicts {
             observe::failed("start");

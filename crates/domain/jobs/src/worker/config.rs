@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use crate::PausedQueues;
+use crate::backend::{RescueRules, Retention};
 use crate::model::{QueueName, Traceparent, Worker as Name};
-use crate::port::{RescueRules, Retention};
 use crate::work::Weight;
 
 /// Links the span of an attempt to the trace context of the producer.

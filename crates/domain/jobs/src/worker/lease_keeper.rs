@@ -11,11 +11,11 @@ use stanchion_store::StoreError;
 use tokio_util::sync::CancellationToken;
 
 use super::{Runner, WorkerConfig};
+use crate::backend::{JobStore, LeaseStatus, RescueRules, RescueScope};
 use crate::ending::StopReason;
 use crate::error::JobsError;
 use crate::leases::HeldLeases;
 use crate::observe;
-use crate::port::{LeaseStatus, Ledger, RescueRules, RescueScope};
 
 /// Maximum number of leases that one call renews.
 const MAX_RENEWED: usize = 1000;
@@ -32,7 +32,7 @@ pub(super) struct LeaseKeeper {
 /// State of the thread.
 #[derive(Debug)]
 struct Keeper {
-    ledger: Arc<dyn Ledger>,
+    job_store: Arc<dyn JobStore>,
     leases: Arc<HeldLeases>,
     config: WorkerConfig,
     clock: Clock,
@@ -83,7 +83,7 @@ impl LeaseKeeper {
             .enable_all()
             .build()?;
         let keeper = Keeper {
-            ledger: Arc::clone(&runner.ledger),
+            job_store: Arc::clone(&runner.job_store),
             leases,
             config: runner.config.clone(),
             clock: runner.clock.clone(),
@@ -128,8 +128,8 @@ impl Drop for LeaseKeeper {
 
 impl Keeper {
     async fn run(&self) {
-        let ledger = self.connect().await;
-        tokio::join!(self.renew(&*ledger), self.rescue(&*ledger));
+        let job_store = self.connect().await;
+        tokio::join!(self.renew(&*job_store), self.rescue(&*job_store));
     }
 
     /// Returns the maximum duration of a call, so that a lease can be renewed again before it expires.
@@ -138,10 +138,10 @@ impl Keeper {
     }
 
     /// Connects, and waits for the database if necessary.
-    async fn connect(&self) -> Arc<dyn Ledger> {
+    async fn connect(&self) -> Arc<dyn JobStore> {
         loop {
-            match self.ledger.reopen(self.call_timeout()).await {
-                Ok(ledger) => return ledger,
+            match self.job_store.reopen(self.call_timeout()).await {
+                Ok(job_store) => return job_store,
                 Err(error) => {
                     tracing::warn!(%error, "cannot connect to renew leases");
                     tokio::time::sleep(self.call_timeout()).await;
@@ -150,11 +150,11 @@ impl Keeper {
         }
     }
 
-    async fn renew(&self, ledger: &dyn Ledger) {
+    async fn renew(&self, job_store: &dyn JobStore) {
         let every = self.config.renew_every();
         loop {
             let began = self.clock.monotonic();
-            let renewed = self.renew_all(ledger).await;
+            let renewed = self.renew_all(job_store).await;
             let pause = if renewed.is_ok() { every } else { every / 4 };
             if let Err(error) = renewed {
                 observe::failed("renew");
@@ -165,11 +165,11 @@ impl Keeper {
         }
     }
 
-    async fn renew_all(&self, ledger: &dyn Ledger) -> Result<(), StoreError> {
+    async fn renew_all(&self, job_store: &dyn JobStore) -> Result<(), StoreError> {
         let mut heartbeats = self.leases.heartbeats(self.clock.monotonic());
         while !heartbeats.is_empty() {
             let rest = heartbeats.split_off(heartbeats.len().min(MAX_RENEWED));
-            match ledger.renew(heartbeats.clone(), self.config.lease).await {
+            match job_store.renew(heartbeats.clone(), self.config.lease).await {
                 Ok(statuses) => {
                     for (heartbeat, status) in heartbeats.iter().zip(statuses) {
                         let reason = match status {
@@ -194,7 +194,7 @@ impl Keeper {
     }
 
     /// Searches for expired leases until the shutdown begins, because a stopping server accepts no more heartbeats.
-    async fn rescue(&self, ledger: &dyn Ledger) {
+    async fn rescue(&self, job_store: &dyn JobStore) {
         let mut search = Search {
             last: None,
             // This process may be the only one that receives heartbeats, so its start is the end of an outage.
@@ -203,7 +203,7 @@ impl Keeper {
             outages: 0,
         };
         while !self.stopping.is_cancelled() {
-            match self.search(ledger, &mut search).await {
+            match self.search(job_store, &mut search).await {
                 Ok(jobs) if jobs >= u64::from(MAX_RESCUED) => continue,
                 Ok(_) if search.is_outage => search.is_outage = false,
                 Ok(_) => search.outages = 0,
@@ -235,10 +235,14 @@ impl Keeper {
     }
 
     /// Handles expired leases and returns their number. After an outage they are prolonged, otherwise their jobs are rescued.
-    async fn search(&self, ledger: &dyn Ledger, search: &mut Search) -> Result<u64, JobsError> {
+    async fn search(
+        &self,
+        job_store: &dyn JobStore,
+        search: &mut Search,
+    ) -> Result<u64, JobsError> {
         // The clock of this host is read first. A database that answers slowly is slow for all holders too.
         let host = self.clock.monotonic();
-        let database = ledger.now().await?;
+        let database = job_store.now().await?;
         let now = Moment { database, host };
         let last = search.last.replace(now);
         if last.is_some_and(|last| now.has_jumped(last, self.call_timeout())) {
@@ -248,7 +252,7 @@ impl Keeper {
         }
         let up_since = *search.up_since.get_or_insert(self.clock.monotonic());
         if search.is_outage {
-            return Ok(self.prolong(ledger).await?);
+            return Ok(self.prolong(job_store).await?);
         }
         // After repeated outages a slow answer is accepted, because the database may just be slow.
         let factor = 2_u32.saturating_pow(search.outages);
@@ -260,14 +264,16 @@ impl Keeper {
             queues: (!self.config.rescues_all_queues).then(|| self.config.queues.clone()),
             uptime: host.saturating_sub(up_since),
         };
-        let rescued = ledger.rescue_within(scope, rules, MAX_RESCUED).await?;
+        let rescued = job_store.rescue_within(scope, rules, MAX_RESCUED).await?;
         observe::rescued(&rescued);
         Ok(u64::try_from(rescued.len()).unwrap_or(u64::MAX))
     }
 
     /// Prolongs expired leases, so that living holders can renew them. Those of dead workers expire again.
-    async fn prolong(&self, ledger: &dyn Ledger) -> Result<u64, StoreError> {
-        let prolonged = ledger.prolong(2 * self.call_timeout(), MAX_RESCUED).await?;
+    async fn prolong(&self, job_store: &dyn JobStore) -> Result<u64, StoreError> {
+        let prolonged = job_store
+            .prolong(2 * self.call_timeout(), MAX_RESCUED)
+            .await?;
         if prolonged > 0 {
             tracing::info!(prolonged, "prolonged leases that expired during an outage");
         }

@@ -5,9 +5,9 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 
 use super::shared::Shared;
+use crate::backend::QueueDepth;
 use crate::model::{JobId, Kind};
 use crate::observe::{self, QueueGauges};
-use crate::port::QueueDepth;
 use crate::schedule::Schedule;
 
 /// Maximum number of jobs that one call changes.
@@ -40,11 +40,15 @@ async fn clean_up(shared: &Shared) {
     let kinds: Vec<Kind> = shared.runner.handlers.kinds().cloned().collect();
     loop {
         let began = shared.now();
-        let unpark = || shared.ledger().unpark(queues.clone(), kinds.clone(), BATCH);
+        let unpark = || {
+            shared
+                .job_store()
+                .unpark(queues.clone(), kinds.clone(), BATCH)
+        };
         let unparked = log("unpark", in_batches(unpark).await);
         let prune = || async {
             let retention = shared.config().retention;
-            let deleted = shared.ledger().prune(retention, BATCH).await;
+            let deleted = shared.job_store().prune(retention, BATCH).await;
             deleted.inspect(|jobs| observe::deleted(*jobs))
         };
         let pruned = log("prune", in_batches(prune).await);
@@ -62,7 +66,7 @@ async fn clean_up(shared: &Shared) {
 /// Returns jobs to the queue that claims skipped. The ledger limits the cost of the search.
 async fn requeue_skipped(shared: &Shared) {
     loop {
-        let requeue = || shared.ledger().requeue_skipped(BATCH);
+        let requeue = || shared.job_store().requeue_skipped(BATCH);
         log("requeue_skipped", in_batches(requeue).await);
         tokio::time::sleep(shared.config().scan).await;
     }
@@ -79,19 +83,19 @@ async fn run_schedules(shared: &Shared, mut schedules: Vec<Schedule>) {
 
 /// Enqueues the job of a schedule if it is due by the database clock and no other worker has enqueued it.
 async fn run_schedule(shared: &Shared, schedule: &mut Schedule) -> Result<(), StoreError> {
-    let ledger = shared.ledger();
-    let now = ledger.now().await?;
+    let job_store = shared.job_store();
+    let now = job_store.now().await?;
     let fired = match schedule.fired {
         Some(fired) if fired <= now => fired,
         // A new schedule starts now, so earlier times are not due. So does one that fired while the clock was ahead.
-        _ => ledger.last_fired(schedule.name(), now).await?,
+        _ => job_store.last_fired(schedule.name(), now).await?,
     };
     schedule.fired = Some(fired);
     let Some(tick) = schedule.cron().due(fired, now) else {
         return Ok(());
     };
     let job = schedule.job().with_id(JobId(shared.runner.ids.next()));
-    if ledger.fire(schedule.name(), tick, job).await?.is_some() {
+    if job_store.fire(schedule.name(), tick, job).await?.is_some() {
         observe::fired();
         tracing::debug!(schedule = schedule.name(), %tick, "enqueued a scheduled job");
     }
@@ -105,7 +109,7 @@ async fn measure(shared: &Shared) {
     let mut next_rewind = Duration::ZERO;
     loop {
         let began = shared.now();
-        let depths = shared.ledger().depth(COUNT_TO).await;
+        let depths = shared.job_store().depth(COUNT_TO).await;
         let depths = log("depth", depths).inspect(|depths| gauges.set(depths));
         if began >= next_rewind {
             next_rewind = began.saturating_add(shared.config().maintenance.cleanup);
@@ -122,7 +126,7 @@ async fn rewind(shared: &Shared, mut depths: Vec<QueueDepth>) {
     depths.retain(|depth| depth.scheduled + depth.retrying > 0);
     let rewind = || async {
         let queues = depths.iter().map(|one| (one.queue.clone(), one.priority));
-        let jobs = shared.ledger().rewind(queues.collect(), BATCH).await?;
+        let jobs = shared.job_store().rewind(queues.collect(), BATCH).await?;
         if jobs > 0 {
             tracing::warn!(
                 jobs,

@@ -10,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::attempt::Held;
 use super::shared::Shared;
+use crate::backend::Verdict;
 use crate::model::{Fence, Outcome, Settlement};
 use crate::observe;
-use crate::port::Verdict;
 
 /// An attempt that has ended.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ async fn store(shared: &Shared, batch: &[Ended]) -> Result<Vec<Verdict>, StoreEr
     let settlements: Vec<_> = batch.iter().map(settlement).collect();
     let mut attempt: u32 = 0;
     loop {
-        match shared.ledger().settle(settlements.clone()).await {
+        match shared.job_store().settle(settlements.clone()).await {
             Ok(verdicts) => return Ok(verdicts),
             Err(error) => {
                 observe::failed("settle");

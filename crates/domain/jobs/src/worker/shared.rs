@@ -6,8 +6,8 @@ use tokio::sync::{Notify, mpsc};
 use super::capacity::Capacity;
 use super::settler::Ended;
 use super::{Runner, WorkerConfig};
+use crate::backend::JobStore;
 use crate::leases::HeldLeases;
-use crate::port::Ledger;
 use crate::work::Weight;
 
 /// State that the parts of a worker share.
@@ -39,8 +39,8 @@ impl Shared {
         &self.runner.config
     }
 
-    pub(super) fn ledger(&self) -> &Arc<dyn Ledger> {
-        &self.runner.ledger
+    pub(super) fn job_store(&self) -> &Arc<dyn JobStore> {
+        &self.runner.job_store
     }
 
     /// Returns the monotonic time.

@@ -5,19 +5,19 @@ pub(crate) mod wrong;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
+use stanchion_jobs::backend::JobStore;
 use stanchion_jobs::conformance::{self, Subject};
-use stanchion_jobs::port::Ledger;
 
 use crate::databases;
 use wrong::{Broken, Wrong};
 
 /// Whether a conformance case fails if both servers have this fault.
 async fn rejects(correct: Subject, wrong: Wrong, name: &str) -> bool {
-    let broken = |inner: &Arc<dyn Ledger>| -> Arc<dyn Ledger> {
+    let broken = |inner: &Arc<dyn JobStore>| -> Arc<dyn JobStore> {
         Arc::new(Broken::new(Arc::clone(inner), correct.store.clone(), wrong))
     };
-    let (port, other) = (broken(&correct.port), broken(&correct.other));
-    let case = conformance::run(name, Subject::new(correct.store.clone(), port, other));
+    let (backend, other) = (broken(&correct.backend), broken(&correct.other));
+    let case = conformance::run(name, Subject::new(correct.store.clone(), backend, other));
     std::panic::AssertUnwindSafe(case)
         .catch_unwind()
         .await

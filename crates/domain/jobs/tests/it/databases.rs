@@ -45,6 +45,6 @@ async fn subject(url: &str) -> Subject {
     let (store, other_store) = (open(url).await, open(url).await);
     store.ready().await.unwrap();
     other_store.ready().await.unwrap();
-    let (port, other) = (open_jobs(&store), open_jobs(&other_store));
-    Subject::new(store, port, other)
+    let (backend, other) = (open_jobs(&store), open_jobs(&other_store));
+    Subject::new(store, backend, other)
 }

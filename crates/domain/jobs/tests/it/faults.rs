@@ -100,7 +100,7 @@ async fn every_effect_happens_once_under_faults_of_workers_postgres_and_connecti
     // The producer shares the proxy of the first worker.
     let producer = Producer::open(&urls[0], 0).await;
     let workers = Workers::start(WORKERS, move |worker, name| {
-        process::program(&urls[worker], name, 0)
+        process::process(&urls[worker], name, 0)
     });
     let setup = Setup {
         observer,
@@ -124,7 +124,7 @@ async fn every_effect_happens_once_under_faults_of_workers_and_the_disk_on_sqlit
     let observer = Observer::open(&url, max_bytes).await;
     let producer = Producer::open(&url, max_bytes).await;
     let workers = Workers::start(WORKERS, move |_worker, name| {
-        process::program(&url, name, max_bytes)
+        process::process(&url, name, max_bytes)
     });
     let setup = Setup {
         observer,

@@ -87,7 +87,12 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
         assumed_service: Duration::from_millis(200),
         ..Rules::default()
     };
-    let fleet = start(fleet(&subject.port, config(rules), url, directory.path()));
+    let fleet = start(fleet(
+        &subject.backend,
+        config(rules),
+        url,
+        directory.path(),
+    ));
     fleet
         .reaches("one worker runs", |now| now.running == 1)
         .await;
@@ -148,7 +153,12 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
         max: 1,
         ..Rules::default()
     };
-    let fleet = start(fleet(&subject.port, config(rules), &url, directory.path()));
+    let fleet = start(fleet(
+        &subject.backend,
+        config(rules),
+        &url,
+        directory.path(),
+    ));
     let ids = enqueue(&subject, 1, 0).await;
     let has_started = || async { !Logs::read(directory.path()).jobs.is_empty() };
     eventually("the job has started", LONG, has_started).await;
@@ -228,7 +238,12 @@ async fn shell(
         stop_timeout,
         ..config(Rules::default())
     };
-    let fleet = start(Fleet::new(subject.port, config, Clock::system(), starter));
+    let fleet = start(Fleet::new(
+        subject.backend,
+        config,
+        Clock::system(),
+        starter,
+    ));
     let is_enough = || async { is_enough(starts.load(Ordering::SeqCst), database.path()) };
     eventually("the script has run", LONG, is_enough).await;
     fleet.stop().await;

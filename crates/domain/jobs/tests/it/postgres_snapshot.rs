@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_jobs::autoscale::Rules;
+use stanchion_jobs::backend::{Claim, Holder, JobStore, Quota, RescueRules};
 use stanchion_jobs::fleet::{Fleet, FleetConfig, Started};
-use stanchion_jobs::port::{Claim, Holder, Ledger, Quota, RescueRules};
 use stanchion_jobs::{
     Claimed, Job, JobId, Jobs, JobsError, LeaseId, Outcome, Priority, QueueName, Settlement, Worker,
 };
@@ -63,7 +63,7 @@ async fn with_snapshot(rows: &str) -> (Database, PgConnection) {
 }
 
 /// Starts a server.
-async fn server(database: &Database, statement_timeout: Duration) -> Arc<dyn Ledger> {
+async fn server(database: &Database, statement_timeout: Duration) -> Arc<dyn JobStore> {
     let config = StoreConfig {
         statement_timeout,
         ..StoreConfig::new(database.url())
@@ -98,7 +98,7 @@ impl Job for Nothing {
     type Args = u64;
 }
 
-async fn enqueue(server: &Arc<dyn Ledger>) -> JobId {
+async fn enqueue(server: &Arc<dyn JobStore>) -> JobId {
     let ids = Ids::new(Clock::system(), Entropy::system());
     let jobs = Jobs::new(Arc::clone(server), ids);
     let job = jobs.job::<Nothing>(&1).unwrap();
@@ -122,18 +122,18 @@ async fn eventually<T>(call: impl AsyncFn() -> Option<T>) -> T {
     tokio::time::timeout(PATIENCE, repeat).await.unwrap()
 }
 
-async fn claim_one(server: &dyn Ledger) -> Claimed {
+async fn claim_one(server: &dyn JobStore) -> Claimed {
     eventually(async || server.claim(request(1, LONG)).await.ok()?.pop()).await
 }
 
-async fn settle(server: &dyn Ledger, claimed: &Claimed, outcome: Outcome) {
+async fn settle(server: &dyn JobStore, claimed: &Claimed, outcome: Outcome) {
     let fence = claimed.fence;
     let settlement = Settlement { fence, outcome };
     server.settle(vec![settlement]).await.unwrap();
 }
 
 /// Runs a supervisor without workers until it wants to start one.
-async fn supervisor_wants_a_worker(ledger: &Arc<dyn Ledger>) {
+async fn supervisor_wants_a_worker(job_store: &Arc<dyn JobStore>) {
     let config = FleetConfig {
         rules: Rules {
             min: 0,
@@ -142,7 +142,7 @@ async fn supervisor_wants_a_worker(ledger: &Arc<dyn Ledger>) {
         ..FleetConfig::new(vec![QueueName::new("default").unwrap()])
     };
     let starter = |_| -> io::Result<Started> { Err(io::Error::other("this test has no workers")) };
-    let fleet = Fleet::new(Arc::clone(ledger), config, Clock::system(), starter);
+    let fleet = Fleet::new(Arc::clone(job_store), config, Clock::system(), starter);
     let mut workers = fleet.workers();
     let is_wanted = workers.wait_for(|workers| workers.wanted > 0);
     tokio::select! {

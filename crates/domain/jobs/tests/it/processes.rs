@@ -1,13 +1,13 @@
 //! Worker processes for tests. The test program starts itself again with the name of a single test, which runs the worker. Without
 //! the variables of a worker process, this test does nothing.
 
-use stanchion_testkit::Program;
+use stanchion_testkit::Process;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 /// Returns this program with the arguments to run one test.
-pub(crate) fn program(test: &str) -> Program {
-    Program::new(std::env::current_exe().unwrap()).args(arguments(test))
+pub(crate) fn process(test: &str) -> Process {
+    Process::new(std::env::current_exe().unwrap()).args(arguments(test))
 }
 
 pub(crate) fn arguments(test: &str) -> [&str; 3] {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proptest::prelude::*;
-use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::{
+use stanchion_jobs::backend::{
     Claim, Filter, Heartbeat, Holder, LeaseStatus, Quota, Requeue, RescueRules, Selection, Verdict,
 };
+use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::states::TRANSITIONS;
 use stanchion_jobs::{
     Args, Fence, JobId, JobRow, Kind, LeaseId, NewJob, Outcome, Policy, Priority, QueueName,
@@ -108,9 +108,9 @@ impl Queue {
         let sets = [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
         store.migrate(&sets).await.unwrap();
         store.ready().await.unwrap();
-        let port = stanchion_jobs::open(&store);
+        let backend = stanchion_jobs::open(&store);
         Self {
-            subject: Subject::new(store, Arc::clone(&port), port),
+            subject: Subject::new(store, Arc::clone(&backend), backend),
             time,
             fences: Vec::new(),
             jobs: BTreeMap::new(),
@@ -166,26 +166,29 @@ impl Queue {
 
     /// Makes a call and checks its result.
     async fn call(&mut self, step: Step) {
-        let port = Arc::clone(&self.subject.port);
+        let backend = Arc::clone(&self.subject.backend);
         let find = |index: usize| self.fences.get(index % self.fences.len().max(1)).copied();
         match step {
             Step::Enqueue { args, unique } => {
                 let job = self.job(args, unique);
-                port.enqueue(vec![job]).await.unwrap();
+                backend.enqueue(vec![job]).await.unwrap();
             }
             Step::Claim { jobs, starts } => {
-                let claimed = port.claim(self.claim(jobs, starts)).await.unwrap();
+                let claimed = backend.claim(self.claim(jobs, starts)).await.unwrap();
                 assert!(claimed.len() <= jobs as usize);
                 self.fences.extend(claimed.iter().map(|one| one.fence));
             }
             Step::ClaimSuspected => {
                 let queues = vec![QueueName::new("q").unwrap()];
-                let claimed = port.claim_suspected(queues, self.holder()).await.unwrap();
+                let claimed = backend
+                    .claim_suspected(queues, self.holder())
+                    .await
+                    .unwrap();
                 self.fences.extend(claimed.map(|one| one.fence));
             }
             Step::Wait { seconds } => self.time.advance(Duration::from_secs(seconds)),
             Step::Rescue { limit } => {
-                let rescued = port.rescue(RescueRules::default(), limit).await.unwrap();
+                let rescued = backend.rescue(RescueRules::default(), limit).await.unwrap();
                 assert!(rescued.len() <= limit as usize);
             }
             Step::Requeue { limit } => {
@@ -194,11 +197,11 @@ impl Queue {
                     edit: None,
                     dry_run: false,
                 };
-                port.requeue(requeue, limit).await.unwrap();
+                backend.requeue(requeue, limit).await.unwrap();
             }
             Step::Unpark => {
                 let (queue, kind) = (QueueName::new("q").unwrap(), Kind::new("k").unwrap());
-                port.unpark(vec![queue], vec![kind], 5).await.unwrap();
+                backend.unpark(vec![queue], vec![kind], 5).await.unwrap();
             }
             Step::Start { fence } | Step::Renew { fence } | Step::Cancel { fence } => {
                 if let Some(fence) = find(fence) {
@@ -212,7 +215,7 @@ impl Queue {
                 if let Some(fence) = find(fence) {
                     let outcome = outcome(number);
                     let settlement = Settlement { fence, outcome };
-                    let verdicts = port.settle(vec![settlement]).await.unwrap();
+                    let verdicts = backend.settle(vec![settlement]).await.unwrap();
                     let held = verdicts == [Verdict::Held];
                     assert_eq!(held, self.holds(fence), "{fence:?}");
                 }
@@ -221,10 +224,10 @@ impl Queue {
     }
 
     async fn call_with_fence(&self, step: &Step, fence: Fence) {
-        let port = &self.subject.port;
+        let backend = &self.subject.backend;
         match step {
             Step::Start { .. } => {
-                let verdicts = port.start(vec![fence]).await.unwrap();
+                let verdicts = backend.start(vec![fence]).await.unwrap();
                 assert_eq!(verdicts == [Verdict::Held], self.holds(fence));
             }
             Step::Renew { .. } => {
@@ -232,18 +235,18 @@ impl Queue {
                     fence,
                     progress: None,
                 };
-                let statuses = port.renew(vec![heartbeat], LEASE).await.unwrap();
+                let statuses = backend.renew(vec![heartbeat], LEASE).await.unwrap();
                 assert_eq!(statuses != [LeaseStatus::Lost], self.holds(fence));
             }
             _ => {
-                port.cancel(fence.job).await.unwrap();
+                backend.cancel(fence.job).await.unwrap();
             }
         }
     }
 
     /// Compares the jobs with those before the step.
     async fn check(&mut self, step: &Step) {
-        let page = self.subject.port.jobs(Filter::default(), None, 1_000);
+        let page = self.subject.backend.jobs(Filter::default(), None, 1_000);
         let jobs = page.await.unwrap().jobs;
         let now: BTreeMap<JobId, JobRow> = jobs.into_iter().map(|job| (job.id, job)).collect();
         for (id, before) in &self.jobs {

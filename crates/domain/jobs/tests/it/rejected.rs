@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use stanchion_jobs::backend::{Claim, Holder, Quota, RescueRules};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::{Claim, Holder, Quota, RescueRules};
 use stanchion_jobs::{Args, JobId, Kind, LeaseId, NewJob, Priority, QueueName, State, Worker};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::TxKind;
@@ -28,7 +28,7 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
         )
     };
     let jobs: Vec<NewJob> = ["bad", "good", "bad", "good"].map(job).into();
-    subject.port.enqueue(jobs.clone()).await.unwrap();
+    subject.backend.enqueue(jobs.clone()).await.unwrap();
     let claim = || Claim {
         holder: Holder {
             worker: Worker::new("tester").unwrap(),
@@ -44,20 +44,20 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
         starts: true,
     };
     for _ in &jobs {
-        let claims = || async { subject.port.claim(claim()).await.unwrap().len() == 1 };
+        let claims = || async { subject.backend.claim(claim()).await.unwrap().len() == 1 };
         eventually("a job is claimed", PATIENCE, claims).await;
     }
     let _guard = reject().await;
     // The first search finds both bad jobs, and a later one only the good ones.
     let are_back = || async {
         subject
-            .port
+            .backend
             .rescue(RescueRules::default(), 2)
             .await
             .unwrap();
         let mut waiting = 0;
         for job in &jobs {
-            let row = subject.port.job(job.id).await.unwrap().unwrap();
+            let row = subject.backend.job(job.id).await.unwrap().unwrap();
             assert!(row.state == State::Running || row.kind.as_str() == "good");
             waiting += usize::from(row.state == State::Waiting);
         }

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use stanchion_jobs::port::RescueRules;
+use stanchion_jobs::backend::RescueRules;
 use stanchion_jobs::rescue::{LostLease, after_lost_lease};
 use stanchion_jobs::{Policy, Reason, State};
 

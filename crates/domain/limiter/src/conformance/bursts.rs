@@ -1,30 +1,30 @@
 use std::sync::Arc;
 
-use super::{Boxed, Sharing, Subject, ask, drain, slow};
-use crate::{Ask, Initial};
+use super::{Boxed, Sharing, Subject, check, drain, slow};
+use crate::{Check, Initial};
 
 pub(super) async fn a_bucket_gives_its_burst_and_no_more(subject: Subject) {
     let limit = slow("burst", 5);
     for left in [3, 1] {
-        let asked = ask(&*subject.backend, &limit, "a", 2).await;
+        let asked = check(&*subject.backend, &limit, "a", 2).await;
         assert!(asked.allowed && asked.remaining == left, "{asked:?}");
         assert!(asked.retry_after.is_zero() && !asked.reset_after.is_zero());
     }
     subject.synchronize().await;
-    let refused = ask(&*subject.other, &limit, "a", 2).await;
+    let refused = check(&*subject.other, &limit, "a", 2).await;
     assert!(!refused.allowed && refused.is_violated(), "{refused:?}");
     assert_eq!((refused.remaining, refused.burst), (1, 5));
     subject.synchronize().await;
-    assert!(ask(&*subject.backend, &limit, "a", 1).await.allowed);
+    assert!(check(&*subject.backend, &limit, "a", 1).await.allowed);
 }
 
 pub(super) async fn keys_and_limits_have_buckets_of_their_own(subject: Subject) {
     let (one, other) = (slow("one", 1), slow("other", 1));
     for (limit, key) in [(&one, "a"), (&one, "b"), (&other, "a")] {
-        let asked = ask(&*subject.backend, limit, key, 1).await;
+        let asked = check(&*subject.backend, limit, key, 1).await;
         assert!(asked.allowed, "{} of {key}", limit.name());
     }
-    assert!(!ask(&*subject.backend, &one, "b", 1).await.allowed);
+    assert!(!check(&*subject.backend, &one, "b", 1).await.allowed);
 }
 
 pub(super) async fn concurrent_calls_on_two_servers_get_no_more_than_the_burst(subject: Subject) {
@@ -39,9 +39,9 @@ pub(super) async fn concurrent_calls_on_two_servers_get_no_more_than_the_burst(s
         Box::pin(async move {
             let mut admitted = 0;
             for _ in 0..20 {
-                let asks = [Ask::new(&first, "k", 1), Ask::new(&second, "k", 1)];
-                let asks = asks.map(|ask| ask.expect("a question"));
-                let asked = backend.check(&asks).await.expect("an answer");
+                let checks = [Check::new(&first, "k", 1), Check::new(&second, "k", 1)];
+                let checks = checks.map(|check| check.expect("a question"));
+                let asked = backend.check(&checks).await.expect("an answer");
                 assert_eq!(asked[0].allowed, asked[1].allowed);
                 admitted += u64::from(asked[0].allowed);
             }
@@ -59,53 +59,53 @@ pub(super) async fn concurrent_calls_on_two_servers_get_no_more_than_the_burst(s
     }
     subject.synchronize().await;
     assert!(
-        !ask(&*subject.backend, &second, "k", 1001 - admitted)
+        !check(&*subject.backend, &second, "k", 1001 - admitted)
             .await
             .allowed
     );
-    let left = ask(&*subject.backend, &second, "k", 0).await.remaining;
+    let left = check(&*subject.backend, &second, "k", 0).await.remaining;
     assert_eq!(left, 1000 - admitted);
 }
 
 pub(super) async fn a_restart_does_not_grant_the_burst_again(subject: Subject) {
     let limit = slow("restarted", 1000);
-    assert!(ask(&*subject.backend, &limit, "a", 1000).await.allowed);
-    let asked = ask(&*subject.newborn, &limit, "a", 1000).await;
+    assert!(check(&*subject.backend, &limit, "a", 1000).await.allowed);
+    let asked = check(&*subject.newborn, &limit, "a", 1000).await;
     assert!(!asked.allowed && asked.remaining < 1000, "{asked:?}");
 }
 
 pub(super) async fn refunded_tokens_are_available_up_to_the_burst(subject: Subject) {
     let limit = slow("refunds", 10);
-    assert!(ask(&*subject.backend, &limit, "a", 10).await.allowed);
+    assert!(check(&*subject.backend, &limit, "a", 10).await.allowed);
     subject.synchronize().await;
-    let four = Ask::new(&limit, "a", 4).expect("a question");
+    let four = Check::new(&limit, "a", 4).expect("a question");
     subject.other.refund(four).await.expect("refunded");
     subject.synchronize().await;
-    let left = ask(&*subject.backend, &limit, "a", 0).await.remaining;
+    let left = check(&*subject.backend, &limit, "a", 0).await.remaining;
     assert_eq!(left, 4);
     for _ in 0..3 {
         subject.backend.refund(four).await.expect("refunded");
     }
-    let left = ask(&*subject.backend, &limit, "a", 0).await.remaining;
+    let left = check(&*subject.backend, &limit, "a", 0).await.remaining;
     let given = drain(&*subject.backend, &limit, "a").await;
     assert_eq!((left, given), (10, 10));
     // A refund to an unused bucket has no effect.
     subject
         .backend
-        .refund(Ask::new(&limit, "b", 4).expect("a question"))
+        .refund(Check::new(&limit, "b", 4).expect("a question"))
         .await
         .expect("refunded");
-    assert!(ask(&*subject.backend, &limit, "b", 10).await.allowed);
-    assert!(!ask(&*subject.backend, &limit, "b", 1).await.allowed);
+    assert!(check(&*subject.backend, &limit, "b", 10).await.allowed);
+    assert!(!check(&*subject.backend, &limit, "b", 1).await.allowed);
 }
 
 pub(super) async fn a_limit_that_starts_full_admits_its_burst_at_once(subject: Subject) {
     // The bucket takes longer to fill than the subject has existed.
     let limit = slow("full", 10_000).with_initial(Initial::Full);
-    assert!(ask(&*subject.newborn, &limit, "a", 10_000).await.allowed);
+    assert!(check(&*subject.newborn, &limit, "a", 10_000).await.allowed);
     for backend in [&subject.backend, &subject.other] {
-        assert!(ask(&**backend, &limit, "b", 5_000).await.allowed);
+        assert!(check(&**backend, &limit, "b", 5_000).await.allowed);
         subject.synchronize().await;
     }
-    assert!(!ask(&*subject.backend, &limit, "b", 5_000).await.allowed);
+    assert!(!check(&*subject.backend, &limit, "b", 5_000).await.allowed);
 }

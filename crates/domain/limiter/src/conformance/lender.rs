@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use stanchion_kernel::Uuid;
 
-use crate::port::{Epoch, LeaseId, LeaseRequest, LendResult, Lender, Settled};
-use crate::{Ask, Limit, LimiterError};
+use crate::backend::{Epoch, LeaseId, LeaseRequest, LendResult, Lender, Settled};
+use crate::{Check, Limit, LimiterError};
 
 /// Longer than any case.
 const LONG: Duration = Duration::from_secs(60);
@@ -64,16 +64,16 @@ fn settled(id: u128, epoch: &Epoch, unspent: u64) -> Settled {
 }
 
 async fn settle(lender: &dyn Lender, limit: &Limit, settled: Settled) {
-    let answer = lender.settle(limit, "k", &[settled]).await;
-    answer.expect("settled");
+    let response = lender.settle(limit, "k", &[settled]).await;
+    response.expect("settled");
 }
 
 /// Tokens in the bucket.
 async fn left(lender: &dyn Lender, limit: &Limit) -> u64 {
-    super::ask(lender, limit, "k", 0).await.remaining
+    super::check(lender, limit, "k", 0).await.remaining
 }
 
 async fn refund(lender: &dyn Lender, limit: &Limit, tokens: u64) {
-    let ask = Ask::new(limit, "k", tokens).expect("a question");
-    lender.refund(ask).await.expect("refunded");
+    let check = Check::new(limit, "k", tokens).expect("a question");
+    lender.refund(check).await.expect("refunded");
 }

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
-use super::{Subject, ask, slow};
-use crate::port::Backend;
-use crate::{Ask, Decision, Limit, MAX_FILL};
+use super::{Subject, check, slow};
+use crate::backend::Backend;
+use crate::{Check, Decision, Limit, MAX_FILL};
 
 async fn charge(backend: &dyn Backend, limit: &Limit, cost: u64) -> Decision {
-    let ask = Ask::postpaid(limit, "a", cost).expect("a question");
-    backend.charge(ask).await.expect("an answer")
+    let check = Check::postpaid(limit, "a", cost).expect("a question");
+    backend.charge(check).await.expect("an answer")
 }
 
 pub(super) async fn a_postpaid_cost_is_taken_below_zero(subject: Subject) {
@@ -26,8 +26,11 @@ pub(super) async fn a_postpaid_cost_is_taken_below_zero(subject: Subject) {
         (1_740..=1_860).contains(&denied.retry_after.as_secs()),
         "{denied:?}"
     );
-    assert!(!ask(&*subject.other, &limit, "a", 1).await.allowed);
-    assert!(ask(&*subject.other, &limit, "a", 0).await.allowed, "a read");
+    assert!(!check(&*subject.other, &limit, "a", 1).await.allowed);
+    assert!(
+        check(&*subject.other, &limit, "a", 0).await.allowed,
+        "a read"
+    );
     let faster =
         Limit::new("postpaid", crate::Rate::new(1, Duration::from_secs(30)), 10).expect("a limit");
     let changed = charge(&*subject.other, &faster, 0).await;

@@ -1,29 +1,29 @@
 use std::time::Duration;
 
-use super::{Subject, ask};
-use crate::{Ask, Limit, LimitHistory, Rate};
+use super::{Subject, check};
+use crate::{Check, Limit, LimitHistory, Rate};
 
 pub(super) async fn tokens_come_back_at_the_rate(subject: Subject) {
     let limit = Limit::new("rate", Rate::new(5, Duration::from_secs(1)), 10).expect("a limit");
-    assert!(ask(&*subject.backend, &limit, "a", 10).await.allowed);
+    assert!(check(&*subject.backend, &limit, "a", 10).await.allowed);
     subject.synchronize().await;
     (subject.pass)(Duration::from_millis(450)).await;
-    let asked = ask(&*subject.other, &limit, "a", 2).await;
+    let asked = check(&*subject.other, &limit, "a", 2).await;
     assert!(asked.allowed, "two came back: {asked:?}");
     // The clock of a server may have advanced further, but not by more than a second.
-    assert!(!ask(&*subject.backend, &limit, "a", 8).await.allowed);
+    assert!(!check(&*subject.backend, &limit, "a", 8).await.allowed);
 }
 
 pub(super) async fn a_call_after_retry_after_is_allowed(subject: Subject) {
     let limit = Limit::new("waits", Rate::new(7, Duration::from_secs(1)), 3).expect("a limit");
-    assert!(ask(&*subject.backend, &limit, "a", 3).await.allowed);
+    assert!(check(&*subject.backend, &limit, "a", 3).await.allowed);
     for cost in [1, 2, 3] {
-        let refused = ask(&*subject.backend, &limit, "a", cost).await;
+        let refused = check(&*subject.backend, &limit, "a", cost).await;
         if refused.allowed {
             continue;
         }
         (subject.pass)(refused.retry_after).await;
-        let asked = ask(&*subject.backend, &limit, "a", cost).await;
+        let asked = check(&*subject.backend, &limit, "a", cost).await;
         assert!(asked.allowed, "{cost} after {:?}", refused.retry_after);
     }
 }
@@ -36,20 +36,20 @@ pub(super) async fn retry_after_holds_for_a_changed_limit_a_debt_and_a_higher_co
     subject: Subject,
 ) {
     let backend = &*subject.backend;
-    assert!(ask(backend, &hourly("live", 1, 5), "a", 5).await.allowed);
-    assert!(!ask(backend, &hourly("live", 1, 5), "a", 1).await.allowed);
+    assert!(check(backend, &hourly("live", 1, 5), "a", 5).await.allowed);
+    assert!(!check(backend, &hourly("live", 1, 5), "a", 1).await.allowed);
     for (rate, debt) in [(60, 0), (6, 0), (6, 2)] {
         let limit = hourly("live", rate, 5);
         if debt > 0 {
-            let postpaid = Ask::postpaid(&limit, "a", debt).expect("a question");
+            let postpaid = Check::postpaid(&limit, "a", debt).expect("a question");
             backend.charge(postpaid).await.expect("an answer");
         }
         // A backend may cache this denial.
-        assert!(!ask(backend, &limit, "a", 1).await.allowed);
-        let wait = ask(backend, &limit, "a", 3).await.retry_after;
+        assert!(!check(backend, &limit, "a", 1).await.allowed);
+        let wait = check(backend, &limit, "a", 3).await.retry_after;
         assert!(wait <= limit.shape().time_for(3 + debt, 0), "{wait:?}");
         (subject.pass)(wait).await;
-        let asked = ask(backend, &limit, "a", 3).await;
+        let asked = check(backend, &limit, "a", 3).await;
         assert!(asked.allowed, "{rate} an hour, after {wait:?}: {asked:?}");
     }
 }
@@ -61,10 +61,10 @@ pub(super) async fn a_change_applies_from_its_moment(subject: Subject) {
         let (old, new) = (hourly(name, from, 1000), hourly(name, to, 1000));
         let history = LimitHistory::new(subject.clock.now(), old.shape());
         let old = old.with_history(Some(history));
-        assert!(ask(&*subject.backend, &old, "a", 1000).await.allowed);
+        assert!(check(&*subject.backend, &old, "a", 1000).await.allowed);
         subject.synchronize().await;
         for server in [&subject.backend, &subject.other] {
-            assert!(!ask(&**server, &old, "a", 1000).await.allowed);
+            assert!(!check(&**server, &old, "a", 1000).await.allowed);
         }
         (subject.pass)(before + after).await;
         // Moments are relative to the present, because `pass` may move the buckets into the past instead of advancing the clock.
@@ -73,11 +73,11 @@ pub(super) async fn a_change_applies_from_its_moment(subject: Subject) {
         let history = history.changed(now.saturating_sub(after), new.shape());
         let new = new.with_history(history);
         assert!(
-            ask(&*subject.backend, &new, "a", 20).await.allowed,
+            check(&*subject.backend, &new, "a", 20).await.allowed,
             "{name}"
         );
         subject.synchronize().await;
-        let left = ask(&*subject.other, &new, "a", 0).await.remaining;
+        let left = check(&*subject.other, &new, "a", 0).await.remaining;
         assert_eq!(20 + left, tokens, "{name}");
     }
 }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::micros;
-use crate::port::MAX_LEASES;
+use crate::backend::MAX_LEASES;
 use crate::{Limit, ServerCount};
 
 /// Smallest number of tokens in a lease.

@@ -3,8 +3,8 @@ use std::time::Duration;
 #[cfg(feature = "store")]
 use stanchion_kernel::Uuid;
 
+use crate::backend::{LeaseId, MAX_LEASES};
 use crate::bucket::{Bucket, Level, Shape};
-use crate::port::{LeaseId, MAX_LEASES};
 use crate::{Origin, Start};
 
 /// A bucket and its active leases.

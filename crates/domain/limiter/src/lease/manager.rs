@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use super::{Demand, LeasedTokens, Terms, holder_end_us};
+use crate::backend::{Epoch, LeaseId, MAX_SETTLED, Settled};
 use crate::bucket::Shape;
-use crate::port::{Epoch, LeaseId, MAX_SETTLED, Settled};
 use crate::{Decision, Limit};
 
 /// Manages the leases of one bucket on a server: requests, renewals and returns.

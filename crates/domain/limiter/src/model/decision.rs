@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Ask, Limit};
+use super::{Check, Limit};
 use crate::bucket::Level;
 
 /// Decision of a limit on a call.
@@ -38,10 +38,10 @@ impl Decision {
 
     /// The decision of a limit that was not asked, because another one denied the call.
     #[must_use]
-    pub fn not_asked(ask: &Ask<'_>) -> Self {
+    pub fn not_asked(check: &Check<'_>) -> Self {
         Self {
             allowed: false,
-            burst: ask.limit().burst(),
+            burst: check.limit().burst(),
             remaining: 0,
             retry_after: Duration::ZERO,
             reset_after: Duration::ZERO,

@@ -120,7 +120,7 @@ impl Limit {
     }
 
     /// The same limit with separate buckets on each server if `is_local`. N servers then admit N times as much. Only
-    /// [`WithLocal`](crate::port::WithLocal) uses this setting.
+    /// [`WithLocal`](crate::backend::WithLocal) uses this setting.
     #[must_use]
     pub fn kept_locally(mut self, is_local: bool) -> Self {
         self.is_local = is_local;

@@ -8,7 +8,7 @@ const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const GRPC: HeaderValue = HeaderValue::from_static("application/grpc");
 
 /// Response to a request that is not forwarded: an HTTP status, or a gRPC status in the headers. The body is empty.
-pub(super) fn answer<B, R: Default>(request: &Request<B>, refusal: Refusal) -> Response<R> {
+pub(super) fn respond<B, R: Default>(request: &Request<B>, refusal: Refusal) -> Response<R> {
     let mut response = Response::new(R::default());
     let (status, grpc_status) = statuses(&refusal);
     let is_grpc = request

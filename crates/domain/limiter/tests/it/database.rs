@@ -8,13 +8,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_limiter::backend::{Backend, BucketStore, Database, Leased, LeasedConfig};
 use stanchion_limiter::conformance::{
     Admission, CASES, History, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
-use stanchion_limiter::operation::{Answer, Operation};
-use stanchion_limiter::port::{Backend, BucketStore, Database, Leased, LeasedConfig};
+use stanchion_limiter::operation::{Operation, Response};
 use stanchion_limiter::registration::Registration;
-use stanchion_limiter::{Ask, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 use stanchion_store::{Backend as Kind, Store, StoreError};
 use stanchion_testkit::{Postgres, PostgresOptions, eventually};
 
@@ -127,7 +127,7 @@ struct Counted {
 
 #[async_trait]
 impl BucketStore for Counted {
-    async fn perform(&self, operation: Operation) -> Result<Answer, LimiterError> {
+    async fn perform(&self, operation: Operation) -> Result<Response, LimiterError> {
         self.operations.fetch_add(1, Ordering::Relaxed);
         self.database.perform(operation).await
     }
@@ -142,24 +142,24 @@ async fn most_checks_of_a_leased_limit_cost_no_write(url: &str) {
     let leased = leased(Arc::clone(&counted), &ServerCount::default());
     let limit = Limit::new("leased", Rate::per_second(1), 100_000).expect("a limit");
     for _ in 0..20_000 {
-        let ask = Ask::new(&limit, "k", 1).expect("a question");
-        assert!(leased.check(&[ask]).await.expect("an answer")[0].allowed);
+        let check = Check::new(&limit, "k", 1).expect("a question");
+        assert!(leased.check(&[check]).await.expect("an answer")[0].allowed);
     }
     let operations = counted.operations.load(Ordering::Relaxed);
     assert!(operations < 1_000, "{operations} operations");
     leased.give_back_all().await.expect("returned");
-    let ask = Ask::new(&limit, "k", 0).expect("a question");
-    let left = counted.check(&[ask]).await.expect("an answer")[0].remaining;
+    let check = Check::new(&limit, "k", 0).expect("a question");
+    let left = counted.check(&[check]).await.expect("an answer")[0].remaining;
     assert!((80_000..80_100).contains(&left), "{left}");
 }
 
 /// Lets a server take single tokens until none are left.
 async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
     let clock = Clock::system();
-    let ask = Ask::new(&limit, "k", 1).expect("a question");
+    let check = Check::new(&limit, "k", 1).expect("a question");
     loop {
         let sent = clock.boot();
-        if !server.check(&[ask]).await.expect("an answer")[0].allowed {
+        if !server.check(&[check]).await.expect("an answer")[0].allowed {
             return;
         }
         let (decided, cost) = (clock.boot(), 1);
@@ -208,13 +208,13 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
         let (database, quick) = (Arc::clone(&database), quick.clone());
         checks.spawn(async move {
             let key = key.to_string();
-            let ask = Ask::new(&quick, &key, 1).expect("a question");
-            database.check(&[ask]).await.expect("an answer")[0].allowed
+            let check = Check::new(&quick, &key, 1).expect("a question");
+            database.check(&[check]).await.expect("an answer")[0].allowed
         });
     }
     assert!(checks.join_all().await.into_iter().all(|allowed| allowed));
-    let ask = Ask::new(&slow, "k", 1).expect("a question");
-    assert!(database.check(&[ask]).await.expect("an answer")[0].allowed);
+    let check = Check::new(&slow, "k", 1).expect("a question");
+    assert!(database.check(&[check]).await.expect("an answer")[0].allowed);
     // Rows remain for some minutes after their buckets are full.
     assert_eq!(database.prune().await.expect("pruned"), 0);
     execute(
@@ -226,7 +226,7 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     for deleted in [1_200, 0] {
         assert_eq!(database.prune().await.expect("pruned"), deleted);
     }
-    let refused = database.check(&[ask]).await.expect("an answer")[0];
+    let refused = database.check(&[check]).await.expect("an answer")[0];
     assert!(!refused.allowed, "the row of the other bucket remains");
 }
 
@@ -299,8 +299,8 @@ async fn a_locked_row_of_an_expired_server_on_postgres_does_not_delay_renewals()
 
 /// Whether a token of a bucket can be taken.
 async fn take(buckets: &Database, limit: &Limit, key: &str) -> Result<bool, LimiterError> {
-    let ask = Ask::new(limit, key, 1)?;
-    Ok(buckets.check(&[ask]).await?[0].allowed)
+    let check = Check::new(limit, key, 1)?;
+    Ok(buckets.check(&[check]).await?[0].allowed)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -344,17 +344,17 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     let store = store(database.url()).await;
     let buckets = Database::new(&store, ROOM);
     let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 10).expect("a limit");
-    let ask = |cost| Ask::new(&limit, "k", cost).expect("a question");
-    assert!(buckets.check(&[ask(7)]).await.expect("an answer")[0].allowed);
+    let check = |cost| Check::new(&limit, "k", cost).expect("a question");
+    assert!(buckets.check(&[check(7)]).await.expect("an answer")[0].allowed);
     server.kill9().await;
-    let refused = buckets.check(&[ask(1)]).await;
+    let refused = buckets.check(&[check(1)]).await;
     assert!(
         matches!(refused, Err(LimiterError::Unavailable(_))),
         "{refused:?}"
     );
     server.start_again().await;
     eventually("the database answers again", DEADLINE, || async {
-        let left = buckets.check(&[ask(0)]).await;
+        let left = buckets.check(&[check(0)]).await;
         left.is_ok_and(|left| left[0].remaining == 3)
     })
     .await;

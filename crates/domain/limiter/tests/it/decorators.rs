@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
-use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
-use stanchion_limiter::port::{
+use stanchion_limiter::backend::{
     Backend, Memory, MemoryConfig, NearCache, NearCacheConfig, Shadow, WithFallback, WithLocal,
 };
-use stanchion_limiter::{Ask, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
+use stanchion_limiter::{Check, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
 
 type Wrap = fn(Arc<dyn Backend>, &Clock) -> Arc<dyn Backend>;
 
@@ -80,21 +80,21 @@ impl RemoteStore {
 
 #[async_trait]
 impl Backend for RemoteStore {
-    async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         self.calls.fetch_add(1, Ordering::SeqCst);
         if self.is_disconnected.load(Ordering::SeqCst) {
             return Err(LimiterError::Unavailable("disconnected".to_owned()));
         }
-        self.memory.check(asks).await
+        self.memory.check(checks).await
     }
 
-    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+    async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
         self.check(&[]).await?;
-        self.memory.charge(ask).await
+        self.memory.charge(check).await
     }
 
-    async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
-        self.memory.refund(ask).await
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
+        self.memory.refund(check).await
     }
 }
 
@@ -110,8 +110,8 @@ fn limit(burst: u64) -> Limit {
 }
 
 async fn take(backend: &dyn Backend, limit: &Limit, cost: u64) -> Result<Decision, LimiterError> {
-    let ask = Ask::new(limit, "key", cost)?;
-    backend.check(&[ask]).await.map(|decisions| decisions[0])
+    let check = Check::new(limit, "key", cost)?;
+    backend.check(&[check]).await.map(|decisions| decisions[0])
 }
 
 #[tokio::test]
@@ -133,7 +133,7 @@ async fn a_denial_is_cached_until_the_bucket_has_tokens() {
     assert!(take(&near, &limit, 1).await.unwrap().allowed);
     // A refund takes effect immediately.
     assert!(!take(&near, &limit, 2).await.unwrap().allowed);
-    near.refund(Ask::new(&limit, "key", 2).unwrap())
+    near.refund(Check::new(&limit, "key", 2).unwrap())
         .await
         .unwrap();
     assert!(take(&near, &limit, 2).await.unwrap().allowed);
@@ -148,7 +148,7 @@ async fn a_cached_denial_answers_a_call_with_several_questions() {
         Limit::new("other", Rate::per_second(1), 5).unwrap(),
     );
     assert!(take(&near, &empty, 1).await.unwrap().allowed);
-    let both = [&other, &empty].map(|limit| Ask::new(limit, "key", 1).unwrap());
+    let both = [&other, &empty].map(|limit| Check::new(limit, "key", 1).unwrap());
     for _ in 0..3 {
         let denied = near.check(&both).await.unwrap();
         assert!(denied.iter().all(|decision| !decision.allowed));
@@ -170,10 +170,10 @@ async fn denials_beyond_the_size_of_the_cache_remain_denials() {
     let limit = limit(1);
     for n in 0..1_000 {
         let key = n.to_string();
-        let ask = Ask::new(&limit, &key, 1).unwrap();
-        assert!(near.check(&[ask]).await.unwrap()[0].allowed);
-        assert!(!near.check(&[ask]).await.unwrap()[0].allowed);
-        assert!(!near.check(&[ask]).await.unwrap()[0].allowed);
+        let check = Check::new(&limit, &key, 1).unwrap();
+        assert!(near.check(&[check]).await.unwrap()[0].allowed);
+        assert!(!near.check(&[check]).await.unwrap()[0].allowed);
+        assert!(!near.check(&[check]).await.unwrap()[0].allowed);
     }
 }
 
@@ -187,8 +187,8 @@ async fn a_limit_in_shadow_mode_never_denies_and_does_not_affect_other_limits() 
     );
     let strict = strict.unwrap();
     let both = [
-        Ask::new(&silent, "key", 1).unwrap(),
-        Ask::new(&strict, "key", 1).unwrap(),
+        Check::new(&silent, "key", 1).unwrap(),
+        Check::new(&strict, "key", 1).unwrap(),
     ];
     for left in [2, 1, 0] {
         let decisions = shadow.check(&both).await.unwrap();
@@ -248,7 +248,7 @@ async fn a_cost_above_the_share_is_denied_and_takes_no_tokens() {
     let share = limit(8).with_fallback(Fallback::Share { servers: None });
     assert!(!take(&backend, &share, 1).await.unwrap().allowed);
     hand.advance(Duration::from_secs(100));
-    let both = [("key", 2), ("other", 3)].map(|(key, cost)| Ask::new(&share, key, cost).unwrap());
+    let both = [("key", 2), ("other", 3)].map(|(key, cost)| Check::new(&share, key, cost).unwrap());
     let denied = backend.check(&both).await.unwrap();
     assert!(denied.iter().all(|decision| !decision.allowed));
     assert!(!denied[0].is_violated() && denied[1].is_violated());
@@ -282,18 +282,18 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
     let backend = WithLocal::new(here.clone(), there.clone());
     let local = Limit::new("local", Rate::per_second(1), 3).unwrap();
     let (local, shared) = (local.kept_locally(true), limit(5));
-    let asks = |costs: [u64; 2]| {
+    let checks = |costs: [u64; 2]| {
         let [first, second] = costs;
-        let ask = |limit, cost| Ask::new(limit, "k", cost).unwrap();
-        [ask(&shared, first), ask(&local, second)]
+        let check = |limit, cost| Check::new(limit, "k", cost).unwrap();
+        [check(&shared, first), check(&local, second)]
     };
     let allowed = async |costs| {
-        let decisions = backend.check(&asks(costs)).await.unwrap();
+        let decisions = backend.check(&checks(costs)).await.unwrap();
         assert_eq!(decisions[0].allowed, decisions[1].allowed);
         decisions[0].allowed
     };
     let left = async || {
-        let [shared, local] = asks([0, 0]);
+        let [shared, local] = checks([0, 0]);
         let left = (there.check(&[shared]).await, here.check(&[local]).await);
         (left.0.unwrap()[0].remaining, left.1.unwrap()[0].remaining)
     };
@@ -303,7 +303,7 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
     assert!(!allowed([2, 1]).await);
     assert!(!allowed([1, 3]).await);
     assert_eq!(left().await, (1, 2));
-    backend.refund(asks([4, 1])[0]).await.unwrap();
+    backend.refund(checks([4, 1])[0]).await.unwrap();
     assert_eq!(left().await, (5, 2));
 }
 
@@ -319,7 +319,7 @@ async fn the_share_of_a_server_takes_postpaid_costs() {
     );
     let share = limit(10).with_fallback(Fallback::Share { servers: None });
     for (cost, allowed) in [(0, false), (20, true), (0, false), (0, true)] {
-        let charged = backend.charge(Ask::postpaid(&share, "key", cost).unwrap());
+        let charged = backend.charge(Check::postpaid(&share, "key", cost).unwrap());
         assert_eq!(charged.await.unwrap().allowed, allowed);
         hand.advance(Duration::from_secs(10));
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use proptest::prelude::*;
 use sfv::{BareItem, List, ListEntry, Parser};
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
-use stanchion_limiter::port::{Memory, MemoryConfig, Shadow};
-use stanchion_limiter::{Limit, Limiter, Question, Rate, Verdict};
+use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
+use stanchion_limiter::{Limit, Limiter, OwnedCheck, Rate, Verdict};
 
 /// Members of a header field, each with its name and parameters.
 pub(crate) fn members(field: &str) -> Vec<(String, Vec<(String, i64)>)> {
@@ -42,11 +42,14 @@ fn limit(name: &str, rate: Rate, burst: u64) -> Arc<Limit> {
     Arc::new(Limit::new(name, rate, burst).expect("a limit"))
 }
 
-async fn judge(limiter: &Limiter, limits: &[&Arc<Limit>], cost: u64) -> Verdict {
-    let questions = limits
+async fn check_owned(limiter: &Limiter, limits: &[&Arc<Limit>], cost: u64) -> Verdict {
+    let owned_checks = limits
         .iter()
-        .map(|limit| Question::new(limit, "k").costing(cost));
-    limiter.judge(questions.collect()).await.expect("a verdict")
+        .map(|limit| OwnedCheck::new(limit, "k").costing(cost));
+    limiter
+        .check_owned(owned_checks.collect())
+        .await
+        .expect("a verdict")
 }
 
 fn pair(name: &str, value: i64) -> (String, i64) {
@@ -58,7 +61,7 @@ async fn the_fields_of_an_allowed_call_have_the_remaining_tokens_of_each_limit()
     let (limiter, _hand) = limiter();
     let burst = limit("burst", Rate::per_second(10), 100);
     let day = limit("day.all", Rate::new(1, Duration::from_hours(24)), 1);
-    let verdict = judge(&limiter, &[&burst, &day], 1).await;
+    let verdict = check_owned(&limiter, &[&burst, &day], 1).await;
     assert!(verdict.is_allowed() && verdict.violated().count() == 0);
     assert_eq!(verdict.retry_after_seconds(), None);
     assert_eq!(
@@ -79,8 +82,8 @@ async fn the_fields_of_a_denied_call_name_the_limit_and_the_time_to_wait() {
     let (limiter, hand) = limiter();
     let slow = limit("slow", Rate::new(1, Duration::from_millis(2_500)), 2);
     let wide = limit("wide", Rate::new(1, Duration::from_hours(1)), 50);
-    assert!(judge(&limiter, &[&slow, &wide], 2).await.is_allowed());
-    let denied = judge(&limiter, &[&slow, &wide], 1).await;
+    assert!(check_owned(&limiter, &[&slow, &wide], 2).await.is_allowed());
+    let denied = check_owned(&limiter, &[&slow, &wide], 1).await;
     assert!(!denied.is_allowed());
     let violated: Vec<_> = denied.violated().map(ToString::to_string).collect();
     assert_eq!(violated, ["slow"]);
@@ -90,7 +93,7 @@ async fn the_fields_of_a_denied_call_name_the_limit_and_the_time_to_wait() {
         [("slow".to_owned(), vec![pair("r", 0), pair("t", 3)])]
     );
     hand.advance(Duration::from_secs(3));
-    assert!(judge(&limiter, &[&slow, &wide], 1).await.is_allowed());
+    assert!(check_owned(&limiter, &[&slow, &wide], 1).await.is_allowed());
 }
 
 #[tokio::test]
@@ -99,7 +102,7 @@ async fn a_limit_in_shadow_mode_has_no_fields() {
     let shadow = Limit::new("shadow", Rate::per_second(1), 1).expect("a limit");
     let shadow = Arc::new(shadow.in_shadow(true));
     for _ in 0..3 {
-        let verdict = judge(&limiter, &[&shadow], 1).await;
+        let verdict = check_owned(&limiter, &[&shadow], 1).await;
         assert!(verdict.is_allowed() && verdict.violated().count() == 0);
         assert_eq!(verdict.policy_field() + &verdict.state_field(), "");
         assert_eq!(verdict.retry_after_seconds(), None);
@@ -111,7 +114,7 @@ async fn the_time_in_the_fields_is_that_of_the_next_token() {
     let (limiter, hand) = limiter();
     let logins = limit("logins", Rate::new(5, Duration::from_mins(15)), 5);
     for (cost, state) in [(0, "r=5;t=0"), (3, "r=2;t=180"), (2, "r=0;t=130")] {
-        let verdict = judge(&limiter, &[&logins], cost).await;
+        let verdict = check_owned(&limiter, &[&logins], cost).await;
         assert_eq!(verdict.state_field(), format!("\"logins\";{state}"));
         hand.advance(Duration::from_secs(50));
     }
@@ -129,7 +132,7 @@ proptest! {
         let Ok(limit) = Limit::new(&name, rate, burst) else { return Ok(()) };
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let (limiter, _hand) = limiter();
-        let verdict = runtime.block_on(judge(&limiter, &[&Arc::new(limit)], 1));
+        let verdict = runtime.block_on(check_owned(&limiter, &[&Arc::new(limit)], 1));
         let policy = members(&verdict.policy_field());
         prop_assert_eq!(policy.len(), 1);
         prop_assert_eq!(&policy[0].0, &name);

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp};
+use stanchion_limiter::backend::{Backend, Gossip, GossipConfig, Strictness};
 use stanchion_limiter::conformance::{Admission, CASES, History, Sharing, Subject, examine};
-use stanchion_limiter::port::{Backend, Gossip, GossipConfig, Strictness};
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate, ServerCount};
 use stanchion_testkit::{Network, eventually, free_address, hold};
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -98,9 +98,9 @@ async fn gossip_conforms() {
     examine(CASES, subject).await;
 }
 
-async fn ask(node: &Gossip, limit: &Limit, cost: u64) -> Decision {
-    let ask = Ask::new(limit, "k", cost).expect("a question");
-    node.check(&[ask]).await.expect("an answer")[0]
+async fn check(node: &Gossip, limit: &Limit, cost: u64) -> Decision {
+    let check = Check::new(limit, "k", cost).expect("a question");
+    node.check(&[check]).await.expect("an answer")[0]
 }
 
 /// Admissions of a node, the largest age of its data about other nodes, and the largest stated bound.
@@ -124,7 +124,7 @@ async fn drive(
     while !*stop.borrow() {
         pace.tick().await;
         let sent = clock.monotonic();
-        let decision = ask(&node, &limit, 1).await;
+        let decision = check(&node, &limit, 1).await;
         driven.bound = driven.bound.max(decision.bound);
         if decision.allowed {
             driven.oldest = driven.oldest.max(node.oldest_view());
@@ -190,7 +190,7 @@ async fn full_cluster(limit: &Limit, clock: &Clock) -> Cluster {
     let cluster = Cluster::start(3, clock, |_| {}).await;
     synchronize(cluster.nodes.clone()).await;
     eventually("all buckets are full", DEADLINE, || async {
-        ask(&cluster.nodes[2], limit, 0).await.remaining == limit.burst()
+        check(&cluster.nodes[2], limit, 0).await.remaining == limit.burst()
     })
     .await;
     cluster
@@ -230,7 +230,7 @@ async fn each_side_of_a_partition_admits_the_limit_once() {
     let mut bursts = Vec::new();
     for node in &cluster.nodes {
         let sent = clock.monotonic();
-        assert!(ask(node, &limit, 30).await.allowed);
+        assert!(check(node, &limit, 30).await.allowed);
         bursts.push(Admission {
             sent,
             decided: clock.monotonic(),
@@ -261,17 +261,17 @@ async fn all_nodes_count_the_admissions_of_both_sides_after_a_partition() {
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let (one, others) = cluster.listen.split_at(1);
     cluster.network.divide(&[one, others]);
-    assert!(ask(&cluster.nodes[0], &limit, 9).await.allowed);
-    assert!(ask(&cluster.nodes[1], &limit, 8).await.allowed);
+    assert!(check(&cluster.nodes[0], &limit, 9).await.allowed);
+    assert!(check(&cluster.nodes[1], &limit, 8).await.allowed);
     cluster.network.heal();
     synchronize(cluster.nodes.clone()).await;
     for node in &cluster.nodes {
-        assert_eq!(ask(node, &limit, 0).await.remaining, 0);
+        assert_eq!(check(node, &limit, 0).await.remaining, 0);
     }
     // Both sides admitted 17 tokens, which is a debt of 7. After nine minutes, two tokens are available.
     hand.advance(Duration::from_mins(9));
     for node in &cluster.nodes {
-        assert_eq!(ask(node, &limit, 0).await.remaining, 2);
+        assert_eq!(check(node, &limit, 0).await.remaining, 2);
     }
 }
 
@@ -295,7 +295,7 @@ async fn strict_nodes_deny_calls_while_their_views_are_old() {
             let (nodes, limit) = (nodes.clone(), limit.clone());
             async move {
                 for node in &nodes {
-                    let decision = ask(node, &limit, 1).await;
+                    let decision = check(node, &limit, 1).await;
                     assert_eq!(decision.bound, 2 * alone(&limit, AGE));
                     if decision.allowed != allowed {
                         return false;
@@ -321,15 +321,15 @@ async fn full_buckets_are_removed_and_counted_from_zero_again() {
     synchronize(cluster.nodes.clone()).await;
     let limit = Limit::new("limit", Rate::per_second(1), 10).unwrap();
     for _ in 0..3 {
-        assert!(ask(&cluster.nodes[0], &limit, 10).await.allowed);
+        assert!(check(&cluster.nodes[0], &limit, 10).await.allowed);
         synchronize(cluster.nodes.clone()).await;
-        assert_eq!(ask(&cluster.nodes[1], &limit, 0).await.remaining, 0);
+        assert_eq!(check(&cluster.nodes[1], &limit, 0).await.remaining, 0);
         hand.advance(Duration::from_secs(11));
         // The counter is deleted after 10 rounds. The bucket is removed when both nodes have received the deletion.
         for _ in 0..13 {
             synchronize(cluster.nodes.clone()).await;
         }
-        assert_eq!(ask(&cluster.nodes[1], &limit, 0).await.remaining, 10);
+        assert_eq!(check(&cluster.nodes[1], &limit, 0).await.remaining, 10);
     }
 }
 
@@ -379,13 +379,13 @@ async fn updates_larger_than_a_datagram_arrive_before_the_heartbeat() {
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let keys: Vec<String> = (0..3_000).map(|n| format!("key-{n}")).collect();
     for key in &keys {
-        let ask = Ask::new(&limit, key, 4).unwrap();
-        assert!(cluster.nodes[0].check(&[ask]).await.unwrap()[0].allowed);
+        let check = Check::new(&limit, key, 4).unwrap();
+        assert!(cluster.nodes[0].check(&[check]).await.unwrap()[0].allowed);
     }
     synchronize(cluster.nodes.clone()).await;
     for key in &keys {
-        let ask = Ask::new(&limit, key, 0).unwrap();
-        let decision = cluster.nodes[1].check(&[ask]).await.unwrap()[0];
+        let check = Check::new(&limit, key, 0).unwrap();
+        let decision = cluster.nodes[1].check(&[check]).await.unwrap()[0];
         assert_eq!(decision.remaining, 6, "{key}");
     }
 }
@@ -401,13 +401,13 @@ async fn a_bucket_without_room_counts_as_empty() {
     synchronize(cluster.nodes.clone()).await;
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     for key in ["a", "b"] {
-        let ask = Ask::new(&limit, key, 10).unwrap();
-        assert!(cluster.nodes[0].check(&[ask]).await.unwrap()[0].allowed);
+        let check = Check::new(&limit, key, 10).unwrap();
+        assert!(cluster.nodes[0].check(&[check]).await.unwrap()[0].allowed);
     }
     synchronize(cluster.nodes.clone()).await;
     for key in ["a", "b"] {
-        let ask = Ask::new(&limit, key, 0).unwrap();
-        let decision = cluster.nodes[1].check(&[ask]).await.unwrap()[0];
+        let check = Check::new(&limit, key, 0).unwrap();
+        let decision = cluster.nodes[1].check(&[check]).await.unwrap()[0];
         assert_eq!(decision.remaining, 0, "{key}");
     }
 }

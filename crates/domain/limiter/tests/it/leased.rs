@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
 use stanchion_limiter::ServerCount;
+use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Memory, MemoryConfig};
 use stanchion_limiter::conformance::{CASES, Sharing, Subject};
 use stanchion_limiter::lease::Terms;
-use stanchion_limiter::port::{Backend, Leased, LeasedConfig, Memory, MemoryConfig};
 
 use counted::Counted;
 use scaled::Scaled;

@@ -2,11 +2,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
+use stanchion_limiter::backend::{Backend, Memory, MemoryConfig};
 use stanchion_limiter::conformance::{
     CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
-use stanchion_limiter::port::{Backend, Memory, MemoryConfig};
-use stanchion_limiter::{Ask, Limit, LimiterError, Rate};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 
 /// Buckets that were created a day ago, so they are full.
 pub(crate) fn subject() -> Subject {
@@ -64,15 +64,15 @@ async fn buckets_beyond_the_bound_are_rejected_until_others_are_full() {
     let limit = Limit::new("bound", Rate::per_second(1), 10).unwrap();
     for n in 0..100 {
         let key = format!("key-{n}");
-        let asked = memory.check(&[Ask::new(&limit, &key, 1).unwrap()]).await;
+        let asked = memory.check(&[Check::new(&limit, &key, 1).unwrap()]).await;
         assert!(asked.unwrap()[0].allowed);
     }
-    let one_more = [Ask::new(&limit, "one more", 1).unwrap()];
+    let one_more = [Check::new(&limit, "one more", 1).unwrap()];
     assert_eq!(
         memory.check(&one_more).await,
         Err(LimiterError::TooManyBuckets)
     );
-    let known = [Ask::new(&limit, "key-7", 1).unwrap()];
+    let known = [Check::new(&limit, "key-7", 1).unwrap()];
     assert_eq!(memory.check(&known).await.unwrap()[0].remaining, 8);
     hand.advance(Duration::from_secs(1));
     assert!(memory.check(&one_more).await.unwrap()[0].allowed);

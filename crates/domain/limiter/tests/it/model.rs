@@ -1,8 +1,8 @@
 use std::time::Duration;
 
-use stanchion_limiter::port::MAX_ASKS;
+use stanchion_limiter::backend::MAX_ASKS;
 use stanchion_limiter::{
-    Ask, InvalidLimit, Limit, LimiterError, MAX_FILL, MAX_KEY, MAX_NAME, Rate,
+    Check, InvalidLimit, Limit, LimiterError, MAX_FILL, MAX_KEY, MAX_NAME, Rate,
 };
 
 use crate::memory;
@@ -47,25 +47,25 @@ async fn an_invalid_question_is_rejected() {
     let limit = limit(Rate::per_second(1), 10).expect("a limit");
     for key in ["", &"k".repeat(MAX_KEY + 1)] {
         assert_eq!(
-            Ask::new(&limit, key, 1).expect_err("an error"),
+            Check::new(&limit, key, 1).expect_err("an error"),
             LimiterError::InvalidKey
         );
     }
     for cost in [11, u64::MAX] {
-        let refused = Ask::new(&limit, "k", cost).expect_err("an error");
+        let refused = Check::new(&limit, "k", cost).expect_err("an error");
         assert_eq!(refused, LimiterError::CostAboveBurst { cost, burst: 10 });
     }
     let keys: Vec<String> = (0..=MAX_ASKS).map(|n| n.to_string()).collect();
-    let asks = keys
+    let checks = keys
         .iter()
-        .map(|key| Ask::new(&limit, key, 1).expect("a question"));
-    let asks: Vec<_> = asks.collect();
+        .map(|key| Check::new(&limit, key, 1).expect("a question"));
+    let checks: Vec<_> = checks.collect();
     let backend = memory::subject().backend;
     assert_eq!(
-        backend.check(&asks).await,
+        backend.check(&checks).await,
         Err(LimiterError::TooManyQuestions)
     );
-    let peek = Ask::new(&limit, "0", 0).expect("a question");
+    let peek = Check::new(&limit, "0", 0).expect("a question");
     assert_eq!(
         backend.check(&[peek]).await.expect("an answer")[0].remaining,
         10

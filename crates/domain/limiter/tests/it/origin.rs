@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_limiter::port::{Backend, Memory, MemoryConfig, RedisConfig};
-use stanchion_limiter::{Ask, Initial, Limit, LimitHistory, Rate};
+use stanchion_limiter::backend::{Backend, Memory, MemoryConfig, RedisConfig};
+use stanchion_limiter::{Check, Initial, Limit, LimitHistory, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
 use crate::redis::{age, config, connect};
@@ -62,8 +62,8 @@ async fn assert_unused_buckets(backend: &dyn Backend, now: Timestamp) {
         ("changed often", Initial::Auto, &often, 100),
     ] {
         let limit = limit(now, versions).with_initial(initial);
-        let ask = Ask::new(&limit, case, 1).expect("a question");
-        let decision = backend.check(&[ask]).await.expect("an answer")[0];
+        let check = Check::new(&limit, case, 1).expect("a question");
+        let decision = backend.check(&[check]).await.expect("an answer")[0];
         assert_eq!(
             (decision.allowed, decision.remaining),
             (true, tokens - 1),
@@ -81,7 +81,7 @@ async fn unused_buckets_in_memory_follow_the_history() {
     assert_unused_buckets(&memory, clock.now()).await;
     let whole = limit(clock.now(), &[(99, 24), (4, 48), (1, 1)]);
     let half = whole.in_parts(2).unwrap().part(0).unwrap();
-    let peeked = memory.check(&[Ask::new(&half, "half", 0).unwrap()]).await;
+    let peeked = memory.check(&[Check::new(&half, "half", 0).unwrap()]).await;
     assert_eq!(peeked.unwrap()[0].remaining, 6);
 }
 

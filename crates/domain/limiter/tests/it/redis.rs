@@ -9,11 +9,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{
     CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
-use stanchion_limiter::port::{Backend, Place, Promise, Redis, RedisConfig};
-use stanchion_limiter::{Ask, Limit, Rate};
+use stanchion_limiter::{Check, Limit, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
 /// Lets time pass for all buckets of a prefix by moving their times into the past.
@@ -30,7 +30,7 @@ pub(crate) fn config(server: &Server, prefix: &str) -> RedisConfig {
         prefix: prefix.to_owned(),
         quarantine: Some(Duration::from_millis(700)),
         longest_lease: Duration::ZERO,
-        ..RedisConfig::new(Place::Single(server.url()))
+        ..RedisConfig::new(RedisAddress::Single(server.url()))
     }
 }
 
@@ -49,8 +49,8 @@ pub(crate) async fn age(server: &Server, prefix: &str, by: Duration) {
 /// Starts the epoch with a first call.
 async fn start_epoch(backend: &dyn Backend) {
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
-    let ask = Ask::new(&limit, "first", 0).expect("a question");
-    backend.check(&[ask]).await.expect("an answer");
+    let check = Check::new(&limit, "first", 0).expect("a question");
+    backend.check(&[check]).await.expect("an answer");
 }
 
 async fn subject(server: &Arc<Server>) -> Subject {
@@ -82,7 +82,7 @@ async fn redis_conforms() {
 async fn lender(server: &Arc<Server>) -> LenderSubject {
     let prefix = prefix();
     let config = RedisConfig {
-        longest_lease: stanchion_limiter::port::MAX_LIFETIME,
+        longest_lease: stanchion_limiter::backend::MAX_LIFETIME,
         ..config(server, &prefix)
     };
     let lender = Arc::new(connect(config).await);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
-use stanchion_limiter::port::{Memory, MemoryConfig};
+use stanchion_limiter::backend::{Memory, MemoryConfig};
 use stanchion_limiter::registry::{
     MAX_STORED, Precondition, Registry, RegistryError, Stored, TOPIC,
 };

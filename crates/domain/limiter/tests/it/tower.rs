@@ -10,9 +10,9 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::get;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
-use stanchion_limiter::port::{Memory, MemoryConfig, WithFallback};
+use stanchion_limiter::backend::{Memory, MemoryConfig, WithFallback};
 use stanchion_limiter::tower::{LimitLayer, POLICY, Refusal, STATE};
-use stanchion_limiter::{Fallback, Limit, Limiter, Question, Rate, ServerCount};
+use stanchion_limiter::{Fallback, Limit, Limiter, OwnedCheck, Rate, ServerCount};
 use tower::ServiceExt as _;
 
 use crate::fields::members;
@@ -34,8 +34,8 @@ fn app(fallback: Fallback, buckets: usize) -> (Router, ManualClock) {
     let extract = move |request: &Request| {
         let caller = request.headers().get("caller");
         let caller = caller.and_then(|value| value.to_str().ok());
-        let question = caller.map(|caller| Question::new(&limit, caller));
-        question.into_iter().collect()
+        let owned_check = caller.map(|caller| OwnedCheck::new(&limit, caller));
+        owned_check.into_iter().collect()
     };
     let hello = get(async || "hello");
     let app = Router::new()
@@ -60,13 +60,13 @@ fn text<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
 async fn requests_beyond_a_limit_are_denied_with_the_time_to_wait() {
     let (app, hand) = app(Fallback::Deny, 100);
     for left in [1, 0] {
-        let answer = call(&app, &[("caller", "a")]).await;
-        assert_eq!(answer.status(), StatusCode::OK);
+        let response = call(&app, &[("caller", "a")]).await;
+        assert_eq!(response.status(), StatusCode::OK);
         assert_eq!(
-            text(answer.headers(), POLICY.as_str()),
+            text(response.headers(), POLICY.as_str()),
             r#""caller";q=2;w=10"#
         );
-        let state = members(text(answer.headers(), STATE.as_str()));
+        let state = members(text(response.headers(), STATE.as_str()));
         assert_eq!(state[0].1[0], ("r".to_owned(), left));
     }
     let refused = call(&app, &[("caller", "a")]).await;
@@ -93,9 +93,9 @@ async fn requests_beyond_a_limit_are_denied_with_the_time_to_wait() {
 async fn a_request_without_a_question_is_not_limited() {
     let (app, _hand) = app(Fallback::Deny, 100);
     for _ in 0..5 {
-        let answer = call(&app, &[]).await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        assert!(!answer.headers().contains_key(&POLICY));
+        let response = call(&app, &[]).await;
+        assert_eq!(response.status(), StatusCode::OK);
+        assert!(!response.headers().contains_key(&POLICY));
     }
 }
 
@@ -129,16 +129,16 @@ async fn requests_fail_without_a_bucket_unless_the_fallback_allows_them() {
             call(&app, &[("caller", "a")]).await.status(),
             StatusCode::OK
         );
-        let answer = call(&app, &[("caller", "b")]).await;
-        assert_eq!(answer.status(), expected);
+        let response = call(&app, &[("caller", "b")]).await;
+        assert_eq!(response.status(), expected);
         // A limit that allows everything has no remaining tokens to report.
-        assert!(!answer.headers().contains_key(&STATE));
+        assert!(!response.headers().contains_key(&STATE));
     }
 }
 
 #[tokio::test]
 async fn a_too_long_key_is_an_error_of_the_client() {
     let (app, _hand) = app(Fallback::Allow, 100);
-    let answer = call(&app, &[("caller", &"a".repeat(257))]).await;
-    assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
+    let response = call(&app, &[("caller", &"a".repeat(257))]).await;
+    assert_eq!(response.status(), StatusCode::BAD_REQUEST);
 }

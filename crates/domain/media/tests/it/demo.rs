@@ -17,7 +17,7 @@ fn every_demo_image_is_small_and_valid() {
 #[test]
 fn the_seed_and_the_category_decide_the_image() {
     let image = |seed, category| demo::product_image(seed, category).unwrap();
-    assert_eq!(product_image(1, "tents"), image(1, "tents"));
-    assert_ne!(product_image(1, "tents"), image(2, "tents"));
-    assert_ne!(product_image(1, "tents"), image(1, "stoves"));
+    assert_eq!(image(1, "tents"), image(1, "tents"));
+    assert_ne!(image(1, "tents"), image(2, "tents"));
+    assert_ne!(image(1, "tents"), image(1, "stoves"));
 }

@@ -8,16 +8,16 @@ use stanchion_store::{StoreError, Tx};
 use tokio::sync::Semaphore;
 
 use crate::Finding;
+use crate::backend::{DueSearch, RowLock, StickyConnection, StockStore};
 use crate::command::Batch;
 use crate::decide::{Plan, View};
 use crate::model::{Outcome, Reservation, StockRow};
-use crate::port::{DueSearch, Port, RowLock, StickyConnection};
 
 /// A fault of writes.
 #[derive(Debug)]
 pub enum Fault {
     /// The answers of this many writes are lost after their commit.
-    LosesAnswers(AtomicU32),
+    LosesResponses(AtomicU32),
     /// This many writes are lost on the way to the database, with an unknown result.
     LosesRequests(AtomicU32),
     /// Every write fails with a conflict.
@@ -72,14 +72,14 @@ impl Gate {
 /// A port whose writes have a fault.
 #[derive(Debug)]
 pub struct Faulty {
-    inner: Arc<dyn Port>,
+    inner: Arc<dyn StockStore>,
     fault: Fault,
 }
 
 impl Faulty {
     /// Adds a fault to a port.
     #[must_use]
-    pub fn new(inner: Arc<dyn Port>, fault: Fault) -> Arc<Self> {
+    pub fn new(inner: Arc<dyn StockStore>, fault: Fault) -> Arc<Self> {
         Arc::new(Self { inner, fault })
     }
 
@@ -100,7 +100,7 @@ impl Faulty {
 
     fn after<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
         match &self.fault {
-            Fault::LosesAnswers(count) if done.is_ok() && is_left(count) => Err(lost()),
+            Fault::LosesResponses(count) if done.is_ok() && is_left(count) => Err(lost()),
             Fault::ConflictsAfterCommit if done.is_ok() => Err(conflict()),
             _ => done,
         }
@@ -123,7 +123,7 @@ fn lost() -> StoreError {
 }
 
 #[async_trait]
-impl Port for Faulty {
+impl StockStore for Faulty {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
         self.inner.view(batch).await
     }

@@ -30,7 +30,7 @@ pub(super) async fn a_retried_key_gets_the_first_answer_and_changes_nothing(subj
 
 pub(super) async fn a_key_with_another_request_is_refused(subject: Subject) {
     subject.receive("A", 10).await;
-    let request = |pieces, body| reserve_with(key("order", body), &[("A", pieces)]);
+    let request = |units, body| reserve_with(key("order", body), &[("A", units)]);
     subject.reserve(request(1, 1)).await;
     let other = subject.stock.reserve(request(2, 2), None).await;
     assert_eq!(refusal(other), Refusal::KeyReused);
@@ -50,8 +50,8 @@ pub(super) async fn concurrent_calls_with_one_key_have_one_effect(subject: Subje
             let request = reserve_with(key(&format!("order {round}"), 1), &[("A", 1), ("B", 2)]);
             tokio::spawn(async move { stock.reserve(request, None).await })
         });
-        let answers = join_all(calls).await.into_iter();
-        let mut reserved = answers.map(|call| call.expect("a call").expect("reserved"));
+        let responses = join_all(calls).await.into_iter();
+        let mut reserved = responses.map(|call| call.expect("a call").expect("reserved"));
         let first = reserved.next().expect("an answer");
         assert!(reserved.all(|other| other == first));
     }
@@ -76,7 +76,7 @@ pub(super) async fn an_expired_key_can_be_used_again(subject: Subject) {
         keep_outcomes: keep,
         ..config(subject.stock.config().strategy)
     };
-    let stock = over(subject.stock.port(), short);
+    let stock = over(subject.stock.backend(), short);
     let request = |body| reserve_with(key("order", body), &[("A", 1)]);
     let first = stock.reserve(request(1), None).await.expect("reserved");
     subject.passes(first.created_at.saturating_add(keep)).await;

@@ -87,9 +87,9 @@ pub(super) async fn a_new_sku_is_created_once(subject: Subject) {
             let (stock, first) = (subject.server(n), adjust_at(0, &sku, 7));
             tokio::spawn(async move { stock.adjust(first, None).await })
         });
-        let answers = join_all(calls).await.into_iter();
-        let answers = answers.map(|call| call.expect("a call"));
-        let (first, others): (Vec<_>, Vec<_>) = answers.partition(Result::is_ok);
+        let responses = join_all(calls).await.into_iter();
+        let responses = responses.map(|call| call.expect("a call"));
+        let (first, others): (Vec<_>, Vec<_>) = responses.partition(Result::is_ok);
         assert_eq!((first.len(), others.len()), (1, 5), "{others:?}");
         for other in others {
             assert!(matches!(refusal(other), Refusal::VersionConflict { .. }));

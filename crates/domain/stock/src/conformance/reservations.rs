@@ -45,13 +45,13 @@ pub(super) async fn all_lines_are_reserved_or_none(subject: Subject) {
 
 pub(super) async fn a_small_request_after_a_refused_one_succeeds(subject: Subject) {
     subject.receive("A", 10).await;
-    let calls = [8, 50, 2, 30].map(|pieces| {
+    let calls = [8, 50, 2, 30].map(|units| {
         let stock = subject.stock.clone();
-        async move { stock.reserve(reserve(&[("A", pieces)]), None).await }
+        async move { stock.reserve(reserve(&[("A", units)]), None).await }
     });
-    let answers = join_all(calls).await;
-    let succeeded: Vec<bool> = answers.iter().map(Result::is_ok).collect();
-    assert_eq!(succeeded, [true, false, true, false], "{answers:?}");
+    let responses = join_all(calls).await;
+    let succeeded: Vec<bool> = responses.iter().map(Result::is_ok).collect();
+    assert_eq!(succeeded, [true, false, true, false], "{responses:?}");
     assert_eq!(subject.counts("A").await, (10, 10));
 }
 
@@ -62,9 +62,9 @@ pub(super) async fn concurrent_calls_on_two_servers_never_oversell(subject: Subj
         tokio::spawn(async move {
             let mut reserved = 0;
             for _ in 0..3 {
-                let answer = stock.reserve(reserve(&[("A", 1)]), None).await;
-                assert!(answer.is_ok() || is_short(&answer), "{answer:?}");
-                reserved += i64::from(answer.is_ok());
+                let response = stock.reserve(reserve(&[("A", 1)]), None).await;
+                assert!(response.is_ok() || is_short(&response), "{response:?}");
+                reserved += i64::from(response.is_ok());
             }
             reserved
         })
@@ -86,8 +86,8 @@ pub(super) async fn opposite_line_orders_on_two_servers_never_fail(subject: Subj
         attempts: if is_optimistic { 200 } else { 1 },
         ..config(strategy)
     };
-    let stock = over(subject.stock.port(), config.clone());
-    let other = over(subject.other.port(), config);
+    let stock = over(subject.stock.backend(), config.clone());
+    let other = over(subject.other.backend(), config);
     let requests = [
         [("A", 1), ("B", 1)],
         [("B", 1), ("A", 1)],
@@ -115,9 +115,9 @@ pub(super) async fn a_lifetime_out_of_bounds_is_invalid(subject: Subject) {
     subject.receive("A", 1).await;
     for ttl in [Duration::ZERO, Duration::from_hours(100 * 365 * 24)] {
         let request = reserve_for(&[("A", 1)], ttl);
-        let answer = subject.stock.reserve(request, None).await;
-        let is_invalid = matches!(answer, Err(StockError::Invalid(Invalid::Ttl { .. })));
-        assert!(is_invalid, "{answer:?}");
+        let response = subject.stock.reserve(request, None).await;
+        let is_invalid = matches!(response, Err(StockError::Invalid(Invalid::Ttl { .. })));
+        assert!(is_invalid, "{response:?}");
     }
     assert_eq!(subject.counts("A").await, (1, 0));
 }
@@ -128,7 +128,10 @@ pub(super) async fn exhausted_attempts_return_the_current_row(subject: Subject) 
         attempts: 3,
         ..config(subject.stock.config().strategy)
     };
-    let stock = over(Faulty::new(subject.stock.port(), Fault::Conflicts), config);
+    let stock = over(
+        Faulty::new(subject.stock.backend(), Fault::Conflicts),
+        config,
+    );
     match stock.reserve(reserve(&[("A", 1)]), None).await {
         Err(StockError::Contended { rows }) => assert_eq!(rows, [subject.row("A").await]),
         other => panic!("expected contention, got {other:?}"),

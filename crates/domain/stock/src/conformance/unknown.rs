@@ -9,8 +9,8 @@ use crate::{Adjust, SetLowStock, Stock, StockConfig, StockError};
 async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     // The same subject with a new fault in front of its first server.
     let faulty = || {
-        let port = Faulty::new(subject.stock.port(), fault(AtomicU32::new(1)));
-        let stock = over(port, subject.stock.config().clone());
+        let backend = Faulty::new(subject.stock.backend(), fault(AtomicU32::new(1)));
+        let stock = over(backend, subject.stock.config().clone());
         Subject {
             stock,
             ..subject.clone()
@@ -44,7 +44,7 @@ async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
 }
 
 pub(super) async fn an_unknown_commit_is_looked_up_and_not_repeated(subject: Subject) {
-    every_change_once(&subject, Fault::LosesAnswers).await;
+    every_change_once(&subject, Fault::LosesResponses).await;
 }
 
 pub(super) async fn a_commit_that_did_not_happen_is_repeated(subject: Subject) {
@@ -57,17 +57,20 @@ fn once(subject: &Subject, fault: Fault) -> Stock {
         attempts: 1,
         ..config(subject.stock.config().strategy)
     };
-    over(Faulty::new(subject.stock.port(), fault), single)
+    over(Faulty::new(subject.stock.backend(), fault), single)
 }
 
-fn assert_unknown<T: std::fmt::Debug>(answer: &Result<T, StockError>) {
-    let is_unknown = matches!(answer, Err(StockError::Store(StoreError::CommitUnknown(_))));
-    assert!(is_unknown, "{answer:?}");
+fn assert_unknown<T: std::fmt::Debug>(response: &Result<T, StockError>) {
+    let is_unknown = matches!(
+        response,
+        Err(StockError::Store(StoreError::CommitUnknown(_)))
+    );
+    assert!(is_unknown, "{response:?}");
 }
 
 pub(super) async fn the_last_attempt_reports_an_unknown_commit(subject: Subject) {
     subject.receive("A", 5).await;
-    let stock = once(&subject, Fault::LosesAnswers(AtomicU32::new(9)));
+    let stock = once(&subject, Fault::LosesResponses(AtomicU32::new(9)));
     let request = reserve_with(key("order", 1), &[("A", 2)]);
     assert_unknown(&stock.reserve(request.clone(), None).await);
     // The commit happened, and a retry with the same key finds it.
@@ -78,7 +81,7 @@ pub(super) async fn the_last_attempt_reports_an_unknown_commit(subject: Subject)
 
 pub(super) async fn a_single_attempt_finds_the_outcome_of_a_known_key(subject: Subject) {
     subject.receive("A", 5).await;
-    let stock = once(&subject, Fault::LosesAnswers(AtomicU32::new(0)));
+    let stock = once(&subject, Fault::LosesResponses(AtomicU32::new(0)));
     let request = reserve_with(key("order", 1), &[("A", 4)]);
     let receipt = Adjust {
         key: key("receipt", 1),

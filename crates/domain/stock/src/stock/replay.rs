@@ -3,10 +3,10 @@
 use stanchion_store::idempotency::IdempotencyKey;
 
 use super::Stock;
+use crate::backend::corrupt;
 use crate::command::{Action, Command, End};
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
-use crate::port::corrupt;
 use crate::request::check_key;
 
 impl Stock {
@@ -29,7 +29,7 @@ impl Stock {
         });
         let mut batch = self.engine.batch(commands.collect::<Vec<_>>());
         batch.is_retry = true;
-        let known = self.engine.port.view(&batch).await?.known;
+        let known = self.engine.backend.view(&batch).await?.known;
         let outcome = |key: &IdempotencyKey| {
             let scope = (&key.key, &key.caller, &key.route);
             let first = known
@@ -57,7 +57,7 @@ impl Stock {
             end: End::Expire,
         };
         let batch = self.engine.batch([Command { action, key: None }]);
-        let mut view = self.engine.port.view(&batch).await?;
+        let mut view = self.engine.backend.view(&batch).await?;
         let found = view
             .reservations
             .pop()

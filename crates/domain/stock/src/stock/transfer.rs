@@ -1,10 +1,10 @@
 use stanchion_store::Tx;
 
 use super::{Stock, row};
+use crate::backend::corrupt;
 use crate::command::Action;
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, StockRow};
-use crate::port::corrupt;
 
 /// A version that no row can have.
 const NO_VERSION: i64 = -1;
@@ -55,11 +55,11 @@ impl Stock {
     /// Locks and reads the row of a SKU without reserved pieces. A missing row has version 0, and cannot be added by others.
     async fn lock_free(&self, sku: &str, tx: &mut Tx) -> Result<StockRow, StockError> {
         let mut current = self.lock_row(sku, tx).await?;
-        if current.version == 0 && !self.engine.port.lock_missing(tx, sku).await? {
+        if current.version == 0 && !self.engine.backend.lock_missing(tx, sku).await? {
             current = self.lock_row(sku, tx).await?;
         }
         if current.reserved > 0 {
-            let until = self.engine.port.held_until(tx, sku).await?;
+            let until = self.engine.backend.held_until(tx, sku).await?;
             return Err(StockError::Reserved { current, until });
         }
         Ok(current)

@@ -7,12 +7,12 @@ use tracing::field::display;
 
 use super::Stock;
 use crate::audit::Finding;
+use crate::backend::{DueSearch, StickyConnection, corrupt};
 use crate::command::{Action, Command, End};
 use crate::error::StockError;
 use crate::locked_rows::LOCK_WAIT;
 use crate::model::{Outcome, Reservation, State, StockRow};
 use crate::observe;
-use crate::port::{DueSearch, StickyConnection, corrupt};
 use crate::strategy::attempts::Attempts;
 use crate::strategy::pessimistic;
 use crate::sweep::Tried;
@@ -46,7 +46,7 @@ impl Stock {
                 after,
                 except,
             };
-            let due = engine.port.due(search).await?;
+            let due = engine.backend.due(search).await?;
             let tried = Tried::new(&due, limit);
             let page = self.expire_page(due, until).await?;
             ended += page.ended;
@@ -113,7 +113,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn prune_requests(&self) -> Result<u64, StockError> {
-        Ok(self.engine.port.prune_requests().await?)
+        Ok(self.engine.backend.prune_requests().await?)
     }
 
     /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The empty text is before all SKUs.
@@ -121,7 +121,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StockError> {
-        Ok(self.engine.port.rows_after(sku, limit).await?)
+        Ok(self.engine.backend.rows_after(sku, limit).await?)
     }
 
     /// Recomputes every balance from the movements and every reservation from its lines, in one snapshot. Returns up to
@@ -130,7 +130,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StockError> {
-        Ok(self.engine.port.audit(limit).await?)
+        Ok(self.engine.backend.audit(limit).await?)
     }
 }
 

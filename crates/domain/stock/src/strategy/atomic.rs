@@ -5,10 +5,10 @@ use stanchion_store::StoreError;
 use super::attempts::Attempts;
 use super::pessimistic;
 use crate::StockError;
+use crate::backend::StickyConnection;
 use crate::command::{Action, Batch, Command};
 use crate::engine::{Engine, only};
 use crate::model::Outcome;
-use crate::port::StickyConnection;
 
 /// Reserves a single line with one statement, and decides everything else under a lock. The batch has one command.
 pub(crate) async fn run(
@@ -21,7 +21,7 @@ pub(crate) async fn run(
     let mut unknown = None;
     if batch.commands.iter().all(is_single_line) {
         attempts.begin(&mut batch);
-        match engine.port.take(connection, &batch).await {
+        match engine.backend.take(connection, &batch).await {
             Ok(Some(made)) => return Ok(Outcome::Reserved(made)),
             Ok(None) => {}
             Err(error) => {

@@ -99,10 +99,10 @@ impl<'a> Attempts<'a> {
 /// same key.
 async fn contended(engine: &Engine, batch: &Batch) -> Result<StockError, StoreError> {
     // Once the locks are free, the transactions that held them have ended, and their effects are visible.
-    let rows = engine.port.rows_under_lock(batch.skus()).await?;
+    let rows = engine.backend.rows_under_lock(batch.skus()).await?;
     let mut batch = batch.clone();
     batch.is_retry = true;
-    let view = engine.port.view(&batch).await?;
+    let view = engine.backend.view(&batch).await?;
     if batch.commands.iter().any(|command| is_done(&view, command)) {
         let found = "the effect exists, but was found too late to read its outcome";
         return Err(StoreError::CommitUnknown(found.to_owned()));

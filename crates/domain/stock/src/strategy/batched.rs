@@ -10,13 +10,13 @@ use stanchion_store::StoreError;
 use tokio::sync::{Notify, oneshot};
 
 use crate::StockError;
+use crate::backend::StickyConnection;
 use crate::batch_queue::{BatchQueue, Bounds, Offer};
 use crate::command::Command;
 use crate::config::StockConfig;
 use crate::engine::Engine;
 use crate::model::Outcome;
 use crate::observe;
-use crate::port::StickyConnection;
 
 /// Largest number of turns of the runtime between two batches.
 const TURNS: usize = 16;
@@ -31,21 +31,21 @@ const LATE_CHECK: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(crate) struct Pending {
     command: Command,
-    answer: oneshot::Sender<Answer>,
+    response: oneshot::Sender<Response>,
 }
 
 /// The answer of a queue to a caller.
 #[derive(Debug)]
-enum Answer {
+enum Response {
     Decided(Result<Outcome, StockError>),
     /// Another client has locked a row of the command. The caller waits for it outside of the queue.
     Locked(Command),
 }
 
 impl Pending {
-    fn answer(self, outcome: Result<Outcome, StockError>) {
+    fn respond(self, outcome: Result<Outcome, StockError>) {
         // A caller that went away finds the outcome by the key or the id.
-        let _is_received = self.answer.send(Answer::Decided(outcome));
+        let _is_received = self.response.send(Response::Decided(outcome));
     }
 }
 
@@ -60,7 +60,7 @@ impl Queues {
             batch_lines: config.batch_lines,
         };
         let queue = |_| (Mutex::new(BatchQueue::new(bounds)), Notify::new());
-        Self((0..config.lanes.max(1)).map(queue).collect())
+        Self((0..config.batch_queues.max(1)).map(queue).collect())
     }
 
     /// The number of the queue of a SKU.
@@ -94,10 +94,10 @@ pub(crate) async fn run(engine: &Arc<Engine>, mut command: Command) -> Result<Ou
         if !engine.locked.wait(&command, patience).await {
             return Err(engine.busy());
         }
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         let at = engine.queues.of(command.first_sku());
         let lines = command.skus().len();
-        let pending = Pending { command, answer };
+        let pending = Pending { command, response };
         let offer = engine.queues.lock(at).offer(pending, lines, until);
         match offer {
             Offer::Start => drop(tokio::spawn(work(Worker::new(engine, at)))),
@@ -105,8 +105,8 @@ pub(crate) async fn run(engine: &Arc<Engine>, mut command: Command) -> Result<Ou
             Offer::Full(_) => return Err(engine.busy()),
         }
         match answered.await {
-            Ok(Answer::Decided(outcome)) => return outcome,
-            Ok(Answer::Locked(returned)) => command = returned,
+            Ok(Response::Decided(outcome)) => return outcome,
+            Ok(Response::Locked(returned)) => command = returned,
             Err(_) => {
                 let abandoned = "the worker of the queue ended early".to_owned();
                 return Err(StoreError::CommitUnknown(abandoned).into());
@@ -135,7 +135,7 @@ async fn reject_late(engine: &Engine, at: usize) {
         tokio::time::sleep(LATE_CHECK).await;
         let late = engine.queues.lock(at).take_late(engine.clock.monotonic());
         for pending in late {
-            pending.answer(Err(engine.busy()));
+            pending.respond(Err(engine.busy()));
         }
     }
 }
@@ -170,7 +170,7 @@ impl Worker {
         self.is_done = next.is_none();
         let next = next?;
         for late in next.late {
-            late.answer(Err(self.engine.busy()));
+            late.respond(Err(self.engine.busy()));
         }
         Some(next.batch)
     }

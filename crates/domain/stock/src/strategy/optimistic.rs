@@ -20,10 +20,10 @@ pub(crate) async fn run(engine: &Engine, mut batch: Batch) -> Result<Outcome, St
 }
 
 async fn attempt(engine: &Engine, batch: &Batch) -> Result<Vec<Outcome>, StoreError> {
-    let view = engine.port.view(batch).await?;
+    let view = engine.backend.view(batch).await?;
     let (outcomes, plan) = decide(view, batch);
     if !plan.is_empty() {
-        engine.port.apply(plan).await?;
+        engine.backend.apply(plan).await?;
     }
     Ok(outcomes)
 }

@@ -1,9 +1,9 @@
 use super::attempts::Attempts;
 use crate::StockError;
+use crate::backend::StickyConnection;
 use crate::command::Batch;
 use crate::engine::{Engine, only};
 use crate::model::Outcome;
-use crate::port::StickyConnection;
 
 /// Locks the rows, decides and writes.
 pub(crate) async fn run(engine: &Engine, batch: Batch) -> Result<Outcome, StockError> {
@@ -20,7 +20,7 @@ pub(crate) async fn decide(
 ) -> Result<Vec<Outcome>, StockError> {
     loop {
         attempts.begin(&mut batch);
-        match engine.port.decide_next(connection, batch.clone()).await {
+        match engine.backend.decide_next(connection, batch.clone()).await {
             Ok(outcomes) => return Ok(outcomes),
             Err(error) => attempts.failed(error, &batch).await?,
         }

@@ -55,7 +55,7 @@ async fn fill(subject: &Subject) {
     let stock = &subject.stock;
     receive(stock, "A", 10).await;
     receive(stock, "B", 10).await;
-    let hold = async |sku, pieces| stock.reserve(reserve(sku, pieces), None).await.unwrap().id;
+    let hold = async |sku, units| stock.reserve(reserve(sku, units), None).await.unwrap().id;
     let sold = hold("A", 2).await;
     subject.stock.commit(sold, None, None, None).await.unwrap();
     hold("A", 3).await;

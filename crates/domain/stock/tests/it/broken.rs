@@ -16,14 +16,14 @@ async fn rejects(sound: Subject, wrong: Wrong, name: &str) -> bool {
     let config = config(sound.stock.config().strategy);
     let memory = Arc::new(Memory::default());
     let broken = |stock: &stanchion_stock::Stock, is_second| {
-        let port = Broken {
-            inner: stock.port(),
+        let backend = Broken {
+            inner: stock.backend(),
             store: sound.store.clone(),
             wrong,
             is_second,
             memory: Arc::clone(&memory),
         };
-        over(Arc::new(port), config.clone())
+        over(Arc::new(backend), config.clone())
     };
     let case = CASES.iter().find(|case| case.name == name).unwrap();
     let examination = (case.examine)(Subject {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Subject, config, over};
-use stanchion_stock::port::DueSearch;
 use stanchion_stock::{Breach, Reserve, StockConfig, Strategy};
 use stanchion_testkit::eventually;
 
@@ -17,9 +17,9 @@ const CORRUPTIONS: [(&str, &str); 2] = [
 
 /// Reserves six pieces of `BAD` and then two of `GOOD`, each with its own reservation, and waits until all have expired.
 async fn fill(subject: &Subject) {
-    for (sku, pieces) in [("BAD", 6), ("GOOD", 2)] {
+    for (sku, units) in [("BAD", 6), ("GOOD", 2)] {
         receive(&subject.stock, sku, 10).await;
-        for _ in 0..pieces {
+        for _ in 0..units {
             let short = Reserve {
                 ttl: Some(Duration::from_micros(1)),
                 ..reserve(sku, 1)
@@ -27,12 +27,12 @@ async fn fill(subject: &Subject) {
             subject.stock.reserve(short, None).await.unwrap();
         }
     }
-    let port = subject.stock.port();
+    let backend = subject.stock.backend();
     let search = || DueSearch {
         limit: 10,
         ..DueSearch::default()
     };
-    let are_due = || async { port.due(search()).await.unwrap().len() == 8 };
+    let are_due = || async { backend.due(search()).await.unwrap().len() == 8 };
     eventually("all have expired", Duration::from_secs(20), are_due).await;
 }
 
@@ -49,7 +49,7 @@ async fn rejections_hide_no_others(
         deadline: Duration::from_secs(2),
         ..config(Strategy::Batched)
     };
-    let stock = over(subject.stock.port(), service);
+    let stock = over(subject.stock.backend(), service);
     let ended = [
         stock.expire_due(4).await.unwrap(),
         stock.expire_due(4).await.unwrap(),

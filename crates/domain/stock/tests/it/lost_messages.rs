@@ -53,21 +53,24 @@ async fn a_reservation_whose_answer_was_lost_is_found_on_postgres() {
 /// Requests two of one available piece, and loses the first statement.
 async fn reserve_too_many(stock: &Stock, key: Option<IdempotencyKey>) -> Result<(), StockError> {
     receive(stock, "A", 1).await;
-    let port = Faulty::new(stock.port(), Fault::LosesRequests(AtomicU32::new(1)));
+    let backend = Faulty::new(stock.backend(), Fault::LosesRequests(AtomicU32::new(1)));
     let request = Reserve {
         key,
         ..reserve("A", 2)
     };
-    let lossy = over(port, config(Strategy::Atomic));
+    let lossy = over(backend, config(Strategy::Atomic));
     lossy.reserve(request, None).await.map(drop)
 }
 
 #[tokio::test]
 async fn a_lost_statement_that_may_still_run_is_reported_as_unknown() {
     let (subject, _directory) = databases::sqlite(Strategy::Atomic).await;
-    let answer = reserve_too_many(&subject.stock, None).await;
-    let is_unknown = matches!(answer, Err(StockError::Store(StoreError::CommitUnknown(_))));
-    assert!(is_unknown, "{answer:?}");
+    let response = reserve_too_many(&subject.stock, None).await;
+    let is_unknown = matches!(
+        response,
+        Err(StockError::Store(StoreError::CommitUnknown(_)))
+    );
+    assert!(is_unknown, "{response:?}");
 }
 
 #[tokio::test]
@@ -79,8 +82,8 @@ async fn a_refusal_that_is_stored_with_its_key_is_reported() {
         key: "order".to_owned(),
         fingerprint: [1; 32],
     };
-    let answer = reserve_too_many(&subject.stock, Some(key)).await;
+    let response = reserve_too_many(&subject.stock, Some(key)).await;
     use Refusal::Insufficient;
-    let is_short = matches!(answer, Err(StockError::Refused(Insufficient { .. })));
-    assert!(is_short, "{answer:?}");
+    let is_short = matches!(response, Err(StockError::Refused(Insufficient { .. })));
+    assert!(is_short, "{response:?}");
 }

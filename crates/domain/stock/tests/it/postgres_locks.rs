@@ -47,7 +47,7 @@ fn service() -> StockConfig {
 #[ignore = "needs PostgreSQL"]
 async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_ten_seconds() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
-    let stock = over(subject.stock.port(), service());
+    let stock = over(subject.stock.backend(), service());
     let skus: Arc<Vec<String>> = Arc::new((0..1_000).map(|n| format!("SKU-{n}")).collect());
     receive(&subject.stock, "LOCKED", 1_000_000).await;
     join_all(
@@ -76,8 +76,11 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
     while clock.monotonic() < until {
         let began = clock.monotonic();
         let calls = (0..20).map(|_| stock.reserve(reserve("LOCKED", 1), None));
-        for answer in join_all(calls).await {
-            assert!(matches!(answer, Err(StockError::Busy { .. })), "{answer:?}");
+        for response in join_all(calls).await {
+            assert!(
+                matches!(response, Err(StockError::Busy { .. })),
+                "{response:?}"
+            );
         }
         let waited = clock.monotonic() - began;
         assert!(waited >= DEADLINE, "{waited:?}");
@@ -159,10 +162,10 @@ async fn an_uncommitted_new_row_delays_only_its_own_sku() {
     let created = subject.other.adjust(first.clone(), Some(&mut tx)).await;
     created.unwrap();
     let one_queue = StockConfig {
-        lanes: 1,
+        batch_queues: 1,
         ..service()
     };
-    let stock = over(subject.stock.port(), one_queue);
+    let stock = over(subject.stock.backend(), one_queue);
     let later = stock.clone();
     let received = tokio::spawn(async move { later.adjust(first, None).await });
     for _ in 0..5 {

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
-use stanchion_stock::port::DueSearch;
 use stanchion_stock::{Reservation, Reserve, Stock, StockConfig, StockError, Strategy};
 use stanchion_store::StoreError;
 use stanchion_testkit::eventually;
@@ -24,13 +24,13 @@ fn call(stock: &Stock, sku: &str, quantity: i64) -> Call {
 /// A stock whose writes wait at a gate.
 fn gated(subject: &Subject, config: StockConfig) -> (Stock, Arc<Gate>) {
     let gate = Arc::<Gate>::default();
-    let port = Faulty::new(subject.stock.port(), Fault::Waits(Arc::clone(&gate)));
-    (over(port, config), gate)
+    let backend = Faulty::new(subject.stock.backend(), Fault::Waits(Arc::clone(&gate)));
+    (over(backend, config), gate)
 }
 
 fn batched() -> StockConfig {
     StockConfig {
-        lanes: 1,
+        batch_queues: 1,
         ..config(Strategy::Batched)
     }
 }
@@ -53,8 +53,8 @@ async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
     let first = call(&stock, "A", 1);
     arrived(&gate, 1).await;
     let mut calls = Vec::new();
-    for (n, pieces) in [6, 5, 2, 1, 1].into_iter().enumerate() {
-        calls.push(call(&stock, "A", pieces));
+    for (n, units) in [6, 5, 2, 1, 1].into_iter().enumerate() {
+        calls.push(call(&stock, "A", units));
         waiting(&stock, "A", n + 1).await;
     }
     // One write for the first command, and one for all others.
@@ -121,11 +121,11 @@ async fn a_command_that_the_database_rejects_fails_alone() {
         receive(&subject.stock, sku, 10).await;
     }
     let rejects = Fault::RejectsSku("POISON".to_owned());
-    let stock = over(Faulty::new(subject.stock.port(), rejects), batched());
+    let stock = over(Faulty::new(subject.stock.backend(), rejects), batched());
     let skus = ["A", "A", "POISON", "A", "POISON", "A"];
-    let answers = join_all(skus.map(|sku| stock.reserve(reserve(sku, 1), None))).await;
-    for (sku, answer) in skus.into_iter().zip(answers) {
-        match answer {
+    let responses = join_all(skus.map(|sku| stock.reserve(reserve(sku, 1), None))).await;
+    for (sku, response) in skus.into_iter().zip(responses) {
+        match response {
             Ok(_) => assert_eq!(sku, "A"),
             Err(StockError::Store(StoreError::Database(_))) => assert_eq!(sku, "POISON"),
             other => panic!("{other:?}"),
@@ -145,15 +145,15 @@ async fn a_reservation_that_the_database_rejects_does_not_stop_the_expiry_of_oth
         };
         subject.stock.reserve(short, None).await.unwrap();
     }
-    let port = subject.stock.port();
+    let backend = subject.stock.backend();
     let search = || DueSearch {
         limit: 10,
         ..DueSearch::default()
     };
-    let are_due = || async { port.due(search()).await.unwrap().len() == 4 };
+    let are_due = || async { backend.due(search()).await.unwrap().len() == 4 };
     eventually("all have expired", Duration::from_secs(10), are_due).await;
     let rejects = Fault::RejectsSku("POISON".to_owned());
-    let stock = over(Faulty::new(subject.stock.port(), rejects), batched());
+    let stock = over(Faulty::new(subject.stock.backend(), rejects), batched());
     assert_eq!(stock.expire_due(10).await.unwrap(), 3);
     assert_eq!(stock.expire_due(10).await.unwrap(), 0);
     assert_eq!(subject.stock.expire_due(10).await.unwrap(), 1);

@@ -13,7 +13,7 @@ impl Images {
     /// # Errors
     /// Errors of the database.
     pub async fn failure(&self, image: Uuid) -> Result<String, AppError> {
-        let Some(job) = self.jobs.ledger().job(JobId(image)).await? else {
+        let Some(job) = self.jobs.job_store().job(JobId(image)).await? else {
             return Ok("the job of the image ended without a result and was deleted".to_owned());
         };
         let reason = match (job.state, job.reason, job.message) {
@@ -37,7 +37,12 @@ impl Images {
     ///
     /// Returns `false` for a cancelled or completed job, which cannot run again.
     pub(super) async fn restart(&self, image: Uuid, job: NewJob) -> Result<bool, AppError> {
-        let state = self.jobs.ledger().job(job.id).await?.map(|job| job.state);
+        let state = self
+            .jobs
+            .job_store()
+            .job(job.id)
+            .await?
+            .map(|job| job.state);
         if state == Some(State::Dead) {
             self.jobs.requeue_paced(&[job.id], None, 1).await?;
         }

@@ -23,7 +23,7 @@ pub(super) const ORIGINAL: &str = "original";
 /// Largest number of bytes that are kept of each output of the process.
 const MAX_OUTPUT: u64 = 64 << 10;
 /// The running program, also after its file was replaced.
-const OWN_PROGRAM: &str = "/proc/self/exe";
+const OWN_BINARY: &str = "/proc/self/exe";
 
 /// Input of the process, as JSON.
 #[derive(Debug, Serialize, Deserialize)]
@@ -101,12 +101,12 @@ async fn start(
     request: &Request,
     directory: &Path,
 ) -> std::io::Result<(ExitStatus, Vec<u8>, Vec<u8>)> {
-    let program = if Path::new(OWN_PROGRAM).exists() {
-        OWN_PROGRAM.into()
+    let binary = if Path::new(OWN_BINARY).exists() {
+        OWN_BINARY.into()
     } else {
         std::env::current_exe()?
     };
-    let mut child = Command::new(program)
+    let mut child = Command::new(binary)
         .arg("render")
         .current_dir(directory)
         .env_clear()

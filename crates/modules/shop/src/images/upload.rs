@@ -64,23 +64,23 @@ impl Images {
         let mut hasher = Hasher::default();
         let mut prefix = Vec::new();
         let mut length = 0_u64;
-        while let Some(piece) = bytes.next().await {
-            let piece = piece?;
-            length += piece.len() as u64;
+        while let Some(chunk) = bytes.next().await {
+            let chunk = chunk?;
+            length += chunk.len() as u64;
             if length > pipeline.limits.bytes {
                 let max_bytes = pipeline.limits.bytes;
                 return Err(AppError::from(MediaError::TooManyBytes { max_bytes }).into());
             }
-            hasher.update(&piece);
+            hasher.update(&chunk);
             let room = PREFIX_BYTES.saturating_sub(prefix.len());
-            prefix.extend_from_slice(&piece[..room.min(piece.len())]);
+            prefix.extend_from_slice(&chunk[..room.min(chunk.len())]);
             if room > 0 && prefix.len() == PREFIX_BYTES {
                 match pipeline.probe(&prefix, Extent::Prefix) {
                     Ok(_) | Err(MediaError::PrefixTooShort) => {}
                     Err(error) => return Err(AppError::from(error).into()),
                 }
             }
-            file.write_all(&piece).await.map_err(AppError::from)?;
+            file.write_all(&chunk).await.map_err(AppError::from)?;
         }
         file.flush().await.map_err(AppError::from)?;
         let hash = hasher.finish();
@@ -206,7 +206,7 @@ impl Images {
         Objects::release(&mut tx, image).await?;
         tx.commit().await?;
         // A failure is harmless: the job finds no image and ends.
-        if let Err(error) = self.jobs.ledger().cancel(JobId(image)).await {
+        if let Err(error) = self.jobs.job_store().cancel(JobId(image)).await {
             tracing::debug!(%error, %image, "cannot cancel the job of a deleted image");
         }
         Ok(product.id)

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use stanchion_guard::{Action, Active, Effect, Mitigation, Mitigations, Origin};
-use stanchion_incident::{ActiveMitigation, Command, Suggestion, SuggestionKind, port};
+use stanchion_incident::{ActiveMitigation, Command, Suggestion, SuggestionKind, backend};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
 
@@ -93,7 +93,7 @@ impl Actions {
             clock.boot(),
             Duration::from_secs(self.ttl_seconds.into()) + TIMEOUT,
         );
-        let fence = in_time(port::acquire(
+        let fence = in_time(backend::acquire(
             &self.store,
             self.mitigations.server(),
             lifetime,

@@ -9,7 +9,7 @@ impl Sales {
     ///
     /// # Errors
     /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while pieces are reserved; errors of
-    /// [`Catalog::update`](stanchion_catalog::port::Port::update) and of the stock.
+    /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update) and of the stock.
     pub async fn update_product(
         &self,
         id: Uuid,
@@ -28,7 +28,7 @@ impl Sales {
     ///
     /// # Errors
     /// [`Reserved`](stanchion_stock::StockError::Reserved) while pieces are reserved; errors of
-    /// [`Catalog::delete`](stanchion_catalog::port::Port::delete) and of the stock.
+    /// [`Catalog::delete`](stanchion_catalog::backend::CatalogStore::delete) and of the stock.
     pub async fn delete_product(
         &self,
         id: Uuid,

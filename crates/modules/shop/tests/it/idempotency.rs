@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use stanchion_shop::{AppError, KeyedAnswer, run_once};
-use stanchion_store::idempotency::{IdempotencyKey, StoredAnswer};
+use stanchion_shop::{AppError, KeyedResponse, run_once};
+use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 
 use crate::shop::{Shop, new_product};
 
@@ -14,8 +14,8 @@ fn key(fingerprint: u8) -> IdempotencyKey {
     }
 }
 
-fn answer(body: &str) -> StoredAnswer {
-    StoredAnswer {
+fn respond(body: &str) -> StoredResponse {
+    StoredResponse {
         status: 201,
         headers: "{}".to_owned(),
         body: body.into(),
@@ -28,7 +28,7 @@ async fn create(
     fingerprint: u8,
     sku: &str,
     fails: bool,
-) -> Result<KeyedAnswer, AppError> {
+) -> Result<KeyedResponse, AppError> {
     let (key, keep) = (key(fingerprint), Duration::from_secs(60));
     run_once(&shop.store, &key, keep, async |tx| {
         let created = shop.catalog.create(Some(tx), new_product(sku, "active"));
@@ -36,7 +36,7 @@ async fn create(
         if fails {
             return Err(AppError::TooManyImages { max: 0 });
         }
-        Ok(answer(sku))
+        Ok(respond(sku))
     })
     .await
 }
@@ -49,9 +49,9 @@ async fn exists(shop: &Shop, sku: &str) -> bool {
 async fn a_retry_gets_the_stored_answer_and_changes_nothing() {
     let shop = Shop::open().await;
     let first = create(&shop, 1, "A-1", false).await.unwrap();
-    assert_eq!(first, KeyedAnswer::First(answer("A-1")));
+    assert_eq!(first, KeyedResponse::First(respond("A-1")));
     let retry = create(&shop, 1, "A-2", false).await.unwrap();
-    assert_eq!(retry, KeyedAnswer::Repeated(answer("A-1")));
+    assert_eq!(retry, KeyedResponse::Repeated(respond("A-1")));
     assert!(exists(&shop, "A-1").await && !exists(&shop, "A-2").await);
 }
 
@@ -70,6 +70,6 @@ async fn a_failed_write_is_rolled_back_and_can_be_retried() {
     assert!(create(&shop, 1, "A-1", true).await.is_err());
     assert!(!exists(&shop, "A-1").await);
     let retry = create(&shop, 1, "A-1", false).await.unwrap();
-    assert_eq!(retry, KeyedAnswer::First(answer("A-1")));
+    assert_eq!(retry, KeyedResponse::First(respond("A-1")));
     assert!(exists(&shop, "A-1").await);
 }

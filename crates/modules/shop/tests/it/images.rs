@@ -52,8 +52,14 @@ async fn an_upload_stores_the_original_and_enqueues_one_job() {
     assert_eq!(images.len(), 1);
     assert_eq!((images[0].id, images[0].state), (id, ImageState::Pending));
     assert_eq!((images[0].width, images[0].height), (800, 600));
-    let all = stanchion_jobs::port::Filter::default();
-    let jobs = shop.jobs.ledger().jobs(all, None, 10).await.unwrap().jobs;
+    let all = stanchion_jobs::backend::Filter::default();
+    let jobs = shop
+        .jobs
+        .job_store()
+        .jobs(all, None, 10)
+        .await
+        .unwrap()
+        .jobs;
     assert_eq!(jobs.len(), 1);
     assert_eq!((jobs[0].id, jobs[0].state), (JobId(id), State::Waiting));
 
@@ -109,7 +115,7 @@ async fn an_image_fails_if_its_job_ends_without_a_result() {
     let product = shop.product("A-1", "active").await;
     let id = upload(&shop, product.id, 1).await.unwrap();
     let other = upload(&shop, product.id, 2).await.unwrap();
-    shop.jobs.ledger().cancel(JobId(id)).await.unwrap();
+    shop.jobs.job_store().cancel(JobId(id)).await.unwrap();
     sweep_until(&shop, "the image has failed", async || {
         images(&shop, &product).await[0].state == ImageState::Failed
     })
@@ -179,7 +185,7 @@ async fn the_same_bytes_replace_an_image_whose_job_was_cancelled() {
     let shop = Shop::open().await;
     let product = shop.product("A-1", "active").await;
     let id = upload(&shop, product.id, 1).await.unwrap();
-    shop.jobs.ledger().cancel(JobId(id)).await.unwrap();
+    shop.jobs.job_store().cancel(JobId(id)).await.unwrap();
     assert!(shop.images.failure(id).await.unwrap().contains("cancelled"));
     let new = upload(&shop, product.id, 1).await.unwrap();
     assert_eq!(

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::json;
-use stanchion_catalog::port::{Edit, Precondition};
+use stanchion_catalog::backend::{Edit, Precondition};
 use stanchion_catalog::{Catalog, ListQuery};
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_shop::{
-    CatalogCache, CatalogCacheConfig, Freshness, ListKey, Place, Redis, RedisConfig, Source,
+    CatalogCache, CatalogCacheConfig, Freshness, ListKey, Redis, RedisAddress, RedisConfig, Source,
 };
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{
@@ -28,7 +28,7 @@ struct Server {
 }
 
 impl Server {
-    async fn start(url: &str, place: Place) -> Self {
+    async fn start(url: &str, place: RedisAddress) -> Self {
         let (clock, entropy) = (Clock::system(), Entropy::system());
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
@@ -109,7 +109,7 @@ impl Server {
     }
 }
 
-fn config(place: Place) -> RedisConfig {
+fn config(place: RedisAddress) -> RedisConfig {
     RedisConfig {
         place,
         prefix: "test".to_owned(),
@@ -118,7 +118,7 @@ fn config(place: Place) -> RedisConfig {
     }
 }
 
-async fn two_servers(postgres: &Postgres, place: &Place) -> [Server; 2] {
+async fn two_servers(postgres: &Postgres, place: &RedisAddress) -> [Server; 2] {
     let url = postgres.url();
     let servers = [
         Server::start(&url, place.clone()).await,
@@ -128,9 +128,9 @@ async fn two_servers(postgres: &Postgres, place: &Place) -> [Server; 2] {
     servers
 }
 
-async fn one_redis() -> (RedisServer, Place) {
+async fn one_redis() -> (RedisServer, RedisAddress) {
     let redis = RedisServer::start(RedisOptions::default()).await;
-    let place = Place::Single(redis.url());
+    let place = RedisAddress::Single(redis.url());
     (redis, place)
 }
 
@@ -317,7 +317,7 @@ async fn servers_share_values_through_sentinels_after_a_failover() {
     .await;
     primary.wait_for_replicas(1).await;
     let sentinels = Sentinels::start(&primary, SentinelsOptions::default()).await;
-    let place = Place::Sentinel {
+    let place = RedisAddress::Sentinel {
         urls: sentinels.urls(),
         name: sentinels.name().to_owned(),
         username: None,
@@ -334,13 +334,13 @@ async fn servers_share_values_through_sentinels_after_a_failover() {
 async fn servers_share_values_through_a_cluster() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let cluster = RedisCluster::start().await;
-    let place = Place::Cluster {
+    let place = RedisAddress::Cluster {
         urls: cluster.urls(),
     };
     let [a, b] = two_servers(&postgres, &place).await;
     cluster.failover(0).await;
     b.wait_for_values(&a).await;
-    let one_node = Place::Single(cluster.nodes()[0].url());
+    let one_node = RedisAddress::Single(cluster.nodes()[0].url());
     let error = Redis::check(&config(one_node)).await.unwrap_err();
     assert!(error.to_string().contains("Redis Cluster"), "{error}");
 }

@@ -27,10 +27,10 @@ async fn reserve(shop: &Shop, sku: &str) -> Result<Reservation, AppError> {
     shop.sales.reserve(reserve).await
 }
 
-async fn add_stock(shop: &Shop, sku: &str, pieces: i64) -> Result<(), AppError> {
+async fn add_stock(shop: &Shop, sku: &str, chunks: i64) -> Result<(), AppError> {
     let adjust = Adjust {
         sku: sku.to_owned(),
-        delta: pieces,
+        delta: chunks,
         ..Adjust::default()
     };
     shop.sales.adjust(adjust).await.map(|_| ())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use stanchion_limiter::port::{Place, RedisConfig};
+use stanchion_limiter::backend::{RedisAddress, RedisConfig};
 use stanchion_limiter::{Fallback, Initial, Limit};
 
 use crate::config::LimiterSection;
@@ -17,12 +17,12 @@ pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Ve
     let quarantine = config.quarantine.unwrap_or_default();
     let restart = seconds(config.quarantine_after_loss());
     let failover = match config.place {
-        Place::Sentinel { .. } => format!(
+        RedisAddress::Sentinel { .. } => format!(
             "{}; about {} with `SENTINEL FAILOVER` if the primary requires all replicas",
             seconds(quarantine),
             seconds(quarantine + DEMOTION),
         ),
-        Place::Single(_) | Place::Cluster { .. } => seconds(quarantine),
+        RedisAddress::Single(_) | RedisAddress::Cluster { .. } => seconds(quarantine),
     };
     let promoted = |setting| {
         let least = seconds(quarantine + detection.unwrap_or_default());
@@ -35,9 +35,9 @@ pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Ve
         )
     };
     let lost = match config.place {
-        Place::Single(_) => format!("until Redis is back, then {restart}"),
-        Place::Sentinel { .. } => promoted("down-after-milliseconds"),
-        Place::Cluster { .. } => promoted("cluster-node-timeout"),
+        RedisAddress::Single(_) => format!("until Redis is back, then {restart}"),
+        RedisAddress::Sentinel { .. } => promoted("down-after-milliseconds"),
+        RedisAddress::Cluster { .. } => promoted("cluster-node-timeout"),
     };
     let mut lines = vec![
         "time without admission by Redis:".to_owned(),
@@ -68,12 +68,12 @@ fn settings(section: &LimiterSection, config: &RedisConfig) -> String {
         longest_lease: Duration::ZERO,
         ..config.clone()
     };
-    let answers = unleased.needed_quarantine(Duration::ZERO);
+    let responses = unleased.needed_quarantine(Duration::ZERO);
     let with_leases = config.needed_quarantine(Duration::ZERO);
     format!(
         "`leases` costs {}, `reply_ms` {}, and the wait for the old primary {}",
-        seconds(with_leases.saturating_sub(answers)),
-        seconds(answers),
+        seconds(with_leases.saturating_sub(responses)),
+        seconds(responses),
         seconds(config.quarantine_after_loss().saturating_sub(with_leases)),
     )
 }

@@ -4,32 +4,32 @@ use std::process::ExitCode;
 
 use serde_json::Value;
 
-use crate::commands::servers::Answer;
+use crate::commands::servers::Response;
 use crate::commands::{print, print_json, printable};
 
 /// Prints all answers with `lines`, or as JSON without it. The exit code is 1 if any server has failed.
 pub(super) fn print_all(
-    answers: &[Answer],
+    responses: &[Response],
     lines: Option<fn(&Value) -> Vec<String>>,
 ) -> anyhow::Result<ExitCode> {
-    for answer in answers {
+    for response in responses {
         match lines {
             None => {
-                let mut body = answer.body.clone();
-                body["url"] = answer.url.as_str().into();
+                let mut body = response.body.clone();
+                body["url"] = response.url.as_str().into();
                 print_json(&body)?;
             }
-            Some(lines) if answer.is_success() => {
+            Some(lines) if response.is_success() => {
                 print(format_args!(
                     "{}\n  {}",
-                    answer.url,
-                    lines(&answer.body).join("\n  ")
+                    response.url,
+                    lines(&response.body).join("\n  ")
                 ))?;
             }
-            Some(_) => eprintln!("stanchion: {}: {}", answer.url, problem(&answer.body)),
+            Some(_) => eprintln!("stanchion: {}: {}", response.url, problem(&response.body)),
         }
     }
-    Ok(match answers.iter().all(Answer::is_success) {
+    Ok(match responses.iter().all(Response::is_success) {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,
     })

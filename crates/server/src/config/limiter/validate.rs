@@ -1,6 +1,6 @@
 //! Validation of `[[limiter.limits]]` and `[[limiter.envoy_rules]]`.
 
-use stanchion_limiter::port::MAX_ASKS;
+use stanchion_limiter::backend::MAX_ASKS;
 use stanchion_web::grpc::Rules;
 
 use super::{BackendWord, Callers, FallbackWord, LimitEntry, Per};

@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Program, eventually};
+use stanchion_testkit::{Process, eventually};
 
 /// Timeout for the audit of the largest ledger.
 const DEADLINE: Duration = Duration::from_mins(60);
@@ -35,10 +35,10 @@ impl Meter {
     }
 
     /// Runs a program. Returns whether it succeeded, and its standard output.
-    pub(super) async fn run(&self, program: Program) -> (bool, String) {
+    pub(super) async fn run(&self, process: Process) -> (bool, String) {
         let clock = Clock::system();
         let (started, peak, postgres_peak) = (clock.monotonic(), Cell::new(0), Cell::new(0));
-        let running = program.start();
+        let running = process.start();
         let pid = running.pid();
         let watched = eventually("the audit ends", DEADLINE, || async {
             if let Some((postmaster, _)) = self.postgres {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use stanchion_kernel::Entropy;
-use stanchion_testkit::{Direction, Postgres, Program, Proxy, eventually, hold};
+use stanchion_testkit::{Direction, Postgres, Process, Proxy, eventually, hold};
 
 use super::shop::Shop;
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::server::Server;
 
 /// A fault. The number is the index of a server.
@@ -91,7 +91,7 @@ impl FaultPlan {
     pub(super) async fn inject(
         &self,
         number: usize,
-        targets: &Targets<'_, impl Fn(usize) -> Program>,
+        targets: &Targets<'_, impl Fn(usize) -> Process>,
     ) {
         let planned = &self.0[number];
         targets.wait_for_traffic(planned.bytes).await;

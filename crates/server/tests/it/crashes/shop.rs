@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::Program;
+use stanchion_testkit::Process;
 use tokio::sync::{RwLock, mpsc};
 
-use crate::program::{DEADLINE, new_key};
+use crate::process::{DEADLINE, new_key};
 use crate::server::{Server, product};
 
-const PIECES: i64 = 100_000;
+const UNITS: i64 = 100_000;
 const CLIENTS: usize = 8;
 
 /// Two servers with the same database. One of them can be down.
@@ -31,7 +31,7 @@ pub(super) type Stored = Vec<(String, String)>;
 
 impl Shop {
     /// Starts the servers and adds stock.
-    pub(super) async fn open(first: Program, second: Program, key: String) -> Arc<Self> {
+    pub(super) async fn open(first: Process, second: Process, key: String) -> Arc<Self> {
         let servers = [
             RwLock::new(Server::start(first).await),
             RwLock::new(Server::start(second).await),
@@ -45,7 +45,7 @@ impl Shop {
         let made = server.create(&shop.key, "HOT").await;
         assert_eq!(made.status(), 201, "{}", product("HOT"));
         let request = server.with(&shop.key, Method::POST, "/v1/stock/HOT/adjustments");
-        let received = request.json(&json!({"delta": PIECES})).send().await;
+        let received = request.json(&json!({"delta": UNITS})).send().await;
         assert_eq!(received.expect("an answer").status(), 200);
         drop(server);
         Arc::new(shop)
@@ -55,20 +55,21 @@ impl Shop {
     async fn reserve(&self, key: &str, first: usize) -> String {
         let body = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 3600});
         for attempt in first.. {
-            let answer = {
+            let response = {
                 let server = self.servers[attempt % 2].read().await;
                 let request = server.with(&self.key, Method::POST, "/v1/reservations");
                 let request = request.header("idempotency-key", key).json(&body);
                 request.timeout(Duration::from_secs(5)).send().await
             };
-            match answer {
-                Ok(answer) if answer.status() == 201 => {
-                    if let Ok(made) = answer.json::<Value>().await {
+            match response {
+                Ok(response) if response.status() == 201 => {
+                    if let Ok(made) = response.json::<Value>().await {
                         return made["id"].as_str().expect("an id").to_owned();
                     }
                 }
-                Ok(answer) if answer.status().is_server_error() || answer.status() == 409 => {}
-                Ok(answer) => panic!("{key}: {}", answer.status()),
+                Ok(response) if response.status().is_server_error() || response.status() == 409 => {
+                }
+                Ok(response) => panic!("{key}: {}", response.status()),
                 Err(_) => {}
             }
         }
@@ -196,6 +197,6 @@ async fn acknowledge(
 }
 
 /// Creates an API key for the clients.
-pub(super) async fn clients_key(program: Program) -> String {
-    new_key(program, "catalog:write,stock:write,stock:read").await
+pub(super) async fn clients_key(process: Process) -> String {
+    new_key(process, "catalog:write,stock:write,stock:read").await
 }

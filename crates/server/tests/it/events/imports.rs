@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use stanchion_media::demo::product_image;
 
 use super::shop::{Shop, Webhook};
-use crate::program::new_key;
+use crate::process::new_key;
 use crate::server::status;
 
 fn import(sku: &str, key: &str) -> Value {

@@ -3,7 +3,7 @@
 use stanchion_testkit::{TempDir, free_address};
 
 use super::shop::{SECRET, Webhook, configured};
-use crate::program::{fail, succeed};
+use crate::process::{fail, succeed};
 
 #[tokio::test]
 async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 use axum::http::{HeaderMap, StatusCode};
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Database, Postgres, Program, TempDir, eventually};
+use stanchion_testkit::{Database, Postgres, Process, TempDir, eventually};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::program::{DEADLINE, stanchion};
+use crate::process::{DEADLINE, stanchion};
 use crate::server::Server;
 
 pub(crate) const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzISE=";
@@ -16,7 +16,7 @@ pub(crate) const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzI
 pub(crate) struct Shop {
     pub(crate) server: Server,
     /// The binary with the settings of the server, without arguments.
-    command: Program,
+    command: Process,
     pub(crate) directory: TempDir,
     #[cfg_attr(
         not(all(feature = "amqp", feature = "kafka", feature = "sqs")),
@@ -26,7 +26,7 @@ pub(crate) struct Shop {
 }
 
 /// Returns the binary with this configuration file.
-pub(crate) fn configured(directory: &TempDir, config: &str) -> Program {
+pub(crate) fn configured(directory: &TempDir, config: &str) -> Process {
     std::fs::write(directory.path().join("stanchion.toml"), config).expect("a file");
     stanchion(directory.path()).env("STANCHION_CONFIG", "stanchion.toml")
 }
@@ -62,12 +62,12 @@ impl Shop {
         }
     }
 
-    pub(crate) fn command(&self) -> Program {
+    pub(crate) fn command(&self) -> Process {
         self.command.without_args()
     }
 
     /// Starts a further server with these settings. The key is the same.
-    pub(crate) async fn serve(&self, command: Program) -> Server {
+    pub(crate) async fn serve(&self, command: Process) -> Server {
         let mut server = Server::start(serving(command)).await;
         server.key.clone_from(&self.server.key);
         server
@@ -144,7 +144,7 @@ impl Shop {
     }
 }
 
-fn serving(command: Program) -> Program {
+fn serving(command: Process) -> Process {
     command.args(["serve", "--listen", "127.0.0.1:0"])
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{eventually, hold};
 
 use super::shop::{Shop, Webhook};
-use crate::program::{DEADLINE, finish, succeed};
+use crate::process::{DEADLINE, finish, succeed};
 use crate::server::product;
 
 macro_rules! on_both {

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use stanchion_jobs::Jobs;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Program, TempDir, eventually};
+use stanchion_testkit::{Process, TempDir, eventually};
 
 use super::samples::{exif, jpeg_with, scene};
-use crate::program::{DEADLINE, new_key, stanchion};
+use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::{Server, serve};
 use crate::work::work;
 
@@ -23,13 +23,13 @@ pub(super) struct ImagesClient {
 
 impl ImagesClient {
     pub(super) async fn open() -> Self {
-        Self::with(|program| program).await
+        Self::with(|process| process).await
     }
 
     /// Starts the server and creates a key, both with a changed configuration.
-    pub(super) async fn with(change: impl Fn(Program) -> Program) -> Self {
+    pub(super) async fn with(change: impl Fn(Process) -> Process) -> Self {
         let directory = TempDir::new().expect("a directory");
-        let server = Server::start(change(Self::program(directory.path()))).await;
+        let server = Server::start(change(Self::process(directory.path()))).await;
         let scopes = "catalog:read,catalog:write,jobs:admin,jobs:work";
         let key = new_key(change(stanchion(directory.path())), scopes).await;
         Self {
@@ -41,27 +41,27 @@ impl ImagesClient {
 
     /// Stores the images of the server in a cloud.
     pub(super) fn in_cloud(
-        program: Program,
+        process: Process,
         url: String,
         settings: Vec<(String, String)>,
-    ) -> Program {
-        let program = program.env("STANCHION_MEDIA__STORE", url);
-        let with = |program: Program, (name, value): (String, String)| program.env(name, value);
-        settings.into_iter().fold(program, with)
+    ) -> Process {
+        let process = process.env("STANCHION_MEDIA__STORE", url);
+        let with = |process: Process, (name, value): (String, String)| process.env(name, value);
+        settings.into_iter().fold(process, with)
     }
 
     /// The server with short intervals, so that it soon deletes files and retries the jobs of dead workers.
-    fn program(directory: &Path) -> Program {
+    fn process(directory: &Path) -> Process {
         Self::quick(serve(directory))
     }
 
     /// Returns the command of a supervisor whose workers render the images of this server.
-    pub(super) fn work(&self) -> Program {
+    pub(super) fn work(&self) -> Process {
         Self::quick(work(self.directory.path()))
     }
 
-    fn quick(program: Program) -> Program {
-        program
+    fn quick(process: Process) -> Process {
+        process
             .env("STANCHION_MEDIA__STORE", "file:media")
             .env("STANCHION_MEDIA__DIRECTORY", "work")
             .env("STANCHION_MEDIA__SWEEP_MS", "100")
@@ -71,9 +71,9 @@ impl ImagesClient {
     }
 
     /// Returns a command that uses another database with the images of this server.
-    pub(super) fn with_database(&self, url: &str, arguments: &[&str]) -> Program {
-        let program = Self::quick(stanchion(self.directory.path()));
-        program.env("STANCHION_DATABASE__URL", url).args(arguments)
+    pub(super) fn with_database(&self, url: &str, arguments: &[&str]) -> Process {
+        let process = Self::quick(stanchion(self.directory.path()));
+        process.env("STANCHION_DATABASE__URL", url).args(arguments)
     }
 
     /// Copies the database of this server to the file `name`.
@@ -88,7 +88,7 @@ impl ImagesClient {
 
     /// Starts the server again in the same directory.
     pub(super) async fn restart(&mut self) {
-        self.server = Server::start(Self::program(self.directory.path())).await;
+        self.server = Server::start(Self::process(self.directory.path())).await;
     }
 
     pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
@@ -100,9 +100,9 @@ impl ImagesClient {
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
-        let answer = self.send(Method::GET, path).await;
-        assert_eq!(answer.status(), StatusCode::OK, "{path}");
-        answer.json().await.expect("JSON")
+        let response = self.send(Method::GET, path).await;
+        assert_eq!(response.status(), StatusCode::OK, "{path}");
+        response.json().await.expect("JSON")
     }
 
     pub(super) async fn is_gone(&self, path: &str) {
@@ -120,15 +120,18 @@ impl ImagesClient {
             "price": {"amount": 100, "currency": "EUR"},
         });
         let request = self.request(Method::POST, "/v1/products").json(&product);
-        let answer = request.send().await.expect("an answer");
-        let made: Value = answer.json().await.expect("JSON");
+        let response = request.send().await.expect("an answer");
+        let made: Value = response.json().await.expect("JSON");
         made["id"].as_str().expect("an id").to_owned()
     }
 
     pub(super) async fn delete_product(&self, id: &str) {
         let request = self.request(Method::DELETE, &format!("/v1/products/{id}"));
-        let answer = request.header("if-match", "*").send().await;
-        assert_eq!(answer.expect("an answer").status(), StatusCode::NO_CONTENT);
+        let response = request.header("if-match", "*").send().await;
+        assert_eq!(
+            response.expect("an answer").status(),
+            StatusCode::NO_CONTENT
+        );
     }
 
     /// Sends an upload with these bytes as its body.
@@ -156,8 +159,8 @@ impl ImagesClient {
     pub(super) async fn jobs(&self) -> Jobs {
         let url = format!("sqlite:{}", self.directory.path().join("shop.db").display());
         let store = Store::open(StoreConfig::new(&url), Clock::system(), Entropy::system()).await;
-        let ledger = stanchion_jobs::open(&store.expect("a database"));
-        Jobs::new(ledger, Ids::new(Clock::system(), Entropy::system()))
+        let job_store = stanchion_jobs::open(&store.expect("a database"));
+        Jobs::new(job_store, Ids::new(Clock::system(), Entropy::system()))
     }
 
     /// Waits until an image has `count` renditions, and returns it.
@@ -268,9 +271,9 @@ impl ImagesClient {
     }
 }
 
-async fn accepted(answer: Response) -> Value {
-    let status = answer.status();
-    let body: Value = answer.json().await.expect("JSON");
+async fn accepted(response: Response) -> Value {
+    let status = response.status();
+    let body: Value = response.json().await.expect("JSON");
     assert_eq!(status, StatusCode::ACCEPTED, "{body}");
     body
 }

@@ -6,7 +6,7 @@ use stanchion_media::demo::product_image;
 use stanchion_testkit::{eventually, hold};
 
 use super::client::ImagesClient;
-use crate::program::{DEADLINE, fail, succeed};
+use crate::process::{DEADLINE, fail, succeed};
 use crate::server::Server;
 
 #[tokio::test]
@@ -50,7 +50,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
 #[tokio::test]
 async fn a_server_that_deletes_no_images_owns_its_store_too() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__COLLECT", "false")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__COLLECT", "false")).await;
     let other = |arguments| client.with_database("sqlite:other.db", arguments);
     succeed(other(&["migrate"])).await;
     let refusal = fail(other(&["media", "adopt"])).await;
@@ -64,8 +64,8 @@ async fn a_process_with_another_image_store_does_not_start() {
     let bytes = product_image(1, "lamps").expect("an image");
     client.upload(&product, bytes).await;
     let elsewhere = |arguments: &[&str]| {
-        let program = client.with_database("sqlite:shop.db", arguments);
-        program.env("STANCHION_MEDIA__STORE", "file:elsewhere")
+        let process = client.with_database("sqlite:shop.db", arguments);
+        process.env("STANCHION_MEDIA__STORE", "file:elsewhere")
     };
     let serve = ["serve", "--listen", "127.0.0.1:0"];
     for command in [&serve[..], &["work"]] {

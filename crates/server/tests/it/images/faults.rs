@@ -5,14 +5,14 @@ use std::fs;
 use jpeg_encoder::{ColorType, Encoder};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_jobs::port::{Claim, Holder, Quota};
+use stanchion_jobs::backend::{Claim, Holder, Quota};
 use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
 use stanchion_media::demo::product_image;
 use stanchion_shop::images::{QUEUE, RenderImage};
-use stanchion_testkit::{Program, S3, eventually};
+use stanchion_testkit::{Process, S3, eventually};
 
 use super::client::ImagesClient;
-use crate::program::{DEADLINE, succeed};
+use crate::process::{DEADLINE, succeed};
 
 /// Returns an image that takes some seconds to render.
 ///
@@ -55,7 +55,7 @@ async fn renderer(server: u32) -> u32 {
 }
 
 async fn kill(pid: u32) {
-    succeed(Program::new("kill").args(["-9", &pid.to_string()])).await;
+    succeed(Process::new("kill").args(["-9", &pid.to_string()])).await;
 }
 
 #[tokio::test]
@@ -137,7 +137,8 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
 
 #[tokio::test]
 async fn an_image_fails_if_its_job_is_completed_without_rendering() {
-    let client = ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+    let client =
+        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
     let product = client.product("A-1").await;
     let taken = client
         .upload(&product, product_image(7, "lamps").expect("an image"))
@@ -160,13 +161,13 @@ async fn an_image_fails_if_its_job_is_completed_without_rendering() {
         most: 1,
         starts: true,
     };
-    let fence = jobs.ledger().claim(claim).await.expect("a claim")[0].fence;
+    let fence = jobs.job_store().claim(claim).await.expect("a claim")[0].fence;
     assert_eq!(fence.job.to_string(), taken["job_id"]);
     let completed = Settlement {
         fence,
         outcome: Outcome::Completed,
     };
-    jobs.ledger()
+    jobs.job_store()
         .settle(vec![completed])
         .await
         .expect("a commit");
@@ -178,7 +179,7 @@ async fn an_image_fails_if_its_job_is_completed_without_rendering() {
 async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
     let cloud = S3::start().await;
     let in_cloud =
-        |program: Program| ImagesClient::in_cloud(program, cloud.url("images"), cloud.settings());
+        |process: Process| ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings());
     let client = ImagesClient::with(in_cloud).await;
     let product = client.product("A-1").await;
     drop(cloud);
@@ -205,7 +206,7 @@ async fn enqueue(client: &ImagesClient, args: &Value) -> String {
 
 #[tokio::test]
 async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
-    let outside = |program: Program| program.env("STANCHION_JOBS__INSIDE", "false");
+    let outside = |process: Process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false");
     let mut client = ImagesClient::with(outside).await;
     let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
     let mut waiting = Vec::new();

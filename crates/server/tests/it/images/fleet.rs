@@ -5,14 +5,15 @@ use stanchion_media::demo::product_image;
 use stanchion_testkit::eventually;
 
 use super::client::ImagesClient;
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::work::metrics_at;
 
 const IMAGES: u64 = 24;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
-    let client = ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+    let client =
+        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
     let product = client.product("A-1").await;
     let mut images = Vec::new();
     for seed in 0..IMAGES {
@@ -25,7 +26,7 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
         .args(["--min", "1", "--max", "3"])
         .env("STANCHION_JOBS__DRAIN_SECONDS", "1")
         .env("STANCHION_JOBS__SMOOTHING_SECONDS", "1")
-        .env("STANCHION_JOBS__CALM_SECONDS", "2")
+        .env("STANCHION_JOBS__SCALE_DOWN_DELAY_SECONDS", "2")
         .start();
     let line = supervisor.wait_for_line("metrics    http", DEADLINE).await;
     let runs = |count: u32| {

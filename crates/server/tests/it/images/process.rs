@@ -7,13 +7,13 @@ use std::path::Path;
 use jpeg_encoder::ColorType;
 use serde_json::{Value, json};
 use stanchion_media::{Extent, Pipeline};
-use stanchion_testkit::{Program, TempDir};
+use stanchion_testkit::{Process, TempDir};
 
 use super::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, scene,
     transparent_webp, webp, zlib,
 };
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 
 /// Signal for a process that exceeds its limit of CPU time.
 const SIGXCPU: i32 = 24;
@@ -25,7 +25,7 @@ async fn render(image: &[u8], encoding: &str) -> Option<Value> {
     let request = json!({
         "pipeline": {}, "encoding": encoding, "cpu_seconds": 60, "parent": std::process::id(),
     });
-    let running = Program::new(env!("CARGO_BIN_EXE_stanchion"))
+    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
         .arg("render")
         .cwd(directory.path())
         // These variables are set by a worker, too.
@@ -114,7 +114,7 @@ async fn a_damaged_image_does_not_crash_the_process() {
 async fn a_process_without_its_worker_renders_nothing() {
     let request = json!({"pipeline": {}, "encoding": "jpeg", "cpu_seconds": 60, "parent": 1});
     let directory = TempDir::new().expect("a directory");
-    let running = Program::new(env!("CARGO_BIN_EXE_stanchion"))
+    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
         .arg("render")
         .cwd(directory.path())
         .input(request.to_string().as_bytes())
@@ -136,7 +136,7 @@ async fn a_process_ends_when_it_exceeds_its_processor_time() {
     });
     let directory = TempDir::new().expect("a directory");
     fs::write(directory.path().join("original"), png(3_000, 2_400)).expect("written");
-    let running = Program::new(env!("CARGO_BIN_EXE_stanchion"))
+    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
         .arg("render")
         .cwd(directory.path())
         .input(request.to_string().as_bytes())

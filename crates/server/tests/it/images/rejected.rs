@@ -17,7 +17,7 @@ fn png_with_missing_rows() -> Vec<u8> {
 #[tokio::test]
 async fn an_invalid_image_is_rejected_with_its_problem() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
     let product = client.product("A-1").await;
     let whole = product_image(1, "lamps").expect("an image");
     let mut bomb = whole.clone();
@@ -45,9 +45,9 @@ async fn an_invalid_image_is_rejected_with_its_problem() {
         (bomb, 422, "bad-image"),
         (whole.repeat(20), 413, "payload-too-large"),
     ] {
-        let answer = client.send_image(&product, bytes).await;
-        assert_eq!(answer.status().as_u16(), status, "{problem}");
-        let body: Value = answer.json().await.expect("JSON");
+        let response = client.send_image(&product, bytes).await;
+        assert_eq!(response.status().as_u16(), status, "{problem}");
+        let body: Value = response.json().await.expect("JSON");
         assert_eq!(body["type"], format!("/problems/{problem}"), "{body}");
     }
     assert_no_images(&client, &product).await;
@@ -63,12 +63,12 @@ async fn assert_no_images(client: &ImagesClient, product: &str) {
 #[tokio::test]
 async fn a_request_without_an_image_is_rejected() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
     let product = client.product("A-1").await;
     let whole = product_image(1, "lamps").expect("an image");
     let unknown = "0190a5c1-0000-7000-8000-000000000000";
-    let answer = client.send_image(unknown, whole.clone()).await;
-    assert_eq!(answer.status(), StatusCode::NOT_FOUND);
+    let response = client.send_image(unknown, whole.clone()).await;
+    assert_eq!(response.status(), StatusCode::NOT_FOUND);
     let path = format!("/v1/products/{product}/images");
     let filler = vec![b'a'; 1_000_000];
     for (kind, body, status) in [
@@ -103,12 +103,12 @@ async fn a_request_without_an_image_is_rejected() {
         ),
     ] {
         let request = client.request(Method::POST, &path).body(body);
-        let answer = request
+        let response = request
             .header(CONTENT_TYPE, kind)
             .send()
             .await
             .expect("an answer");
-        assert_eq!(answer.status().as_u16(), status, "{kind}");
+        assert_eq!(response.status().as_u16(), status, "{kind}");
     }
     assert_no_images(&client, &product).await;
 }
@@ -116,7 +116,7 @@ async fn a_request_without_an_image_is_rejected() {
 #[tokio::test]
 async fn the_number_of_images_of_a_product_is_limited() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "1")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "1")).await;
     let product = client.product("A-1").await;
     let first = product_image(1, "lamps").expect("an image");
     let taken = client.upload(&product, first.clone()).await;
@@ -168,7 +168,7 @@ async fn only_renditions_can_be_downloaded() {
 #[tokio::test]
 async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__DECODE_UPLOADS", "false")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__DECODE_UPLOADS", "false")).await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, png_with_missing_rows()).await;
     let (image, job) = (taken["image_id"].as_str(), taken["job_id"].as_str());

@@ -6,7 +6,7 @@ use stanchion_testkit::eventually;
 
 use super::client::ImagesClient;
 use crate::observed::{PARENT, TRACE};
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 use crate::spans::{bodies, collector};
 
 /// A request with spans. Only the needed fields of OTLP are declared.
@@ -39,9 +39,9 @@ struct Span {
 #[tokio::test]
 async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
     let (address, received) = collector().await;
-    let client = ImagesClient::with(|program| {
+    let client = ImagesClient::with(|process| {
         let url = format!("http://{address}");
-        program.env("STANCHION_TELEMETRY__OTLP_EXPORT", url)
+        process.env("STANCHION_TELEMETRY__OTLP_EXPORT", url)
     })
     .await;
     let product = client.product("A-1").await;

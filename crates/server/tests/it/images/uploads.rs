@@ -35,7 +35,7 @@ async fn the_whole_file_decides_about_an_upload() {
 #[tokio::test]
 async fn a_form_creates_all_its_images_or_none() {
     let client =
-        ImagesClient::with(|program| program.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "3")).await;
+        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "3")).await;
     let product = format!("/v1/products/{}", client.product("A-1").await);
     let send = async |files: &[&[u8]]| {
         let parts: Vec<_> = files
@@ -46,8 +46,11 @@ async fn a_form_creates_all_its_images_or_none() {
             .request(Method::POST, &format!("{product}/images"))
             .body(form(&parts));
         let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
-        let answer = request.send().await.expect("an answer");
-        (answer.status(), answer.json::<Value>().await.expect("JSON"))
+        let response = request.send().await.expect("an answer");
+        (
+            response.status(),
+            response.json::<Value>().await.expect("JSON"),
+        )
     };
     let members = |list: &Value, name: &str| -> Value {
         list.as_array()
@@ -75,7 +78,7 @@ async fn a_form_creates_all_its_images_or_none() {
 #[tokio::test]
 async fn the_same_bytes_repair_an_image_whose_original_was_lost() {
     let mut client =
-        ImagesClient::with(|program| program.env("STANCHION_JOBS__INSIDE", "false")).await;
+        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, jpeg(60, 40)).await;
     let id = taken["image_id"].as_str().expect("an id");

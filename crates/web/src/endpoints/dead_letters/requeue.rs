@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use stanchion_jobs::port::{Filter, Requeue, Requeued, Selection, SkipReason};
+use stanchion_jobs::backend::{Filter, Requeue, Requeued, Selection, SkipReason};
 use stanchion_jobs::{Args, InputHash, JobId, Kind, MAX_PAGE, QueueName, Reason};
 use stanchion_kernel::Uuid;
 use tracing::Instrument as _;
@@ -125,7 +125,7 @@ pub(crate) async fn requeue_dead_letters(
         edit: edit.clone(),
         dry_run: true,
     };
-    let planned = app.jobs.ledger().requeue(plan, limit).await?;
+    let planned = app.jobs.job_store().requeue(plan, limit).await?;
     for id in planned.jobs.iter().filter(|_| edit.is_some()) {
         check_author(&caller, &app.jobs.get(*id).await?.kind)?;
     }

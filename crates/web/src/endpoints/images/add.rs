@@ -187,7 +187,7 @@ fn image(headers: &HeaderMap, body: &Drainable, max_bytes: u64) -> Result<ImageB
         return Err(too_large(max_bytes));
     }
     Ok(body
-        .pieces()
-        .map(|piece| piece.map_err(|BodyError(problem)| problem))
+        .chunks()
+        .map(|chunk| chunk.map_err(|BodyError(problem)| problem))
         .boxed())
 }

@@ -1,6 +1,6 @@
 use axum::Json;
 use axum::extract::State;
-use stanchion_jobs::port::Cancelled;
+use stanchion_jobs::backend::Cancelled;
 use stanchion_jobs::{JobId, State as JobState};
 
 use super::representation::JobView;
@@ -22,7 +22,7 @@ pub(crate) async fn cancel_job(
     Id(id): Id,
     caller: Caller,
 ) -> Result<Json<JobView>, Problem> {
-    match app.jobs.ledger().cancel(JobId(id)).await? {
+    match app.jobs.job_store().cancel(JobId(id)).await? {
         Cancelled::Now | Cancelled::Requested => {
             tracing::info!(job = %id, by = caller.key(), "cancelled a job");
         }

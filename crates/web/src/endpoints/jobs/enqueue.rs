@@ -133,7 +133,7 @@ pub(crate) async fn enqueue_job(
     let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
     let job = new_job(&app, &caller, trace.as_deref(), Ok(input.value))?;
     idempotency::once(&app, key, async |tx| {
-        answer(&app.jobs.enqueue_all(tx, vec![job]).await?)
+        respond(&app.jobs.enqueue_all(tx, vec![job]).await?)
     })
     .await
 }
@@ -198,7 +198,7 @@ fn unique_key(kind: &Kind, input: &UniqueInput) -> Result<Unique, Problem> {
     })
 }
 
-fn answer(enqueued: &[Enqueued]) -> Result<Response, Problem> {
+fn respond(enqueued: &[Enqueued]) -> Result<Response, Problem> {
     let first = enqueued.first().copied();
     let enqueued = first.ok_or_else(|| Problem::new(ProblemKind::Internal))?;
     let view = EnqueuedView::from(enqueued);

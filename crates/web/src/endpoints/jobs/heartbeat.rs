@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_jobs::Progress;
-use stanchion_jobs::port::LeaseStatus;
+use stanchion_jobs::backend::LeaseStatus;
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 

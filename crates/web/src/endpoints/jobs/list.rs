@@ -2,7 +2,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
 use stanchion_catalog::MAX_PAGE_BYTES;
-use stanchion_jobs::port::Filter;
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::{JobId, JobRow, Reason};
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
@@ -47,8 +47,8 @@ pub(crate) async fn list_jobs(
     let (mut items, mut bytes) = (Vec::new(), 0);
     loop {
         let wanted = limit.min(CHUNK);
-        let ledger = app.jobs.ledger();
-        let chunk = ledger.jobs(filter.clone(), next, wanted).await?;
+        let job_store = app.jobs.job_store();
+        let chunk = job_store.jobs(filter.clone(), next, wanted).await?;
         let is_last = chunk.next.is_none() || chunk.jobs.len() < wanted as usize;
         for job in chunk.jobs {
             if bytes >= MAX_PAGE_BYTES {

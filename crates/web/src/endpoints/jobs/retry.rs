@@ -2,7 +2,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use stanchion_jobs::port::{Requeue, Selection, SkipReason};
+use stanchion_jobs::backend::{Requeue, Selection, SkipReason};
 use stanchion_jobs::{Args, JobId};
 use utoipa::ToSchema;
 
@@ -40,7 +40,7 @@ pub(crate) async fn requeue_job(
 ) -> Result<Json<JobView>, Problem> {
     let edit = input.value.and_then(|input| input.edit);
     let edit = edit.map(|edit| Args::compact(&edit)).transpose()?;
-    if edit.is_none() && app.jobs.ledger().run_now(JobId(id)).await? {
+    if edit.is_none() && app.jobs.job_store().run_now(JobId(id)).await? {
         tracing::info!(job = %id, by = caller.key(), "made a waiting job due");
         return Ok(Json(app.jobs.get(JobId(id)).await?.into()));
     }
@@ -52,7 +52,7 @@ pub(crate) async fn requeue_job(
         edit,
         dry_run: false,
     };
-    let requeued = app.jobs.ledger().requeue(requeue, 1).await?;
+    let requeued = app.jobs.job_store().requeue(requeue, 1).await?;
     if let Some((_, why)) = requeued.left.first() {
         return Err(skipped(why));
     }

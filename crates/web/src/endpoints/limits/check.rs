@@ -5,8 +5,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
-use stanchion_limiter::port::MAX_ASKS;
-use stanchion_limiter::{Decision, Limit, MAX_KEY, Question};
+use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::{Decision, Limit, MAX_KEY, OwnedCheck};
 use utoipa::ToSchema;
 
 use crate::app::App;
@@ -111,8 +111,8 @@ pub(crate) async fn check_limits(
     input: Strict<CheckInput>,
 ) -> Result<Response, Problem> {
     let enforce = enforced(parameters)?;
-    let (questions, is_single) = questions(&app, input.value)?;
-    let verdict = app.limits.limiter().judge(questions).await?;
+    let (owned_checks, is_single) = owned_checks(&app, input.value)?;
+    let verdict = app.limits.limiter().check_owned(owned_checks).await?;
     let allowed = verdict.is_allowed();
     if enforce && !allowed {
         let mut refused = Problem::from_verdict(&verdict).into_response();
@@ -151,7 +151,7 @@ fn enforced(parameters: Parameters) -> Result<bool, Problem> {
 }
 
 /// Converts the input. The flag is set for a single check.
-fn questions(app: &App, input: CheckInput) -> Result<(Vec<Question>, bool), Problem> {
+fn owned_checks(app: &App, input: CheckInput) -> Result<(Vec<OwnedCheck>, bool), Problem> {
     match input {
         CheckInput {
             limit: Some(limit),
@@ -166,7 +166,7 @@ fn questions(app: &App, input: CheckInput) -> Result<(Vec<Question>, bool), Prob
                 cost,
                 postpaid,
             };
-            Ok((vec![question(app, check, "")?], true))
+            Ok((vec![owned_check(app, check, "")?], true))
         }
         CheckInput {
             limit: None,
@@ -180,9 +180,9 @@ fn questions(app: &App, input: CheckInput) -> Result<(Vec<Question>, bool), Prob
                 return Err(Problem::invalid("/checks", message));
             }
             let numbered = checks.into_iter().enumerate();
-            let questions =
-                numbered.map(|(n, check)| question(app, check, &format!("/checks/{n}")));
-            Ok((questions.collect::<Result<_, _>>()?, false))
+            let owned_checks =
+                numbered.map(|(n, check)| owned_check(app, check, &format!("/checks/{n}")));
+            Ok((owned_checks.collect::<Result<_, _>>()?, false))
         }
         _ => {
             let message = "must have either `limit` and `key`, or `checks`";
@@ -191,7 +191,7 @@ fn questions(app: &App, input: CheckInput) -> Result<(Vec<Question>, bool), Prob
     }
 }
 
-fn question(app: &App, check: Check, at: &str) -> Result<Question, Problem> {
+fn owned_check(app: &App, check: Check, at: &str) -> Result<OwnedCheck, Problem> {
     if !(1..=MAX_KEY).contains(&check.key.len()) {
         let message = format!("must have 1 to {MAX_KEY} bytes");
         return Err(Problem::invalid(format!("{at}/key"), message));
@@ -203,9 +203,9 @@ fn question(app: &App, check: Check, at: &str) -> Result<Question, Problem> {
             .detail("the limit does not exist")
             .with("pointer", format!("{at}/limit"))
     })?;
-    Ok(Question {
+    Ok(OwnedCheck {
         is_postpaid: check.postpaid,
-        ..Question::new(&limit, check.key).costing(check.cost.unwrap_or(1))
+        ..OwnedCheck::new(&limit, check.key).costing(check.cost.unwrap_or(1))
     })
 }
 

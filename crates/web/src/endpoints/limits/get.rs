@@ -30,5 +30,5 @@ pub(crate) async fn get_limit(
             LimitView::stored(&stored.ok_or(ProblemKind::NotFound)?)
         }
     };
-    Ok(view.answer(&app, StatusCode::OK))
+    Ok(view.respond(&app, StatusCode::OK))
 }

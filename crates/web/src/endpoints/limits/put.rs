@@ -84,7 +84,7 @@ pub(crate) async fn update_limit(
     } else {
         StatusCode::OK
     };
-    Ok(LimitView::stored(&stored).answer(&app, status))
+    Ok(LimitView::stored(&stored).respond(&app, status))
 }
 
 fn check(name: &LimitName, input: &LimitInput) -> Result<Limit, Problem> {

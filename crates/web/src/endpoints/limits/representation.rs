@@ -136,7 +136,7 @@ impl LimitView {
     }
 
     /// Creates a response with an `ETag`. Limits from the configuration file have none.
-    pub(super) fn answer(self, app: &App, status: StatusCode) -> Response {
+    pub(super) fn respond(self, app: &App, status: StatusCode) -> Response {
         (status, versioned(app, self.version, &self)).into_response()
     }
 }

@@ -4,7 +4,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::{NewProduct, Product, ProductInput};
 
-use super::representation::answer;
+use super::representation::respond;
 use crate::app::App;
 use crate::auth::Caller;
 use crate::cache_status::WrittenProduct;
@@ -45,7 +45,7 @@ pub(crate) async fn create_product(
 }
 
 fn created(app: &App, product: &Product) -> Response {
-    let mut response = answer(app, StatusCode::CREATED, product);
+    let mut response = respond(app, StatusCode::CREATED, product);
     if let Ok(location) = HeaderValue::from_str(&format!("/v1/products/{}", product.id)) {
         response.headers_mut().insert(LOCATION, location);
     }

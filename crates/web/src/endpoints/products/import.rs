@@ -86,8 +86,8 @@ pub(crate) async fn import_products(
             "application/octet-stream",
         ],
     )?;
-    let input = body::pieces(request.into_body(), app.surface.body_limits.read_timeout);
-    let input = input.map(|piece| piece.map_err(std::io::Error::other));
+    let input = body::chunks(request.into_body(), app.surface.body_limits.read_timeout);
+    let input = input.map(|chunk| chunk.map_err(std::io::Error::other));
     let (sender, mut events) = mpsc::channel(EVENTS);
     let import = tokio::spawn(run(app.clone(), input, options, sender));
     let import = AbortOnDropHandle::new(import);

@@ -6,7 +6,7 @@ use utoipa::openapi::schema::{Object, ObjectBuilder, SchemaType};
 use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::representation::{answer, precondition};
+use super::representation::{precondition, respond};
 use crate::app::App;
 use crate::describe::{ChangeProblems, IfMatch};
 use crate::extract::{Id, MergePatch};
@@ -70,5 +70,5 @@ pub(crate) async fn update_product(
     let precondition = precondition(&app, &headers)?;
     let edit = Edit::Patch(patch);
     let product = app.sales.update_product(id, &precondition, edit).await?;
-    Ok(answer(&app, StatusCode::OK, &product))
+    Ok(respond(&app, StatusCode::OK, &product))
 }

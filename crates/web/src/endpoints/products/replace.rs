@@ -4,7 +4,7 @@ use axum::response::Response;
 use stanchion_catalog::{Edit, NewProduct, Product, ProductInput};
 use stanchion_kernel::json;
 
-use super::representation::{answer, precondition};
+use super::representation::{precondition, respond};
 use crate::app::App;
 use crate::describe::{ChangeProblems, IfMatch};
 use crate::extract::{Id, Strict};
@@ -34,5 +34,5 @@ pub(crate) async fn replace_product(
     let new = NewProduct::from_json(json::without(input.value, Product::READ_ONLY))?;
     let edit = Edit::Replace(Box::new(new));
     let product = app.sales.update_product(id, &precondition, edit).await?;
-    Ok(answer(&app, StatusCode::OK, &product))
+    Ok(respond(&app, StatusCode::OK, &product))
 }

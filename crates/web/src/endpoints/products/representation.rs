@@ -66,7 +66,7 @@ pub(super) fn precondition(app: &App, headers: &HeaderMap) -> Result<Preconditio
 }
 
 /// Creates the response to a write of a product.
-pub(super) fn answer(app: &App, status: StatusCode, product: &Product) -> Response {
+pub(super) fn respond(app: &App, status: StatusCode, product: &Product) -> Response {
     match CachedProduct::new(product) {
         Ok(document) => {
             let mut response = (status, document.json.clone()).into_response();

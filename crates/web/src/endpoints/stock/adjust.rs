@@ -68,8 +68,8 @@ pub(crate) async fn adjust_stock(
             sku,
         };
         let row = app.sales.adjust(adjust).await?;
-        Ok(StockView::from(row).answer(&app))
+        Ok(StockView::from(row).respond(&app))
     };
-    let replay = async |outcome| Ok(StockView::from(StockRow::try_from(outcome)?).answer(&app));
+    let replay = async |outcome| Ok(StockView::from(StockRow::try_from(outcome)?).respond(&app));
     idempotency::once_in_stock(&app, key, change, replay).await
 }

@@ -26,5 +26,5 @@ pub(crate) async fn get_stock(State(app): State<App>, Sku(sku): Sku) -> Result<R
         None if app.sales.has_product(&sku).await? => StockView::none(sku.clone()),
         None => return Err(Problem::new(ProblemKind::NotFound)),
     };
-    Ok(view.answer(&app))
+    Ok(view.respond(&app))
 }

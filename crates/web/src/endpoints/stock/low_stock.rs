@@ -53,5 +53,5 @@ pub(crate) async fn update_low_stock_threshold(
         }
         error => error.into(),
     })?;
-    Ok(StockView::from(row).answer(&app))
+    Ok(StockView::from(row).respond(&app))
 }

@@ -52,7 +52,7 @@ impl StockView {
     }
 
     /// The response with its entity tag.
-    pub(super) fn answer(self, app: &App) -> Response {
+    pub(super) fn respond(self, app: &App) -> Response {
         versioned(app, Some(self.version), &self)
     }
 }

@@ -24,8 +24,8 @@ fn headers(response: &RateLimitResponse) -> Vec<(&str, &str)> {
 /// Counts the requests that the bucket allows, up to `most`.
 async fn admitted(service: &Service, descriptor: &RateLimitDescriptor, most: usize) -> usize {
     for count in 0..most {
-        let answer = service.ask(request(vec![descriptor.clone()])).await;
-        if answer.unwrap().overall_code() == Code::OverLimit {
+        let response = service.ask(request(vec![descriptor.clone()])).await;
+        if response.unwrap().overall_code() == Code::OverLimit {
             return count;
         }
     }
@@ -37,9 +37,9 @@ async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
     let service = Service::start().await;
     let ask = || service.ask(request(vec![address("192.0.2.1")]));
     for left in [2, 1, 0] {
-        let answer = ask().await.unwrap();
-        assert_eq!(codes(&answer), (Code::Ok, vec![Code::Ok]));
-        let status = &answer.statuses[0];
+        let response = ask().await.unwrap();
+        assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok]));
+        let status = &response.statuses[0];
         let limit = status.current_limit.as_ref().unwrap();
         assert_eq!((limit.requests_per_unit, limit.unit()), (3, Unit::Hour));
         assert_eq!(
@@ -53,16 +53,16 @@ async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
             ("ratelimit-policy", "\"addresses\";q=3;w=3600"),
             ("ratelimit", &*state),
         ];
-        assert_eq!(headers(&answer), expected);
+        assert_eq!(headers(&response), expected);
     }
-    let answer = ask().await.unwrap();
-    assert_eq!(codes(&answer), (Code::OverLimit, vec![Code::OverLimit]));
+    let response = ask().await.unwrap();
+    assert_eq!(codes(&response), (Code::OverLimit, vec![Code::OverLimit]));
     let expected = [
         ("ratelimit-policy", "\"addresses\";q=3;w=3600"),
         ("ratelimit", "\"addresses\";r=0;t=1200"),
         ("retry-after", "1200"),
     ];
-    assert_eq!(headers(&answer), expected);
+    assert_eq!(headers(&response), expected);
     assert_eq!(admitted(&service, &address("192.0.2.2"), 4).await, 3);
     let clock = service.clock.as_ref().unwrap();
     clock.advance(Duration::from_secs(1_200));
@@ -86,10 +86,10 @@ async fn hits_addend_of_a_descriptor_overrides_that_of_the_request() {
         ("of the descriptor", 1, Some(3), 0),
         ("no tokens", 2, Some(0), 3),
     ] {
-        let answer = service.ask(costs(value, of_request, of_descriptor)).await;
-        let answer = answer.unwrap();
-        assert_eq!(answer.overall_code(), Code::Ok, "{value}");
-        assert_eq!(answer.statuses[0].limit_remaining, left, "{value}");
+        let response = service.ask(costs(value, of_request, of_descriptor)).await;
+        let response = response.unwrap();
+        assert_eq!(response.overall_code(), Code::Ok, "{value}");
+        assert_eq!(response.statuses[0].limit_remaining, left, "{value}");
         assert_eq!(admitted(&service, &address(value), 4).await, left as usize);
     }
 }
@@ -103,10 +103,10 @@ async fn a_cost_above_the_burst_is_refused_and_takes_no_tokens() {
             ..address("a")
         };
         let both = vec![large, address("b")];
-        let answer = service.ask(request(both)).await.unwrap();
+        let response = service.ask(request(both)).await.unwrap();
         let expected = (Code::OverLimit, vec![Code::OverLimit, Code::Ok]);
-        assert_eq!(codes(&answer), expected);
-        let names: Vec<_> = headers(&answer).iter().map(|(name, _)| *name).collect();
+        assert_eq!(codes(&response), expected);
+        let names: Vec<_> = headers(&response).iter().map(|(name, _)| *name).collect();
         assert_eq!(
             names,
             ["ratelimit-policy", "ratelimit"],
@@ -122,22 +122,22 @@ async fn either_all_descriptors_take_tokens_or_none() {
     let service = Service::start().await;
     let user = || descriptor(&[("user", "u"), ("path", "/a")]);
     assert_eq!(admitted(&service, &address("full"), 4).await, 3);
-    let answer = service.ask(request(vec![user(), address("full")])).await;
-    let answer = answer.unwrap();
+    let response = service.ask(request(vec![user(), address("full")])).await;
+    let response = response.unwrap();
     let expected = (Code::OverLimit, vec![Code::Ok, Code::OverLimit]);
-    assert_eq!(codes(&answer), expected);
+    assert_eq!(codes(&response), expected);
     assert_eq!(
-        headers(&answer)[1],
+        headers(&response)[1],
         ("ratelimit", "\"addresses\";r=0;t=1200")
     );
-    let answer = service.ask(request(vec![user(), address("new")])).await;
-    let answer = answer.unwrap();
-    assert_eq!(codes(&answer), (Code::Ok, vec![Code::Ok, Code::Ok]));
+    let response = service.ask(request(vec![user(), address("new")])).await;
+    let response = response.unwrap();
+    assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok, Code::Ok]));
     assert_eq!(
-        answer.statuses[0].limit_remaining, 4,
+        response.statuses[0].limit_remaining, 4,
         "a refused request takes no tokens"
     );
-    assert_eq!(answer.statuses[1].limit_remaining, 2);
+    assert_eq!(response.statuses[1].limit_remaining, 2);
 }
 
 #[tokio::test]
@@ -148,21 +148,24 @@ async fn descriptors_with_the_same_bucket_cost_their_sum() {
         hits_addend: Some(3),
         ..path(one)
     };
-    let answer = service.ask(request(vec![three("/a"), three("/b")])).await;
+    let response = service.ask(request(vec![three("/a"), three("/b")])).await;
     let expected = (Code::OverLimit, vec![Code::OverLimit, Code::OverLimit]);
-    assert_eq!(codes(&answer.unwrap()), expected);
-    let answer = service.ask(request(vec![three("/a"), path("/b")])).await;
-    let answer = answer.unwrap();
-    assert_eq!(codes(&answer), (Code::Ok, vec![Code::Ok, Code::Ok]));
-    let left = answer.statuses.iter().map(|status| status.limit_remaining);
+    assert_eq!(codes(&response.unwrap()), expected);
+    let response = service.ask(request(vec![three("/a"), path("/b")])).await;
+    let response = response.unwrap();
+    assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok, Code::Ok]));
+    let left = response
+        .statuses
+        .iter()
+        .map(|status| status.limit_remaining);
     assert_eq!(left.collect::<Vec<_>>(), [1, 1]);
     let sum = RateLimitDescriptor {
         hits_addend: Some(u64::MAX),
         ..path("/a")
     };
-    let answer = service.ask(request(vec![sum.clone(), sum])).await.unwrap();
+    let response = service.ask(request(vec![sum.clone(), sum])).await.unwrap();
     assert_eq!(
-        answer.overall_code(),
+        response.overall_code(),
         Code::OverLimit,
         "the sum must not overflow"
     );
@@ -173,23 +176,23 @@ async fn descriptors_without_a_matching_rule_are_not_limited() {
     let service = Service::start().await;
     let unknown = || descriptor(&[("unknown", "x")]);
     for _ in 0..5 {
-        let answer = service.ask(request(vec![unknown()])).await.unwrap();
-        assert_eq!(codes(&answer), (Code::Ok, vec![Code::Ok]));
-        assert_eq!(answer.statuses[0].current_limit, None);
-        assert_eq!(headers(&answer), []);
+        let response = service.ask(request(vec![unknown()])).await.unwrap();
+        assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok]));
+        assert_eq!(response.statuses[0].current_limit, None);
+        assert_eq!(headers(&response), []);
     }
     let elsewhere = RateLimitRequest {
         domain: "other".to_owned(),
         ..request(vec![address("a")])
     };
     for _ in 0..5 {
-        let answer = service.ask(elsewhere.clone()).await.unwrap();
-        assert_eq!(answer.overall_code(), Code::Ok);
+        let response = service.ask(elsewhere.clone()).await.unwrap();
+        assert_eq!(response.overall_code(), Code::Ok);
     }
-    let answer = service.ask(request(vec![unknown(), address("a"), unknown()]));
-    let answer = answer.await.unwrap();
-    assert_eq!(answer.statuses[1].limit_remaining, 2);
-    assert_eq!(answer.statuses.len(), 3);
+    let response = service.ask(request(vec![unknown(), address("a"), unknown()]));
+    let response = response.await.unwrap();
+    assert_eq!(response.statuses[1].limit_remaining, 2);
+    assert_eq!(response.statuses.len(), 3);
 }
 
 #[tokio::test]
@@ -235,9 +238,9 @@ async fn unusual_descriptors_do_not_affect_the_other_limits() {
         address("a"),
     ]);
     for expected in [Code::Ok, Code::Ok, Code::Ok, Code::OverLimit] {
-        let answer = service.ask(request(descriptors.clone())).await.unwrap();
+        let response = service.ask(request(descriptors.clone())).await.unwrap();
         assert_eq!(
-            (answer.overall_code(), answer.statuses.len()),
+            (response.overall_code(), response.statuses.len()),
             (expected, 24)
         );
     }
@@ -253,8 +256,8 @@ async fn a_request_beyond_a_bound_is_refused_without_an_error() {
         vec![descriptor(&[]); config.max_descriptors + 1],
         (0..17).map(|n| address(&n.to_string())).collect(),
     ] {
-        let answer = service.ask(request(descriptors)).await.unwrap();
-        assert_eq!(answer.overall_code(), Code::OverLimit);
+        let response = service.ask(request(descriptors)).await.unwrap();
+        assert_eq!(response.overall_code(), Code::OverLimit);
     }
     assert_eq!(admitted(&service, &address("0"), 4).await, 3);
 }

@@ -102,20 +102,20 @@ async fn envoy_enforces_the_limit_and_forwards_the_headers() {
         "\"addresses\";r=1;t=1200",
         "\"addresses\";r=0;t=1200",
     ] {
-        let answer = proxy.get().await;
-        assert_eq!(answer.status(), StatusCode::OK, "{}", proxy.envoy.log());
-        assert_eq!(field(&answer, "ratelimit-policy"), policy);
-        assert_eq!(field(&answer, "ratelimit"), Some(state));
-        assert_eq!(field(&answer, "retry-after"), None);
-        assert_eq!(answer.text().await.unwrap(), "the page");
+        let response = proxy.get().await;
+        assert_eq!(response.status(), StatusCode::OK, "{}", proxy.envoy.log());
+        assert_eq!(field(&response, "ratelimit-policy"), policy);
+        assert_eq!(field(&response, "ratelimit"), Some(state));
+        assert_eq!(field(&response, "retry-after"), None);
+        assert_eq!(response.text().await.unwrap(), "the page");
     }
     for _ in 0..2 {
-        let answer = proxy.get().await;
-        assert_eq!(answer.status(), StatusCode::TOO_MANY_REQUESTS);
-        assert_eq!(field(&answer, "ratelimit-policy"), policy);
+        let response = proxy.get().await;
+        assert_eq!(response.status(), StatusCode::TOO_MANY_REQUESTS);
+        assert_eq!(field(&response, "ratelimit-policy"), policy);
         let state = Some("\"addresses\";r=0;t=1200");
-        assert_eq!(field(&answer, "ratelimit"), state);
-        assert_eq!(field(&answer, "retry-after"), Some("1200"));
+        assert_eq!(field(&response, "ratelimit"), state);
+        assert_eq!(field(&response, "retry-after"), Some("1200"));
     }
 }
 
@@ -127,8 +127,8 @@ async fn without_the_service(failure_mode_deny: bool, expected: StatusCode) {
     for _ in 0..3 {
         assert_eq!(proxy.get().await.status(), StatusCode::OK);
     }
-    let answer = proxy.get().await;
-    assert_eq!(answer.status(), StatusCode::TOO_MANY_REQUESTS);
+    let response = proxy.get().await;
+    assert_eq!(response.status(), StatusCode::TOO_MANY_REQUESTS);
     assert_eq!(service.end().await, Drained::Clean);
     for _ in 0..3 {
         assert_eq!(proxy.get().await.status(), expected);

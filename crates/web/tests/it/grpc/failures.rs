@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use stanchion_limiter::port::Backend;
-use stanchion_limiter::{Ask, Decision, LimiterError};
+use stanchion_limiter::backend::Backend;
+use stanchion_limiter::{Check, Decision, LimiterError};
 use stanchion_web::grpc::RateLimitConfig;
 use stanchion_web::grpc::messages::rate_limit_response::Code::OverLimit;
 use tonic::Code;
@@ -21,14 +21,14 @@ enum FailingBackend {
 
 #[async_trait::async_trait]
 impl Backend for FailingBackend {
-    async fn check(&self, _: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn check(&self, _: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         match self {
             Self::Error(error) => Err(error.clone()),
             Self::Silent => std::future::pending().await,
         }
     }
 
-    async fn refund(&self, _: Ask<'_>) -> Result<(), LimiterError> {
+    async fn refund(&self, _: Check<'_>) -> Result<(), LimiterError> {
         unreachable!("the service returns no tokens")
     }
 }
@@ -64,9 +64,9 @@ async fn a_missing_limit_returns_an_error_with_its_name() {
     let status = service.ask(asked).await.unwrap_err();
     assert_eq!(status.code(), Code::FailedPrecondition);
     assert!(status.message().contains("no-such-limit"), "{status}");
-    let answer = service.ask(request(vec![address("a")])).await.unwrap();
+    let response = service.ask(request(vec![address("a")])).await.unwrap();
     assert_eq!(
-        answer.statuses[0].limit_remaining, 2,
+        response.statuses[0].limit_remaining, 2,
         "the failed request took no tokens"
     );
 }
@@ -108,7 +108,7 @@ async fn errors_that_clients_can_cause_refuse_the_request() {
         LimiterError::CostAboveBurst { cost: 2, burst: 1 },
     ] {
         let service = over(FailingBackend::Error(error), RateLimitConfig::default()).await;
-        let answer = service.ask(request(vec![address("a")])).await.unwrap();
-        assert_eq!(answer.overall_code(), OverLimit);
+        let response = service.ask(request(vec![address("a")])).await.unwrap();
+        assert_eq!(response.overall_code(), OverLimit);
     }
 }

@@ -21,16 +21,16 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use super::service::{Service, address, ask, request};
 use crate::world::SOON;
 
-async fn reflected(channel: Channel, question: MessageRequest) -> MessageResponse {
-    let question = ServerReflectionRequest {
+async fn reflected(channel: Channel, owned_check: MessageRequest) -> MessageResponse {
+    let owned_check = ServerReflectionRequest {
         host: String::new(),
-        message_request: Some(question),
+        message_request: Some(owned_check),
     };
-    let questions = futures_util::stream::iter([question]);
+    let owned_checks = futures_util::stream::iter([owned_check]);
     let mut client = ServerReflectionClient::new(channel);
-    let answers = client.server_reflection_info(questions).await;
-    let mut answers = answers.unwrap().into_inner();
-    answers
+    let responses = client.server_reflection_info(owned_checks).await;
+    let mut responses = responses.unwrap().into_inner();
+    responses
         .next()
         .await
         .unwrap()
@@ -75,8 +75,8 @@ fn of(service: &str) -> HealthCheckRequest {
 }
 
 async fn health(channel: Channel, service: &str) -> ServingStatus {
-    let answer = HealthClient::new(channel).check(of(service)).await;
-    answer.unwrap().into_inner().status()
+    let response = HealthClient::new(channel).check(of(service)).await;
+    response.unwrap().into_inner().status()
 }
 
 /// Next status of a health stream; `None` at its end.
@@ -164,7 +164,7 @@ async fn an_unknown_method_is_unimplemented() {
         grpc.ready().await.unwrap();
         let codec = ProstCodec::<HealthCheckRequest, HealthCheckResponse>::default();
         let path = PathAndQuery::from_static(path);
-        let answer = grpc.unary(tonic::Request::new(of("")), path, codec).await;
-        assert_eq!(answer.unwrap_err().code(), Code::Unimplemented);
+        let response = grpc.unary(tonic::Request::new(of("")), path, codec).await;
+        assert_eq!(response.unwrap_err().code(), Code::Unimplemented);
     }
 }

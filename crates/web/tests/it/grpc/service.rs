@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::http::uri::PathAndQuery;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
-use stanchion_limiter::port::{Backend, Memory, MemoryConfig};
+use stanchion_limiter::backend::{Backend, Memory, MemoryConfig};
 use stanchion_limiter::{Limit, Limiter, Rate};
 use stanchion_web::grpc::messages::rate_limit_descriptor::Entry;
 use stanchion_web::grpc::messages::{RateLimitDescriptor, RateLimitRequest, RateLimitResponse};
@@ -125,8 +125,8 @@ pub(super) async fn ask(
     let mut grpc = Grpc::new(channel);
     grpc.ready().await.unwrap();
     let path = PathAndQuery::from_static(SHOULD_RATE_LIMIT);
-    let answer = grpc.unary(tonic::Request::new(request), path, ProstCodec::default());
-    answer.await.map(tonic::Response::into_inner)
+    let response = grpc.unary(tonic::Request::new(request), path, ProstCodec::default());
+    response.await.map(tonic::Response::into_inner)
 }
 
 pub(super) fn descriptor(pairs: &[(&str, &str)]) -> RateLimitDescriptor {

@@ -64,8 +64,8 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
     assert!(told["detail"].as_str().unwrap().contains("object store"));
     for (more, pointer) in wrong_claims() {
         let body = merged(json!({"worker": "test"}), &more);
-        let answer = client.post("/v1/queues/mail/claim", body).await;
-        let told = problem(answer, "validation").await;
+        let response = client.post("/v1/queues/mail/claim", body).await;
+        let told = problem(response, "validation").await;
         assert_eq!(told["errors"][0]["pointer"], pointer, "{more}");
     }
     for queue in ["Mail", "..%2f..", "%00", "mail%0a", &"x".repeat(65)] {
@@ -85,8 +85,8 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
         "x=1",
     ] {
         let request = client.world.get(&format!("/v1/jobs?{query}"));
-        let answer = request.bearer_auth(&client.admin).fetch().await;
-        problem(answer, "bad-request").await;
+        let response = request.bearer_auth(&client.admin).fetch().await;
+        problem(response, "bad-request").await;
     }
     for body in [
         json!({}),
@@ -97,8 +97,8 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
         json!({"filter": {"input": "xyz"}}),
         json!({"filter": {"state": "waiting"}}),
     ] {
-        let answer = client.post_as_admin("/v1/dead-letters/replay", body).await;
-        problem(answer, "validation").await;
+        let response = client.post_as_admin("/v1/dead-letters/replay", body).await;
+        problem(response, "validation").await;
     }
     let all = client.get("/v1/jobs").await;
     assert_eq!(all["items"], json!([]));
@@ -118,8 +118,8 @@ async fn an_invalid_fence_changes_nothing(client: Client) {
         json!({"attempt": 1, "lease": lease, "job": id}),
     ] {
         for report in ["heartbeat", "complete", "fail"] {
-            let answer = client.report(&job, report, body.clone()).await;
-            problem(answer, "validation").await;
+            let response = client.report(&job, report, body.clone()).await;
+            problem(response, "validation").await;
         }
     }
     for attempt in [0_u32, 2, u32::MAX] {
@@ -147,8 +147,8 @@ async fn an_invalid_fence_changes_nothing(client: Client) {
         problem(client.report(&job, "fail", body).await, "validation").await;
     }
     let request = client.world.get("/v1/jobs?cursor=x");
-    let answer = request.bearer_auth(&client.admin).fetch().await;
-    problem(answer, "invalid-cursor").await;
+    let response = request.bearer_auth(&client.admin).fetch().await;
+    problem(response, "invalid-cursor").await;
     assert_eq!(client.job(&id).await["state"], "running");
     let done = client.report(&job, "complete", fence).await;
     assert_eq!(done.status(), StatusCode::OK);

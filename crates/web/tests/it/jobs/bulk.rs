@@ -20,10 +20,10 @@ fn completion(job: &Value) -> Value {
 }
 
 async fn results(client: &Client, path: &str, jobs: Vec<Value>) -> Vec<Value> {
-    let answer = client.post(path, json!({"jobs": jobs})).await;
-    assert_eq!(answer.status(), StatusCode::OK);
-    let answer: Value = answer.json().await.unwrap();
-    answer["results"].as_array().unwrap().clone()
+    let response = client.post(path, json!({"jobs": jobs})).await;
+    assert_eq!(response.status(), StatusCode::OK);
+    let response: Value = response.json().await.unwrap();
+    response["results"].as_array().unwrap().clone()
 }
 
 async fn concurrent_and_repeated_completions_succeed(client: Client) {
@@ -131,14 +131,14 @@ async fn jobs_are_enqueued_together_with_a_result_for_each(client: Client) {
 
 async fn a_retried_bulk_enqueue_creates_no_jobs(client: Client) {
     let body = json!({"jobs": vec![json!({"kind": "greet", "queue": "mail"}); 3]});
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for _ in 0..2 {
         let request = client.world.request(Method::POST, "/v1/jobs/bulk");
         let request = request.bearer_auth(&client.worker);
         let request = request.header("idempotency-key", "import-7").json(&body);
-        answers.push(request.read_json().await);
+        responses.push(request.read_json().await);
     }
-    assert_eq!(answers[0], answers[1]);
+    assert_eq!(responses[0], responses[1]);
     let all = client.get("/v1/jobs").await;
     assert_eq!(all["items"].as_array().unwrap().len(), 3);
 }
@@ -150,8 +150,8 @@ async fn invalid_bulk_requests_are_rejected(client: Client) {
     for (path, item, most) in [("bulk", job, 1000), ("complete", done, 100)] {
         for count in [0, most + 1] {
             let body = json!({"jobs": vec![item.clone(); count]});
-            let answer = client.post(&format!("/v1/jobs/{path}"), body).await;
-            let told = problem(answer, "validation").await;
+            let response = client.post(&format!("/v1/jobs/{path}"), body).await;
+            let told = problem(response, "validation").await;
             assert_eq!(told["errors"][0]["pointer"], "/jobs");
         }
     }

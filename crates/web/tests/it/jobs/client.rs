@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
-use stanchion_jobs::port::RescueRules;
+use stanchion_jobs::backend::RescueRules;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
@@ -61,26 +61,26 @@ impl Client {
 
     pub(super) async fn get(&self, path: &str) -> Value {
         let request = self.world.get(path).bearer_auth(&self.admin);
-        let answer = request.fetch().await;
-        assert_eq!(answer.status(), StatusCode::OK, "{path}");
-        answer.json().await.unwrap()
+        let response = request.fetch().await;
+        assert_eq!(response.status(), StatusCode::OK, "{path}");
+        response.json().await.unwrap()
     }
 
     /// Enqueues a job of the kind `greet` in the queue `mail`, with further members. Returns its id.
     pub(super) async fn enqueue(&self, more: Value) -> String {
         let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}});
-        let answer = self.post("/v1/jobs", merged(body, &more)).await;
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        let made: Value = answer.json().await.unwrap();
+        let response = self.post("/v1/jobs", merged(body, &more)).await;
+        assert_eq!(response.status(), StatusCode::CREATED);
+        let made: Value = response.json().await.unwrap();
         made["id"].as_str().unwrap().to_owned()
     }
 
     /// Claims jobs from the queue `mail`, with further members.
     pub(super) async fn claim(&self, more: Value) -> Vec<Value> {
         let body = merged(json!({"worker": "test"}), &more);
-        let answer = self.post("/v1/queues/mail/claim", body).await;
-        assert_eq!(answer.status(), StatusCode::OK);
-        let claimed: Value = answer.json().await.unwrap();
+        let response = self.post("/v1/queues/mail/claim", body).await;
+        assert_eq!(response.status(), StatusCode::OK);
+        let claimed: Value = response.json().await.unwrap();
         claimed["jobs"].as_array().unwrap().clone()
     }
 
@@ -105,7 +105,7 @@ impl Client {
     /// Rescues jobs with expired leases, as a server does, until this one is in `state`.
     pub(super) async fn rescued(&self, id: &str, state: &str) {
         eventually("the lease has expired", SOON, || async {
-            let rescued = self.world.ledger.rescue(RescueRules::default(), 100);
+            let rescued = self.world.job_store.rescue(RescueRules::default(), 100);
             rescued.await.unwrap();
             self.job(id).await["state"] == state
         })

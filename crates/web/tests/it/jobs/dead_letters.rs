@@ -199,8 +199,8 @@ async fn numbers_in_arguments_keep_their_digits(client: Client) {
     let post = async |key: &str, path: &str, body: &str| {
         let request = client.world.request(Method::POST, path).bearer_auth(key);
         let request = request.header("content-type", "application/json");
-        let answer = request.body(body.replace("NUMBERS", NUMBERS)).fetch().await;
-        answer.text().await.unwrap()
+        let response = request.body(body.replace("NUMBERS", NUMBERS)).fetch().await;
+        response.text().await.unwrap()
     };
     let one = r#"{"kind":"pay","queue":"mail","args":{"a": NUMBERS}}"#;
     let bulk = format!(r#"{{"jobs":[{one}]}}"#);

@@ -1,9 +1,9 @@
 use std::collections::BTreeMap;
 
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_stock::backend::DueSearch;
 use stanchion_stock::command::Batch;
 use stanchion_stock::decide::{Known, Plan};
-use stanchion_stock::port::DueSearch;
 use stanchion_stock::{Movement, Outcome, Reservation, State, StockRow};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;

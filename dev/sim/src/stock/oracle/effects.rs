@@ -6,8 +6,8 @@ use stanchion_stock::command::{Action, Command, End};
 use stanchion_stock::{Outcome, StockError};
 use stanchion_store::StoreError;
 
-use super::answers::is_of;
-use crate::stock::history::{Answer, Event, History, Request};
+use super::responses::is_of;
+use crate::stock::history::{Event, History, Request, Response};
 
 pub(super) fn check(history: &History) -> Result<(), String> {
     was_asked_for(history)?;
@@ -103,7 +103,7 @@ fn did_not_happen(history: &History) -> Result<(), String> {
             Event::Requested { call, request, .. } => {
                 operations.insert(*call, request.operation);
             }
-            Event::Answered { call, answer } if may_have_happened(answer) => {
+            Event::Answered { call, response } if may_have_happened(response) => {
                 possible.extend(operations.get(call));
             }
             _ => {}
@@ -121,9 +121,9 @@ fn did_not_happen(history: &History) -> Result<(), String> {
     }
 }
 
-fn may_have_happened(answer: &Answer) -> bool {
-    match answer {
-        Answer::Reservation(_) | Answer::Row(_) | Answer::Nothing => true,
-        Answer::Error(error) => matches!(error, StockError::Store(StoreError::CommitUnknown(_))),
+fn may_have_happened(response: &Response) -> bool {
+    match response {
+        Response::Reservation(_) | Response::Row(_) | Response::Nothing => true,
+        Response::Error(error) => matches!(error, StockError::Store(StoreError::CommitUnknown(_))),
     }
 }

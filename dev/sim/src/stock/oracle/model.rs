@@ -18,7 +18,7 @@ pub(super) struct Model {
     pub(super) rows: BTreeMap<String, StockRow>,
     pub(super) reservations: BTreeMap<Uuid, Reservation>,
     pub(super) movements: Vec<Movement>,
-    answers: BTreeMap<(String, String), First>,
+    responses: BTreeMap<(String, String), First>,
 }
 
 /// The first answer to a key.
@@ -44,7 +44,7 @@ type Decided<T> = Result<T, Refusal>;
 impl Model {
     /// The expected outcome of a command. A key that expires during the transaction may count or not; `told` is the actual
     /// outcome, which shows it.
-    pub(super) fn answer(
+    pub(super) fn respond(
         &mut self,
         decision: &Decision,
         command: &Command,
@@ -55,7 +55,7 @@ impl Model {
             return self.act(at, &command.action);
         };
         if let Some(first) = self
-            .answers
+            .responses
             .get(&name(key))
             .filter(|first| first.until > at)
         {
@@ -70,7 +70,7 @@ impl Model {
             outcome: outcome.clone(),
             until: at.saturating_add(decision.keep),
         };
-        self.answers.insert(name(key), first);
+        self.responses.insert(name(key), first);
         outcome
     }
 
@@ -126,7 +126,7 @@ impl Model {
         let mut held = Vec::new();
         for line in lines.iter() {
             let kind = MovementKind::Reserved;
-            self.move_pieces(at, &line.sku, kind, (0, line.quantity), Some(id), None);
+            self.move_units(at, &line.sku, kind, (0, line.quantity), Some(id), None);
             held.push(HeldLine {
                 sku: line.sku.clone(),
                 quantity: line.quantity,
@@ -193,7 +193,7 @@ impl Model {
         for (index, line) in hold.lines.iter_mut().enumerate() {
             line.committed = sale.map(|sale| sale[index]);
             let deltas = (-line.committed.unwrap_or(0), -line.quantity);
-            self.move_pieces(at, &line.sku, kind, deltas, Some(hold.id), None);
+            self.move_units(at, &line.sku, kind, deltas, Some(hold.id), None);
         }
         hold.state = state;
         hold.settled_at = Some(at);
@@ -225,7 +225,7 @@ impl Model {
         } else {
             MovementKind::Adjusted
         };
-        Ok(self.move_pieces(at, sku, kind, (delta, 0), None, reason))
+        Ok(self.move_units(at, sku, kind, (delta, 0), None, reason))
     }
 
     fn set_low_stock(&mut self, at: Timestamp, sku: &str, threshold: i64) -> Decided<StockRow> {
@@ -236,7 +236,7 @@ impl Model {
             Some(row) if row.low_stock == threshold => Ok(row.clone()),
             Some(_) => {
                 let mut row =
-                    self.move_pieces(at, sku, MovementKind::LowStockSet, (0, 0), None, None);
+                    self.move_units(at, sku, MovementKind::LowStockSet, (0, 0), None, None);
                 row.low_stock = threshold;
                 self.rows.insert(sku.to_owned(), row.clone());
                 Ok(row)
@@ -244,7 +244,7 @@ impl Model {
         }
     }
 
-    fn move_pieces(
+    fn move_units(
         &mut self,
         at: Timestamp,
         sku: &str,

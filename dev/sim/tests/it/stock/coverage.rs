@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use stanchion_sim::stock::{Answer, Change, Decision, Event, Simulation};
+use stanchion_sim::stock::{Change, Decision, Event, Response, Simulation};
 use stanchion_stock::command::{Action, End};
 use stanchion_stock::{Outcome, Refusal, State, StockError};
 use stanchion_store::StoreError;
@@ -48,7 +48,7 @@ fn the_seeds_cover_all_events() {
             match event {
                 Event::Fault { what, .. } => met.extend([*what]),
                 Event::Crashed { .. } => met.extend(["crash"]),
-                Event::Answered { answer, .. } => met.extend(answered(answer)),
+                Event::Answered { response, .. } => met.extend(answered(response)),
                 Event::Requested { request, .. } => met.extend(asked(&request.change)),
                 Event::Decided(decision) => met.extend(decided(decision)),
                 Event::Read { .. } | Event::Quiet => {}
@@ -59,13 +59,13 @@ fn the_seeds_cover_all_events() {
     assert!(missed.is_empty(), "these events never happened: {missed:?}");
 }
 
-fn answered(answer: &Answer) -> Option<&'static str> {
-    Some(match answer {
-        Answer::Nothing => "answer nothing",
-        Answer::Error(StockError::Contended { .. }) => "contended",
-        Answer::Error(StockError::Busy { .. }) => "full queue",
-        Answer::Error(StockError::Store(StoreError::CommitUnknown(_))) => "unknown commit",
-        Answer::Error(StockError::Refused(Refusal::NoReservation { .. })) => "no reservation",
+fn answered(response: &Response) -> Option<&'static str> {
+    Some(match response {
+        Response::Nothing => "answer nothing",
+        Response::Error(StockError::Contended { .. }) => "contended",
+        Response::Error(StockError::Busy { .. }) => "full queue",
+        Response::Error(StockError::Store(StoreError::CommitUnknown(_))) => "unknown commit",
+        Response::Error(StockError::Refused(Refusal::NoReservation { .. })) => "no reservation",
         _ => return None,
     })
 }

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use stanchion_sim::stock::{
-    Answer, Change, Event, History, LOCKED_SKU, Request, Simulation, check,
+    Change, Event, History, LOCKED_SKU, Request, Response, Simulation, check,
 };
 use stanchion_stock::StockError;
 
@@ -22,10 +22,10 @@ fn a_row_that_another_client_has_locked_delays_only_its_own_sku() {
         for event in &history.events {
             match event {
                 Event::Requested { call, request, .. } => drop(requests.insert(call, request)),
-                Event::Answered { call, answer } => match answer {
-                    Answer::Row(_) | Answer::Reservation(_) => {}
-                    Answer::Error(StockError::Refused(_)) => {}
-                    Answer::Error(StockError::Busy { .. }) if needs(&history, requests[call]) => {
+                Event::Answered { call, response } => match response {
+                    Response::Row(_) | Response::Reservation(_) => {}
+                    Response::Error(StockError::Refused(_)) => {}
+                    Response::Error(StockError::Busy { .. }) if needs(&history, requests[call]) => {
                         rejected += 1;
                     }
                     other => panic!("seed {seed}: {:?} got {other:?}", requests[call]),

@@ -76,7 +76,7 @@ pub(super) fn logs(
         if let Some(at) = micros(at)
             && is_near(loader, at, &TRACES)
         {
-            let line = member(json, "log").unwrap_or_else(|| json.to_owned());
+            let line = field(json, "log").unwrap_or_else(|| json.to_owned());
             loader.batch.logs.push(LogLine {
                 service: service(pod),
                 at,
@@ -85,7 +85,7 @@ pub(super) fn logs(
                 is_error: ["ERROR ", "WARN ", "\"error\""]
                     .iter()
                     .any(|level| line.contains(level)),
-                text: member(&line, "message").unwrap_or(line).into(),
+                text: field(&line, "message").unwrap_or(line).into(),
                 weight: 1.0,
             });
         }
@@ -144,7 +144,7 @@ fn service(pod: &str) -> Name {
     pod.rsplitn(3, '-').nth(2).unwrap_or(pod).into()
 }
 
-fn member(json: &str, name: &str) -> Option<String> {
+fn field(json: &str, name: &str) -> Option<String> {
     serde_json::from_str::<serde_json::Value>(json).ok()?[name]
         .as_str()
         .map(str::to_owned)

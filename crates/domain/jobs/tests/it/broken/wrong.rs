@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use stanchion_jobs::port::{
-    Cancelled, Claim, Filter, Heartbeat, Holder, LeaseStatus, Ledger, Page, QueueDepth, Requeue,
+use stanchion_jobs::backend::{
+    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
     Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Selection,
     Throughput, Verdict,
 };
@@ -60,7 +60,7 @@ struct Memory {
 /// A queue with one fault.
 #[derive(Debug)]
 pub(crate) struct Broken {
-    inner: Arc<dyn Ledger>,
+    inner: Arc<dyn JobStore>,
     store: Store,
     wrong: Wrong,
     memory: Arc<Mutex<Memory>>,
@@ -68,7 +68,7 @@ pub(crate) struct Broken {
 }
 
 impl Broken {
-    pub(crate) fn new(inner: Arc<dyn Ledger>, store: Store, wrong: Wrong) -> Self {
+    pub(crate) fn new(inner: Arc<dyn JobStore>, store: Store, wrong: Wrong) -> Self {
         Self {
             inner,
             store,
@@ -154,7 +154,7 @@ impl Broken {
 }
 
 #[async_trait]
-impl Ledger for Broken {
+impl JobStore for Broken {
     fn listen(&self) -> Listener {
         self.inner.listen()
     }
@@ -209,7 +209,7 @@ impl Ledger for Broken {
         self.inner.depth(count_to).await
     }
 
-    async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn Ledger>, StoreError> {
+    async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError> {
         if self.is(Wrong::NeverReopens) {
             return pending().await;
         }

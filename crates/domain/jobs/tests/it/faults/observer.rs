@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use stanchion_jobs::port::Filter;
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::{Job as _, JobId, JobRow, Jobs, JobsError, MAX_PAGE, QueueName, State};
 use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
@@ -34,7 +34,7 @@ impl Observer {
 
     /// Returns the number of waiting jobs, counted up to `count_to`.
     pub(super) async fn backlog(&self, count_to: u32) -> Result<u64, JobsError> {
-        let depths = self.jobs.ledger().depth(count_to).await?;
+        let depths = self.jobs.job_store().depth(count_to).await?;
         let main = depths.iter().filter(|one| one.queue == main());
         Ok(main.map(|one| one.backlog).sum())
     }
@@ -45,7 +45,12 @@ impl Observer {
             state: Some(State::Running),
             ..Filter::default()
         };
-        Ok(self.jobs.ledger().jobs(running, None, MAX_PAGE).await?.jobs)
+        Ok(self
+            .jobs
+            .job_store()
+            .jobs(running, None, MAX_PAGE)
+            .await?
+            .jobs)
     }
 
     pub(super) async fn job(&self, id: JobId) -> Result<JobRow, JobsError> {
@@ -54,7 +59,7 @@ impl Observer {
 
     /// Returns the time of the last completion.
     pub(super) async fn last_completion(&self) -> Result<Option<Timestamp>, JobsError> {
-        let recent = self.jobs.ledger().recent(1).await?;
+        let recent = self.jobs.job_store().recent(1).await?;
         Ok(recent.first().map(|one| one.finished_at))
     }
 
@@ -62,12 +67,15 @@ impl Observer {
     /// runs alone, so that its death is not mistaken for a crash on an input.
     pub(super) async fn is_stable(&self) -> bool {
         let is_stable = async || -> Result<bool, JobsError> {
-            let ledger = self.jobs.ledger();
+            let job_store = self.jobs.job_store();
             let running = self.running().await?;
-            let soon = ledger.now().await?.saturating_add(LEASE / 4);
+            let soon = job_store.now().await?.saturating_add(LEASE / 4);
             let is_safe = |job: &JobRow| !job.alone && job.leased_until > Some(soon);
             let all_safe = !running.is_empty() && running.iter().all(is_safe);
-            Ok(all_safe && !ledger.has_suspected(vec![main()], Duration::ZERO).await?)
+            Ok(all_safe
+                && !job_store
+                    .has_suspected(vec![main()], Duration::ZERO)
+                    .await?)
         };
         is_stable().await.unwrap_or(false)
     }
@@ -87,7 +95,7 @@ impl Observer {
     /// Waits until all jobs have ended.
     pub(super) async fn all_ended(&self, limit: Duration) {
         let is_empty = || async {
-            let depths = self.jobs.ledger().depth(1).await;
+            let depths = self.jobs.job_store().depth(1).await;
             depths.is_ok_and(|depths| {
                 depths
                     .iter()
@@ -103,7 +111,7 @@ impl Observer {
         loop {
             let page = self
                 .jobs
-                .ledger()
+                .job_store()
                 .jobs(Filter::default(), before, MAX_PAGE)
                 .await;
             let page = page.expect("the database is available");

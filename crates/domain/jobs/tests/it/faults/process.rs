@@ -7,7 +7,7 @@ use stanchion_jobs::{
     Context, Handlers, Maintenance, QueueName, Runner, Worker as Name, WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_testkit::Program;
+use stanchion_testkit::Process;
 
 use super::task::{Task, TaskRunner, open};
 use crate::processes::{self, stop_on_sigterm, variable};
@@ -19,8 +19,8 @@ const MAX_BYTES: &str = "STANCHION_TEST_JOBS_MAX_BYTES";
 pub(super) const LEASE: Duration = Duration::from_secs(2);
 
 /// Returns the program of a worker with this name.
-pub(super) fn program(url: &str, name: &str, max_bytes: u64) -> Program {
-    processes::program("faults::process::a_worker_process")
+pub(super) fn process(url: &str, name: &str, max_bytes: u64) -> Process {
+    processes::process("faults::process::a_worker_process")
         .env(URL, url)
         .env(NAME, name)
         .env(MAX_BYTES, max_bytes.to_string())
@@ -52,14 +52,14 @@ async fn a_worker_process() {
     let store = store.expect("a database");
     store.ready().await.expect("a schema");
     let tasks = TaskRunner::new(store);
-    let ledger = Arc::clone(tasks.jobs.ledger());
+    let job_store = Arc::clone(tasks.jobs.job_store());
     let run = move |number: u64, context: Context| {
         let tasks = tasks.clone();
         async move { tasks.run(number, &context).await }
     };
     let handlers = Handlers::new().with::<Task>(run).expect("a kind");
     let (clock, entropy) = (Clock::system(), Entropy::system());
-    let runner = Runner::new(ledger, handlers, config(&name), clock, entropy).expect("a queue");
+    let runner = Runner::new(job_store, handlers, config(&name), clock, entropy).expect("a queue");
     let worked = runner.run(stop_on_sigterm()).await;
     worked.expect("the leases are renewed");
 }

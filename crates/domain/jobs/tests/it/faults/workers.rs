@@ -4,10 +4,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_testkit::{Program, Running};
+use stanchion_testkit::{Process, Running};
 use tokio::task::JoinSet;
 
-type Programs = dyn Fn(usize, &str) -> Program + Send + Sync;
+type Processes = dyn Fn(usize, &str) -> Process + Send + Sync;
 
 /// Running workers. Dropping this kills them.
 pub(super) struct Workers {
@@ -16,7 +16,7 @@ pub(super) struct Workers {
 }
 
 struct Shared {
-    program: Box<Programs>,
+    process: Box<Processes>,
     running: Vec<Mutex<Arc<Running>>>,
     deaths: AtomicUsize,
     stopping: AtomicBool,
@@ -26,12 +26,12 @@ impl Workers {
     /// Starts `workers` processes. `program` gets the number of the worker, and a name that is new after each restart.
     pub(super) fn start(
         workers: usize,
-        program: impl Fn(usize, &str) -> Program + Send + Sync + 'static,
+        process: impl Fn(usize, &str) -> Process + Send + Sync + 'static,
     ) -> Self {
-        let start = |worker| Mutex::new(Arc::new(program(worker, &name(worker, 0)).start()));
+        let start = |worker| Mutex::new(Arc::new(process(worker, &name(worker, 0)).start()));
         let running = (0..workers).map(start).collect();
         let shared = Arc::new(Shared {
-            program: Box::new(program),
+            process: Box::new(process),
             running,
             deaths: AtomicUsize::new(0),
             stopping: AtomicBool::new(false),
@@ -94,7 +94,7 @@ async fn supervise(shared: Arc<Shared>, worker: usize) {
             return;
         }
         shared.deaths.fetch_add(1, Ordering::SeqCst);
-        let next = (shared.program)(worker, &name(worker, restarts)).start();
+        let next = (shared.process)(worker, &name(worker, restarts)).start();
         *shared.running[worker].lock().unwrap() = Arc::new(next);
     }
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Context, Handlers, JobId, Ledger, State, WorkerConfig};
+use stanchion_jobs::{Context, Handlers, JobId, JobStore, State, WorkerConfig};
 use stanchion_testkit::eventually;
 use tokio::sync::Semaphore;
 
@@ -53,7 +53,7 @@ fn pausing(tasks: &TaskRunner, attempts: &Arc<Attempts>, paused: JobId) -> Handl
 }
 
 /// Runs some jobs. One worker loses its lease, and continues while a second worker runs the same job.
-async fn run(subject: &Subject, ledger: Arc<dyn Ledger>) -> History {
+async fn run(subject: &Subject, job_store: Arc<dyn JobStore>) -> History {
     let tasks = TaskRunner::new(subject.store.clone());
     let mut expected = BTreeMap::new();
     let mut expect = |number: u64, id: JobId| {
@@ -72,14 +72,14 @@ async fn run(subject: &Subject, ledger: Arc<dyn Ledger>) -> History {
         lease: Duration::from_millis(200),
         ..config("paused")
     };
-    let (inner, store) = (Arc::clone(&ledger), subject.store.clone());
+    let (inner, store) = (Arc::clone(&job_store), subject.store.clone());
     let not_renewed = Arc::new(Broken::new(inner, store, Wrong::NeverReopens));
     let first = spawn(runner(not_renewed, pausing(&tasks, &attempts, id), short));
     tasks.jobs.enqueue_all(None, vec![job]).await.unwrap();
     attempts.first.entered(1).await;
     first.tell();
     let row = || async { tasks.jobs.get(id).await.unwrap() };
-    let has_expired = || async { row().await.leased_until < Some(ledger.now().await.unwrap()) };
+    let has_expired = || async { row().await.leased_until < Some(job_store.now().await.unwrap()) };
     eventually("the lease has expired", LONG, has_expired).await;
     for number in OTHERS {
         let other = tasks.jobs.enqueue::<Task>(None, &number).await.unwrap();
@@ -91,7 +91,7 @@ async fn run(subject: &Subject, ledger: Arc<dyn Ledger>) -> History {
         ..config("second")
     };
     let handlers = pausing(&tasks, &attempts, id);
-    let second = spawn(runner(Arc::clone(&ledger), handlers, one_by_one));
+    let second = spawn(runner(Arc::clone(&job_store), handlers, one_by_one));
     let is_taken = || async {
         let row = row().await;
         row.state.is_final() || (row.state == State::Running && row.attempt > 1)
@@ -108,7 +108,7 @@ async fn run(subject: &Subject, ledger: Arc<dyn Ledger>) -> History {
 }
 
 async fn passes(subject: Subject) {
-    let history = run(&subject, Arc::clone(&subject.port)).await;
+    let history = run(&subject, Arc::clone(&subject.backend)).await;
     assert_eq!(history.breaches(), []);
     assert!(history.jobs.iter().any(|one| one.lost_leases > 0));
 }
@@ -127,7 +127,7 @@ async fn a_correct_implementation_passes_on_postgres() {
 }
 
 async fn breaches(subject: Subject, wrong: Wrong) -> Vec<Breach> {
-    let correct = Arc::clone(&subject.port);
+    let correct = Arc::clone(&subject.backend);
     let broken = Arc::new(Broken::new(correct, subject.store.clone(), wrong));
     let breaches = run(&subject, broken).await.breaches().into_iter();
     breaches.map(|(_, breach)| breach).collect()

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_jobs::autoscale::Rules;
+use stanchion_jobs::backend::JobStore;
 use stanchion_jobs::fleet::{Fleet, FleetConfig, Restarts, Started, Starter, end_with_parent};
-use stanchion_jobs::port::Ledger;
 use stanchion_jobs::{
     Context, Failure, Handlers, Job, Maintenance, Runner, Weight, Worker, WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_testkit::{Program, hold};
+use stanchion_testkit::{Process, hold};
 use tokio::process::Command;
 
 use crate::databases::open;
@@ -63,13 +63,18 @@ pub(super) fn config(rules: Rules) -> FleetConfig {
 
 /// Creates a fleet whose workers write log files to `directory`.
 pub(super) fn fleet(
-    ledger: &Arc<dyn Ledger>,
+    job_store: &Arc<dyn JobStore>,
     config: FleetConfig,
     url: &str,
     directory: &Path,
 ) -> Fleet {
     let clock = Clock::system();
-    Fleet::new(Arc::clone(ledger), config, clock, starter(url, directory))
+    Fleet::new(
+        Arc::clone(job_store),
+        config,
+        clock,
+        starter(url, directory),
+    )
 }
 
 fn starter(url: &str, directory: &Path) -> impl Starter {
@@ -95,8 +100,8 @@ fn name(index: u32) -> Worker {
 }
 
 /// Returns a program that runs a fleet of two workers.
-pub(super) fn supervisor(url: &str, directory: &Path) -> Program {
-    processes::program("fleet::process::a_supervisor_process")
+pub(super) fn supervisor(url: &str, directory: &Path) -> Process {
+    processes::process("fleet::process::a_supervisor_process")
         .env(URL, url)
         .env(DIRECTORY, directory)
 }
@@ -197,7 +202,7 @@ async fn a_supervisor_process() {
         max: 2,
         ..Rules::default()
     };
-    let ledger = stanchion_jobs::open(&store);
-    let fleet = fleet(&ledger, config(rules), &url, Path::new(&directory));
+    let job_store = stanchion_jobs::open(&store);
+    let fleet = fleet(&job_store, config(rules), &url, Path::new(&directory));
     fleet.run(stop).await.unwrap();
 }

@@ -2,8 +2,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use stanchion_jobs::backend::{Claim, Holder, Quota, RescueRules, Verdict};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::{Claim, Holder, Quota, RescueRules, Verdict};
 use stanchion_jobs::{
     Context, Failure, Fence, LeaseId, Outcome, Priority, Reason, Settlement, State, Worker,
 };
@@ -41,7 +41,7 @@ pub(super) const AT_ONCE: Duration = Duration::from_micros(1);
 /// Claims and starts all waiting jobs, as a worker that then dies.
 pub(super) async fn crash(subject: &Subject, jobs: u32) {
     let claim = claim(holder(subject, AT_ONCE), jobs);
-    let claimed = subject.port.claim(claim).await.unwrap();
+    let claimed = subject.backend.claim(claim).await.unwrap();
     assert_eq!(claimed.len(), jobs as usize);
     rescued(subject, jobs).await;
 }
@@ -49,7 +49,7 @@ pub(super) async fn crash(subject: &Subject, jobs: u32) {
 pub(super) async fn rescued(subject: &Subject, jobs: u32) {
     let found = AtomicU32::new(0);
     let all = || async {
-        let rescued = subject.port.rescue(RescueRules::default(), 100).await;
+        let rescued = subject.backend.rescue(RescueRules::default(), 100).await;
         let more = u32::try_from(rescued.unwrap().len()).unwrap();
         found.fetch_add(more, Ordering::SeqCst) + more == jobs
     };
@@ -110,12 +110,12 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
     for _ in 0..6 {
         let alone = holder(&subject, AT_ONCE);
         let alone = subject
-            .port
+            .backend
             .claim_suspected(vec![queue("main")], alone)
             .await;
         let alone = alone.unwrap().unwrap();
         assert_eq!(alone.fence.job, poison);
-        let started = subject.port.start(vec![alone.fence]).await;
+        let started = subject.backend.start(vec![alone.fence]).await;
         assert_eq!(started.unwrap(), [Verdict::Held]);
         rescued(&subject, 1).await;
     }
@@ -147,7 +147,7 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
 /// Claims the waiting suspected job and keeps it.
 async fn take_suspected(subject: &Subject) -> Fence {
     let claimed = subject
-        .port
+        .backend
         .claim_suspected(vec![queue("main")], holder(subject, LONG));
     claimed.await.unwrap().unwrap().fence
 }
@@ -178,7 +178,7 @@ pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(s
         fence,
         outcome: Outcome::GiveBack,
     };
-    let verdicts = subject.port.settle(vec![given_back]).await;
+    let verdicts = subject.backend.settle(vec![given_back]).await;
     assert_eq!(verdicts.unwrap(), [Verdict::Held]);
     hold("the worker sees the job", Duration::from_millis(500)).await;
     let other = enqueue(&subject, "other").await;

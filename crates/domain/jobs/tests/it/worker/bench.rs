@@ -6,7 +6,7 @@ use std::time::Duration;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{
     Backoff, Context, Enqueued, Failure, Handler, Handlers, InputHash, Jitter, Job, JobId, JobRow,
-    Jobs, JobsError, Ledger, Maintenance, Policy, QueueName, Runner, State, Weight, Worker,
+    JobStore, Jobs, JobsError, Maintenance, Policy, QueueName, Runner, State, Weight, Worker,
     WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy};
@@ -141,8 +141,19 @@ pub(crate) fn handlers<J: Job>(handler: impl Handler<J>) -> Handlers {
     Handlers::new().with::<J>(handler).unwrap()
 }
 
-pub(crate) fn runner(ledger: Arc<dyn Ledger>, handlers: Handlers, config: WorkerConfig) -> Runner {
-    Runner::new(ledger, handlers, config, Clock::system(), Entropy::system()).unwrap()
+pub(crate) fn runner(
+    job_store: Arc<dyn JobStore>,
+    handlers: Handlers,
+    config: WorkerConfig,
+) -> Runner {
+    Runner::new(
+        job_store,
+        handlers,
+        config,
+        Clock::system(),
+        Entropy::system(),
+    )
+    .unwrap()
 }
 
 pub(crate) fn spawn(runner: Runner) -> Working {
@@ -165,7 +176,7 @@ pub(crate) fn works(subject: &Subject, handler: impl Handler<Work>) -> Working {
 }
 
 pub(crate) fn jobs(subject: &Subject) -> Jobs {
-    Jobs::new(Arc::clone(&subject.port), subject.ids.clone())
+    Jobs::new(Arc::clone(&subject.backend), subject.ids.clone())
 }
 
 pub(crate) async fn enqueue(subject: &Subject, what: &str) -> JobId {

@@ -18,8 +18,8 @@ fn server(subject: &Subject, ageing: Duration) -> RemoteWorkers {
         ageing,
         ..RemoteConfig::default()
     };
-    let (ledger, stop) = (Arc::clone(&subject.port), CancellationToken::new());
-    RemoteWorkers::new(ledger, config, Clock::system(), Entropy::system(), stop)
+    let (job_store, stop) = (Arc::clone(&subject.backend), CancellationToken::new());
+    RemoteWorkers::new(job_store, config, Clock::system(), Entropy::system(), stop)
 }
 
 async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
@@ -88,7 +88,7 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
     for level in [0, 0, 9] {
         let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
         job.priority = Priority::new(level).unwrap();
-        subject.port.enqueue(vec![job]).await.unwrap();
+        subject.backend.enqueue(vec![job]).await.unwrap();
     }
     let levels = async |ageing, worker, most| -> Vec<u8> {
         let claimed = claim(&server(&subject, ageing), worker, most).await;
@@ -113,7 +113,7 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
     let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
     job.queue = queue("other");
     let others = [(); 3].map(|()| job.clone().with_id(JobId(subject.ids.next())));
-    subject.port.enqueue(others.into()).await.unwrap();
+    subject.backend.enqueue(others.into()).await.unwrap();
     let server = server(&subject, Duration::MAX);
     let get = async |name, worker| claim_from(&server, (name, LONG), worker, 1).await;
     let (held, _) = (get("other", "a").await, get("other", "b").await);

@@ -1,8 +1,8 @@
 use std::future::pending;
 use std::sync::Arc;
 
+use stanchion_jobs::backend::Cancelled;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::Cancelled;
 use stanchion_jobs::{Context, Failure, JobId, Reason, State};
 use stanchion_testkit::eventually;
 
@@ -16,11 +16,11 @@ pub(super) async fn a_running_job_is_asked_to_stop(subject: Subject) {
     });
     let id = enqueue(&subject, "long").await;
     becomes(&subject, id, State::Running).await;
-    let cancelled = subject.port.cancel(id).await.unwrap();
+    let cancelled = subject.backend.cancel(id).await.unwrap();
     assert_eq!(cancelled, Cancelled::Requested);
     let ended = becomes(&subject, id, State::Cancelled).await;
     assert_eq!((ended.reason, ended.failures), (Some(Reason::Cancelled), 0));
-    let again = subject.port.cancel(id).await.unwrap();
+    let again = subject.backend.cancel(id).await.unwrap();
     assert_eq!(again, Cancelled::Ended(State::Cancelled));
     worker.stop().await;
 }
@@ -29,21 +29,21 @@ pub(super) async fn a_handler_that_does_not_stop_is_dropped(subject: Subject) {
     let worker = works(&subject, |_what: String, _context: Context| pending());
     let id = enqueue(&subject, "hangs").await;
     becomes(&subject, id, State::Running).await;
-    subject.port.cancel(id).await.unwrap();
+    subject.backend.cancel(id).await.unwrap();
     becomes(&subject, id, State::Cancelled).await;
     worker.stop().await;
 }
 
 pub(super) async fn a_cancelled_waiting_job_never_starts(subject: Subject) {
     let id = enqueue(&subject, "cancelled").await;
-    assert_eq!(subject.port.cancel(id).await.unwrap(), Cancelled::Now);
+    assert_eq!(subject.backend.cancel(id).await.unwrap(), Cancelled::Now);
     let worker = works(&subject, nothing);
     let other = enqueue(&subject, "other").await;
     becomes(&subject, other, State::Completed).await;
     let ended = row(&subject, id).await;
     assert_eq!((ended.state, ended.attempt), (State::Cancelled, 0));
     worker.stop().await;
-    let missing = subject.port.cancel(JobId(subject.ids.next())).await;
+    let missing = subject.backend.cancel(JobId(subject.ids.next())).await;
     assert_eq!(missing.unwrap(), Cancelled::NoJob);
 }
 

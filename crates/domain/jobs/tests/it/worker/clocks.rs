@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::Filter;
 use stanchion_jobs::{JobId, Outcome, RunAt, Schedule, Settlement, State};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::Store;
@@ -23,20 +23,20 @@ async fn with_clock(subject: &Subject, clock: Clock) -> Subject {
     let store = Store::open(subject.store.config().clone(), clock, Entropy::system());
     let store = store.await.unwrap();
     store.ready().await.unwrap();
-    let port = stanchion_jobs::open(&store);
-    Subject::new(store, port.clone(), port)
+    let backend = stanchion_jobs::open(&store);
+    Subject::new(store, backend.clone(), backend)
 }
 
 /// Creates a job of a dead worker, a returned one and a new one. The second result is a job for next week.
 async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
     let ids = enqueue_several(subject, 3).await;
     let request = claim(holder(subject, Duration::from_millis(100)), 2);
-    let fence = subject.port.claim(request).await.unwrap()[0].fence;
+    let fence = subject.backend.claim(request).await.unwrap()[0].fence;
     let outcome = Outcome::Snooze {
         after: Duration::from_secs(1),
     };
     subject
-        .port
+        .backend
         .settle(vec![Settlement { fence, outcome }])
         .await
         .unwrap();
@@ -44,7 +44,7 @@ async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
     later.run_at = RunAt::After(7 * DAY);
     (
         ids,
-        subject.port.enqueue(vec![later]).await.unwrap()[0].id(),
+        subject.backend.enqueue(vec![later]).await.unwrap()[0].id(),
     )
 }
 
@@ -85,9 +85,9 @@ async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
 async fn prolonged(subject: &Subject, server: &Subject) -> JobId {
     let id = enqueue(subject, "a").await;
     let request = claim(holder(subject, Duration::from_millis(100)), 1);
-    subject.port.claim(request).await.unwrap();
+    subject.backend.claim(request).await.unwrap();
     eventually("the lease is prolonged", LONG, || async {
-        server.port.prolong(LONG, 1).await.unwrap() == 1
+        server.backend.prolong(LONG, 1).await.unwrap() == 1
     })
     .await;
     id
@@ -128,7 +128,7 @@ async fn a_running_schedule_continues_after_the_clock_was_ahead() {
     let subject = with_clock(&subject, clock).await;
     let schedule = Schedule::new::<Work>("often", "* * * * *", &"tick".to_owned());
     let runner = runner(
-        subject.port.clone(),
+        subject.backend.clone(),
         handlers::<Work>(nothing),
         config("clock"),
     );
@@ -138,7 +138,7 @@ async fn a_running_schedule_continues_after_the_clock_was_ahead() {
         eventually("the schedule fires", LONG, || async {
             hand.advance(Duration::from_mins(1));
             let page = subject
-                .port
+                .backend
                 .jobs(Filter::default(), None, 100)
                 .await
                 .unwrap();

@@ -1,8 +1,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::Filter;
 use stanchion_jobs::{Context, Failure, Job, Kind, State};
 
 use super::bench::{becomes, enqueue, jobs, works};
@@ -50,7 +50,7 @@ pub(super) async fn an_effect_and_its_completion_are_one(subject: Subject) {
         kind: Some(Kind::new(Effect::KIND).unwrap()),
         ..Filter::default()
     };
-    let left = subject.port.jobs(effects, None, 100).await.unwrap().jobs;
+    let left = subject.backend.jobs(effects, None, 100).await.unwrap().jobs;
     let mut left: Vec<_> = left.iter().map(|job| job.args.as_str()).collect();
     left.sort_unstable();
     assert_eq!(left, ["\"fails\"", "\"panics\"", "\"plain\""]);

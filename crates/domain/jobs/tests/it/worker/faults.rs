@@ -65,8 +65,8 @@ impl Faults {
 }
 
 pub(super) fn faulty(subject: &Subject) -> Arc<Broken> {
-    let (ledger, store) = (Arc::clone(&subject.port), subject.store.clone());
-    Arc::new(Broken::new(ledger, store, Wrong::Nothing))
+    let (job_store, store) = (Arc::clone(&subject.backend), subject.store.clone());
+    Arc::new(Broken::new(job_store, store, Wrong::Nothing))
 }
 
 /// Starts a worker on a faulty ledger.
@@ -75,8 +75,8 @@ fn start(faulty: &Arc<Broken>, handler: impl Handler<Work>) -> Working {
         lease: Duration::from_millis(800),
         ..config("one")
     };
-    let ledger = Arc::<Broken>::clone(faulty);
-    spawn(runner(ledger, handlers::<Work>(handler), config))
+    let job_store = Arc::<Broken>::clone(faulty);
+    spawn(runner(job_store, handlers::<Work>(handler), config))
 }
 
 pub(super) async fn a_result_is_stored_after_an_outage(subject: Subject) {

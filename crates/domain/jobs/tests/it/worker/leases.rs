@@ -87,8 +87,8 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
             Ok(())
         }
     };
-    let (ledger, store) = (Arc::clone(&subject.port), subject.store.clone());
-    let paused = Arc::new(Broken::new(ledger, store, Wrong::NeverReopens));
+    let (job_store, store) = (Arc::clone(&subject.backend), subject.store.clone());
+    let paused = Arc::new(Broken::new(job_store, store, Wrong::NeverReopens));
     let config = WorkerConfig {
         lease: Duration::from_millis(200),
         ..config("paused")
@@ -163,10 +163,12 @@ async fn a_slow_claim_gives_a_full_lease_on_postgres() {
     enqueue(&subject, "plain").await;
     database.psql(SLOW).await;
     let plain = claim(holder(&subject, LEASE), 1);
-    let mut claimed = subject.port.claim(plain).await.unwrap();
+    let mut claimed = subject.backend.claim(plain).await.unwrap();
     let mut suspected = holder(&subject, LEASE);
     suspected.worker = stanchion_jobs::Worker::new("idle").unwrap();
-    let suspected = subject.port.claim_suspected(vec![queue("main")], suspected);
+    let suspected = subject
+        .backend
+        .claim_suspected(vec![queue("main")], suspected);
     claimed.extend(suspected.await.unwrap());
     assert_eq!(claimed.len(), 2);
     for one in claimed {

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_jobs::port::Retention;
+use stanchion_jobs::backend::Retention;
 use stanchion_jobs::{Maintenance, WorkerConfig};
 use stanchion_testkit::eventually;
 

@@ -1,5 +1,5 @@
+use stanchion_jobs::backend::{Requeue, Selection};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::{Requeue, Selection};
 use stanchion_jobs::{Args, Context, Failure, Job, NewJob, Reason, State, WorkerConfig};
 
 use super::bench::{
@@ -91,7 +91,7 @@ pub(super) async fn a_job_with_unreadable_arguments_can_be_requeued_with_others(
         edit: Some(Args::of(&"fixed").unwrap()),
         dry_run: false,
     };
-    let requeued = subject.port.requeue(requeue, 10).await.unwrap();
+    let requeued = subject.backend.requeue(requeue, 10).await.unwrap();
     assert_eq!(requeued.jobs, [old.id()]);
     becomes(&subject, old.id(), State::Completed).await;
     worker.stop().await;

@@ -28,8 +28,8 @@ async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) 
     enqueue_several(subject, JOBS).await;
     let (faulty, config) = (faulty(subject), RemoteConfig::default());
     let (clock, entropy) = (Clock::system(), Entropy::system());
-    let ledger = Arc::<Broken>::clone(&faulty);
-    let remote = RemoteWorkers::new(ledger, config, clock, entropy, CancellationToken::new());
+    let job_store = Arc::<Broken>::clone(&faulty);
+    let remote = RemoteWorkers::new(job_store, config, clock, entropy, CancellationToken::new());
     let mut fences = Vec::new();
     while fences.len() < JOBS {
         let request = ClaimRequest {
@@ -85,12 +85,12 @@ pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Sub
     let lease = Duration::from_secs(1);
     let id = enqueue(&subject, "long").await;
     subject
-        .port
+        .backend
         .claim(claim(holder(&subject, lease), 1))
         .await
         .unwrap();
     hold("no server runs", lease).await;
-    let restart = subject.port.now().await.unwrap();
+    let restart = subject.backend.now().await.unwrap();
     let config = WorkerConfig {
         queues: Vec::new(),
         lease: lease / 2,
@@ -109,12 +109,12 @@ pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
     gate.entered(1).await;
     let mut job = jobs(&subject).job::<Work>(&"remote".to_owned()).unwrap();
     job.queue = queue("remote");
-    let id = subject.port.enqueue(vec![job]).await.unwrap()[0].id();
+    let id = subject.backend.enqueue(vec![job]).await.unwrap()[0].id();
     server.tell();
     let lease = Duration::from_secs(1);
     let mut request = claim(holder(&subject, lease), 1);
     request.quotas[0].queue = queue("remote");
-    subject.port.claim(request).await.unwrap();
+    subject.backend.claim(request).await.unwrap();
     hold("the server accepts no heartbeats", 2 * lease).await;
     gate.open(1);
     server.ended().await;
@@ -123,7 +123,7 @@ pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
 
 pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject) {
     let (_, remote, fences) = claimed(&subject).await;
-    let before = subject.port.now().await.unwrap();
+    let before = subject.backend.now().await.unwrap();
     remote.heartbeat(fences[0], None, None).await.unwrap();
     let until = row(&subject, fences[0].job).await.leased_until.unwrap();
     assert!(until.since(before) >= LONG);
@@ -132,10 +132,10 @@ pub(super) async fn a_heartbeat_keeps_the_duration_of_its_lease(subject: Subject
 pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subject: Subject) {
     enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
-    let (clock, hand) = Clock::manual(subject.port.now().await.unwrap());
-    let (ledger, stop) = (Arc::clone(&subject.port), CancellationToken::new());
+    let (clock, hand) = Clock::manual(subject.backend.now().await.unwrap());
+    let (job_store, stop) = (Arc::clone(&subject.backend), CancellationToken::new());
     let remote = RemoteWorkers::new(
-        ledger,
+        job_store,
         RemoteConfig::default(),
         clock,
         Entropy::system(),

@@ -1,6 +1,6 @@
 use stanchion_jobs::Job as _;
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::port::Filter;
 use stanchion_jobs::{Kind, Schedule, State};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::Store;
@@ -17,17 +17,17 @@ async fn count_jobs(subject: &Subject) -> usize {
         kind: Some(Kind::new(Work::KIND).unwrap()),
         ..Filter::default()
     };
-    let page = subject.port.jobs(filter, None, 100).await;
+    let page = subject.backend.jobs(filter, None, 100).await;
     page.unwrap().jobs.len()
 }
 
 pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
     // Several times were missed, of which only the last is made up for. The next one is a year away.
-    let now = subject.port.now().await.unwrap();
+    let now = subject.backend.now().await.unwrap();
     let missed = Timestamp::from_micros(now.as_micros() - 1000 * DAY_US);
     let first = jobs(&subject).job::<Work>(&"first".to_owned()).unwrap();
     let first_id = first.id;
-    let fired = subject.port.fire("yearly", missed, first).await.unwrap();
+    let fired = subject.backend.fire("yearly", missed, first).await.unwrap();
     assert!(fired.is_some());
     let elsewhere = Store::open(
         subject.store.config().clone(),

@@ -1,17 +1,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::super::{LenderSubject, ask, slow};
+use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, request, settled};
 use crate::LimiterError;
-use crate::port::{Epoch, MAX_LEASES, MAX_LIFETIME, MAX_SETTLED};
+use crate::backend::{Epoch, MAX_LEASES, MAX_LIFETIME, MAX_SETTLED};
 
 pub(crate) async fn lent_tokens_are_not_in_the_bucket(subject: LenderSubject) {
     let (lender, limit) = (&*subject.lender, slow("lent", 1000));
     assert!(lend(lender, &limit, 1, 400, LONG).await.is_some());
     assert_eq!(left(lender, &limit).await, 600);
-    assert!(!ask(lender, &limit, "k", 601).await.allowed);
-    assert!(ask(lender, &limit, "k", 600).await.allowed);
+    assert!(!check(lender, &limit, "k", 601).await.allowed);
+    assert!(check(lender, &limit, "k", 600).await.allowed);
 }
 
 pub(crate) async fn a_lease_is_granted_completely_or_not_at_all(subject: LenderSubject) {

@@ -1,6 +1,6 @@
-use super::super::{LenderSubject, ask, slow};
+use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, request, settle, settled};
-use crate::port::{Epoch, LendResult};
+use crate::backend::{Epoch, LendResult};
 
 pub(crate) async fn a_settlement_counts_once(subject: LenderSubject) {
     let (lender, limit) = (&*subject.lender, slow("once", 1000));
@@ -18,7 +18,7 @@ pub(crate) async fn a_settlement_counts_once(subject: LenderSubject) {
 pub(crate) async fn no_more_tokens_return_than_were_lent(subject: LenderSubject) {
     let (lender, limit) = (&*subject.lender, slow("more", 1000));
     let epoch = lend(lender, &limit, 1, 600, LONG).await.expect("a lease");
-    assert!(ask(lender, &limit, "k", 300).await.allowed);
+    assert!(check(lender, &limit, "k", 300).await.allowed);
     settle(lender, &limit, settled(1, &epoch, 1_000_000)).await;
     assert_eq!(left(lender, &limit).await, 700);
     settle(lender, &limit, settled(2, &epoch, 100)).await;

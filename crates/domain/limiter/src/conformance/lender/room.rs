@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::super::{LenderSubject, ask, slow};
+use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, refund};
 use crate::{Limit, Rate};
 
@@ -10,7 +10,7 @@ pub(crate) async fn a_bucket_does_not_fill_in_place_of_lent_tokens(subject: Lend
     assert!(lend(lender, &limit, 1, 600, LONG).await.is_some());
     (subject.pass)(Duration::from_millis(500)).await;
     assert_eq!(left(lender, &limit).await, 400);
-    assert!(ask(lender, &limit, "k", 400).await.allowed);
+    assert!(check(lender, &limit, "k", 400).await.allowed);
     (subject.pass)(Duration::from_millis(500)).await;
     assert_eq!(left(lender, &limit).await, 400);
 }
@@ -20,7 +20,7 @@ pub(crate) async fn a_refund_does_not_replace_lent_tokens(subject: LenderSubject
     assert!(lend(lender, &limit, 1, 600, LONG).await.is_some());
     refund(lender, &limit, 500).await;
     assert_eq!(left(lender, &limit).await, 400);
-    assert!(ask(lender, &limit, "k", 100).await.allowed);
+    assert!(check(lender, &limit, "k", 100).await.allowed);
     refund(lender, &limit, 100).await;
     assert_eq!(left(lender, &limit).await, 400);
 }
@@ -33,10 +33,10 @@ pub(crate) async fn a_changed_limit_still_counts_lent_tokens(subject: LenderSubj
     assert_eq!(left(lender, &smaller).await, 100);
     // A burst below the lent tokens leaves no room.
     let least = Limit::new("changed", Rate::per_second(10_000), 500).expect("a limit");
-    assert!(ask(lender, &least, "k", 0).await.remaining == 0);
-    assert!(!ask(lender, &least, "k", 1).await.allowed);
+    assert!(check(lender, &least, "k", 0).await.remaining == 0);
+    assert!(!check(lender, &least, "k", 1).await.allowed);
     let larger = Limit::new("changed", Rate::per_second(10_000), 900).expect("a limit");
-    assert!(!ask(lender, &larger, "k", 900).await.allowed);
+    assert!(!check(lender, &larger, "k", 900).await.allowed);
     (subject.pass)(Duration::from_millis(500)).await;
     assert_eq!(left(lender, &larger).await, 300);
 }
@@ -46,9 +46,9 @@ pub(crate) async fn a_call_after_the_end_of_a_lease_is_allowed(subject: LenderSu
     let limit = Limit::new("waits", Rate::per_second(10_000), 1000).expect("a limit");
     let lifetime = Duration::from_millis(500);
     assert!(lend(lender, &limit, 1, 600, lifetime).await.is_some());
-    let refused = ask(lender, &limit, "k", 900).await;
+    let refused = check(lender, &limit, "k", 900).await;
     assert!(!refused.allowed && refused.is_violated(), "{refused:?}");
     (subject.pass)(refused.retry_after).await;
-    let asked = ask(lender, &limit, "k", 900).await;
+    let asked = check(lender, &limit, "k", 900).await;
     assert!(asked.allowed, "after {:?}: {asked:?}", refused.retry_after);
 }

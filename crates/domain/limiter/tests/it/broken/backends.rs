@@ -2,9 +2,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
+use stanchion_limiter::backend::Backend;
 use stanchion_limiter::conformance::{CASES, Subject};
-use stanchion_limiter::port::Backend;
-use stanchion_limiter::{Ask, Decision, LimiterError};
+use stanchion_limiter::{Check, Decision, LimiterError};
 
 use super::rejected;
 use crate::memory;
@@ -30,10 +30,10 @@ struct Broken {
 }
 
 impl Broken {
-    async fn one_by_one(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn one_by_one(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         let mut decisions = Vec::new();
-        for ask in asks {
-            decisions.extend(self.inner.check(std::slice::from_ref(ask)).await?);
+        for check in checks {
+            decisions.extend(self.inner.check(std::slice::from_ref(check)).await?);
         }
         let allowed = decisions.iter().all(|decision| decision.allowed);
         for decision in &mut decisions {
@@ -42,20 +42,20 @@ impl Broken {
         Ok(decisions)
     }
 
-    async fn check_then_debit(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        let peeks: Result<Vec<_>, _> = asks
+    async fn check_then_debit(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        let peeks: Result<Vec<_>, _> = checks
             .iter()
-            .map(|ask| Ask::new(ask.limit(), ask.key(), 0))
+            .map(|check| Check::new(check.limit(), check.key(), 0))
             .collect();
         let mut seen = self.inner.check(&peeks?).await?;
         tokio::task::yield_now().await;
-        let enough = |(ask, seen): (&Ask<'_>, &Decision)| seen.remaining >= ask.cost();
-        if !asks.iter().zip(&seen).all(enough) {
-            return self.inner.check(asks).await;
+        let enough = |(check, seen): (&Check<'_>, &Decision)| seen.remaining >= check.cost();
+        if !checks.iter().zip(&seen).all(enough) {
+            return self.inner.check(checks).await;
         }
-        self.inner.check(asks).await?;
-        for (ask, seen) in asks.iter().zip(&mut seen) {
-            seen.remaining -= ask.cost();
+        self.inner.check(checks).await?;
+        for (check, seen) in checks.iter().zip(&mut seen) {
+            seen.remaining -= check.cost();
         }
         Ok(seen)
     }
@@ -63,60 +63,60 @@ impl Broken {
 
 #[async_trait]
 impl Backend for Broken {
-    async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         match self.wrong {
-            Wrong::CheckThenDebit => self.check_then_debit(asks).await,
-            Wrong::DebitsBeforeItDenies => self.one_by_one(asks).await,
-            Wrong::AcceptsDuplicateBuckets if asks.len() > 1 => {
-                let mut decisions = self.inner.check(&asks[..1]).await?;
-                decisions.extend(self.inner.check(&asks[1..]).await?);
+            Wrong::CheckThenDebit => self.check_then_debit(checks).await,
+            Wrong::DebitsBeforeItDenies => self.one_by_one(checks).await,
+            Wrong::AcceptsDuplicateBuckets if checks.len() > 1 => {
+                let mut decisions = self.inner.check(&checks[..1]).await?;
+                decisions.extend(self.inner.check(&checks[1..]).await?);
                 Ok(decisions)
             }
-            Wrong::PeekTakes => self.inner.check(&changed(asks, None, 1)?).await,
-            Wrong::OneBucketForAllKeys => self.inner.check(&changed(asks, Some("all"), 0)?).await,
+            Wrong::PeekTakes => self.inner.check(&changed(checks, None, 1)?).await,
+            Wrong::OneBucketForAllKeys => self.inner.check(&changed(checks, Some("all"), 0)?).await,
             Wrong::RetryAfterTooShort => {
-                let mut decisions = self.inner.check(asks).await?;
+                let mut decisions = self.inner.check(checks).await?;
                 for decision in &mut decisions {
                     decision.retry_after /= 2;
                 }
                 Ok(decisions)
             }
             Wrong::RefundsBeyondTheBurst => {
-                let mut decisions = self.inner.check(asks).await?;
+                let mut decisions = self.inner.check(checks).await?;
                 let mut refunded = self.refunded.lock().expect("no panic");
-                for (ask, decision) in asks.iter().zip(&mut decisions) {
-                    let refunded = refunded.entry(ask.key().to_owned()).or_default();
-                    if !decision.allowed && *refunded >= ask.cost() {
-                        *refunded -= ask.cost();
+                for (check, decision) in checks.iter().zip(&mut decisions) {
+                    let refunded = refunded.entry(check.key().to_owned()).or_default();
+                    if !decision.allowed && *refunded >= check.cost() {
+                        *refunded -= check.cost();
                         decision.allowed = true;
                     }
                 }
                 Ok(decisions)
             }
-            Wrong::StartsFull | Wrong::AcceptsDuplicateBuckets => self.inner.check(asks).await,
+            Wrong::StartsFull | Wrong::AcceptsDuplicateBuckets => self.inner.check(checks).await,
         }
     }
 
-    async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
         {
             let mut refunded = self.refunded.lock().expect("no panic");
-            *refunded.entry(ask.key().to_owned()).or_default() += ask.cost();
+            *refunded.entry(check.key().to_owned()).or_default() += check.cost();
         }
-        self.inner.refund(ask).await
+        self.inner.refund(check).await
     }
 }
 
 /// The questions with another key, and with a cost of at least `least`.
 fn changed<'a>(
-    asks: &[Ask<'a>],
+    checks: &[Check<'a>],
     key: Option<&'a str>,
     least: u64,
-) -> Result<Vec<Ask<'a>>, LimiterError> {
-    let change = |ask: &Ask<'a>| {
-        let cost = ask.cost().max(least);
-        Ask::new(ask.limit(), key.unwrap_or(ask.key()), cost)
+) -> Result<Vec<Check<'a>>, LimiterError> {
+    let change = |check: &Check<'a>| {
+        let cost = check.cost().max(least);
+        Check::new(check.limit(), key.unwrap_or(check.key()), cost)
     };
-    asks.iter().map(change).collect()
+    checks.iter().map(change).collect()
 }
 
 fn subject(wrong: Wrong) -> Subject {

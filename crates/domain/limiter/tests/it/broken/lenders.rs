@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Uuid;
+use stanchion_limiter::backend::{
+    Backend, Epoch, LeaseId, LeaseRequest, LendResult, Lender, Settled,
+};
 use stanchion_limiter::conformance::{LENDER_CASES, LenderSubject};
-use stanchion_limiter::port::{Backend, Epoch, LeaseId, LeaseRequest, LendResult, Lender, Settled};
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError};
+use stanchion_limiter::{Check, Decision, Limit, LimiterError};
 
 use super::rejected;
 use crate::memory;
@@ -36,12 +38,12 @@ struct Broken {
 
 #[async_trait]
 impl Backend for Broken {
-    async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        self.inner.check(asks).await
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        self.inner.check(checks).await
     }
 
-    async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
-        self.inner.refund(ask).await
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
+        self.inner.refund(check).await
     }
 }
 
@@ -52,8 +54,8 @@ impl Broken {
 
     /// Takes the tokens without a lease.
     async fn take(&self, request: &LeaseRequest<'_>) -> Result<LendResult, LimiterError> {
-        let ask = Ask::new(request.limit, request.key, request.tokens)?;
-        let decision = self.inner.check(&[ask]).await?[0];
+        let check = Check::new(request.limit, request.key, request.tokens)?;
+        let decision = self.inner.check(&[check]).await?[0];
         let epoch = Epoch("only".into());
         Ok(if decision.allowed {
             LendResult::Granted { epoch, decision }
@@ -79,7 +81,7 @@ impl Broken {
         key: &str,
         settled: &Settled,
     ) -> Result<(), LimiterError> {
-        let peek = Ask::new(limit, key, 0)?;
+        let peek = Check::new(limit, key, 0)?;
         let before = self.inner.check(&[peek]).await?[0].remaining;
         let known = self.leases().get(&settled.id).copied();
         let mut one = settled.clone();
@@ -98,7 +100,7 @@ impl Broken {
             _ => 0,
         };
         self.leases().insert(settled.id, (lent, true));
-        let again = Ask::new(limit, key, again.min(limit.burst()))?;
+        let again = Check::new(limit, key, again.min(limit.burst()))?;
         self.inner.refund(again).await
     }
 }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use stanchion_limiter::port::{Backend as _, Leased, LeasedConfig};
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError, Rate};
+use stanchion_limiter::backend::{Backend as _, Leased, LeasedConfig};
+use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate};
 
 use super::World;
 
@@ -10,15 +10,15 @@ fn slow(burst: u64) -> Limit {
     Limit::new("slow", Rate::new(1, Duration::from_secs(10)), burst).expect("a limit")
 }
 
-async fn ask(server: &Leased, limit: &Limit, cost: u64) -> Decision {
-    let ask = Ask::new(limit, "k", cost).expect("a question");
-    server.check(&[ask]).await.expect("an answer")[0]
+async fn check(server: &Leased, limit: &Limit, cost: u64) -> Decision {
+    let check = Check::new(limit, "k", cost).expect("a question");
+    server.check(&[check]).await.expect("an answer")[0]
 }
 
 /// Takes ten tokens at a time until a call is denied.
 async fn drain(server: &Leased, limit: &Limit) -> u64 {
     let mut admitted = 0;
-    while ask(server, limit, 10).await.allowed {
+    while check(server, limit, 10).await.allowed {
         admitted += 10;
         assert!(admitted <= limit.burst(), "more than the burst");
     }
@@ -28,7 +28,7 @@ async fn drain(server: &Leased, limit: &Limit) -> u64 {
 /// Spends 200 tokens, half of them from a lease of 250.
 async fn spend(server: &Leased, limit: &Limit) {
     for _ in 0..2 {
-        assert!(ask(server, limit, 100).await.allowed);
+        assert!(check(server, limit, 100).await.allowed);
     }
 }
 
@@ -38,7 +38,7 @@ async fn a_suspended_server_does_not_spend_an_expired_lease() {
     let server = world.server(1);
     spend(&server, &limit).await;
     assert_eq!(world.store.left(&limit, "k").await, 650);
-    let ten = Ask::new(&limit, "k", 10).unwrap();
+    let ten = Check::new(&limit, "k", 10).unwrap();
     assert!(server.check_now(&ten).unwrap().unwrap().allowed);
     world.hand.suspend(Duration::from_secs(5));
     assert!(server.check_now(&ten).is_none());
@@ -51,7 +51,7 @@ async fn a_lease_is_spent_until_its_end() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
     spend(&server, &limit).await;
-    let ten = Ask::new(&limit, "k", 10).unwrap();
+    let ten = Check::new(&limit, "k", 10).unwrap();
     world.hand.advance(Duration::from_millis(4949));
     assert!(server.check_now(&ten).unwrap().unwrap().allowed);
     world.hand.advance(Duration::from_millis(1));
@@ -84,13 +84,13 @@ async fn unspent_tokens_are_returned_before_the_lease_expires() {
 async fn a_repeated_request_after_a_lost_answer_loses_no_tokens() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(ask(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, 100).await.allowed);
     world.store.lose(1);
-    let hundred = [Ask::new(&limit, "k", 100).unwrap()];
+    let hundred = [Check::new(&limit, "k", 100).unwrap()];
     let lost = server.check(&hundred).await;
     assert!(matches!(lost, Err(LimiterError::Unavailable(_))));
     assert_eq!(world.store.left(&limit, "k").await, 650);
-    assert!(ask(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, 100).await.allowed);
     assert_eq!(world.store.left(&limit, "k").await, 650);
     // A settlement whose answer is lost is repeated, and counts once.
     world.store.lose(1);
@@ -103,15 +103,15 @@ async fn a_repeated_request_after_a_lost_answer_loses_no_tokens() {
 async fn the_lifetime_of_a_lease_starts_with_the_first_request() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(ask(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, 100).await.allowed);
     world.store.lose(1);
-    let hundred = Ask::new(&limit, "k", 100).unwrap();
+    let hundred = Check::new(&limit, "k", 100).unwrap();
     assert!(server.check(&[hundred]).await.is_err());
     world.hand.advance(Duration::from_secs(2));
-    assert!(ask(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, 100).await.allowed);
     assert_eq!(world.store.left(&limit, "k").await, 650);
     world.hand.advance(Duration::from_millis(2949));
-    let ten = Ask::new(&limit, "k", 10).unwrap();
+    let ten = Check::new(&limit, "k", 10).unwrap();
     assert!(server.check_now(&ten).unwrap().unwrap().allowed);
     world.hand.advance(Duration::from_millis(1));
     assert!(server.check_now(&ten).is_none());
@@ -124,7 +124,7 @@ async fn an_exhausted_key_causes_few_calls() {
     assert_eq!(drain(&server, &limit).await, 1000);
     let before = world.store.calls();
     for _ in 0..1000 {
-        let refused = ask(&server, &limit, 10).await;
+        let refused = check(&server, &limit, 10).await;
         assert!(!refused.allowed && refused.is_violated());
     }
     assert!(world.store.calls() - before <= 2);
@@ -135,16 +135,16 @@ async fn the_next_lease_is_granted_before_the_current_one_is_used_up() {
     let (world, limit) = (World::new(), slow(1_000_000));
     let server = world.server(1);
     for _ in 0..2 {
-        assert!(ask(&server, &limit, 1000).await.allowed);
+        assert!(check(&server, &limit, 1000).await.allowed);
     }
-    let one = Ask::new(&limit, "k", 1).unwrap();
+    let one = Check::new(&limit, "k", 1).unwrap();
     let mut admitted = 0;
     for _ in 0..20_000 {
         let asked = server.check_now(&one);
         if let Some(asked) = asked {
             assert!(asked.unwrap().allowed);
             admitted += 1;
-        } else if ask(&server, &limit, 1).await.allowed {
+        } else if check(&server, &limit, 1).await.allowed {
             admitted += 1;
         }
         // Lets the task that requests the next lease run.
@@ -164,8 +164,8 @@ async fn a_denial_by_the_store_returns_the_tokens_of_a_lease() {
     let server = world.server(1);
     spend(&server, &limit).await;
     let both = |cost| {
-        let asks = [Ask::new(&limit, "k", 20), Ask::new(&narrow, "k", cost)];
-        asks.map(|ask| ask.expect("a question"))
+        let checks = [Check::new(&limit, "k", 20), Check::new(&narrow, "k", cost)];
+        checks.map(|check| check.expect("a question"))
     };
     assert!(server.check(&both(10)).await.unwrap()[0].allowed);
     for _ in 0..5 {
@@ -185,9 +185,9 @@ async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_lim
     spend(&server, &limit).await;
     world.store.gather(2);
     let call = async |key| {
-        let asks = [Ask::new(&limit, "k", 10), Ask::new(&narrow, key, 1)];
-        let asks = asks.map(|ask| ask.expect("a question"));
-        server.check(&asks).await.expect("an answer")[0].allowed
+        let checks = [Check::new(&limit, "k", 10), Check::new(&narrow, key, 1)];
+        let checks = checks.map(|check| check.expect("a question"));
+        server.check(&checks).await.expect("an answer")[0].allowed
     };
     let calls = async { tokio::join!(call("a"), call("b")) };
     let allowed = tokio::time::timeout(Duration::from_secs(10), calls).await;
@@ -198,19 +198,19 @@ async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_lim
 async fn all_calls_for_a_lease_fail_within_two_seconds_while_the_store_is_silent() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(ask(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, 100).await.allowed);
     world.store.fall_silent();
     let mut calls = tokio::task::JoinSet::new();
     for _ in 0..10 {
         let (server, limit) = (server.clone(), limit.clone());
         calls.spawn(async move {
-            let ask = Ask::new(&limit, "k", 100).expect("a question");
-            server.check(&[ask]).await
+            let check = Check::new(&limit, "k", 100).expect("a question");
+            server.check(&[check]).await
         });
     }
-    let answers = tokio::time::timeout(Duration::from_millis(2_100), calls.join_all()).await;
-    for answer in answers.expect("all calls have failed") {
-        assert!(matches!(answer, Err(LimiterError::Unavailable(_))));
+    let responses = tokio::time::timeout(Duration::from_millis(2_100), calls.join_all()).await;
+    for response in responses.expect("all calls have failed") {
+        assert!(matches!(response, Err(LimiterError::Unavailable(_))));
     }
 }
 
@@ -235,11 +235,11 @@ async fn keys_beyond_the_bound_are_checked_by_the_store() {
     let server = world.configured(config);
     for key in ["a", "b", "c", "d"] {
         for _ in 0..10 {
-            let ask = Ask::new(&limit, key, 100).unwrap();
-            assert!(server.check(&[ask]).await.unwrap()[0].allowed, "{key}");
+            let check = Check::new(&limit, key, 100).unwrap();
+            assert!(server.check(&[check]).await.unwrap()[0].allowed, "{key}");
         }
-        let ask = Ask::new(&limit, key, 1).unwrap();
-        assert!(!server.check(&[ask]).await.unwrap()[0].allowed, "{key}");
+        let check = Check::new(&limit, key, 1).unwrap();
+        assert!(!server.check(&[check]).await.unwrap()[0].allowed, "{key}");
     }
     assert!(world.store.granted() > 0);
 }
@@ -254,7 +254,7 @@ async fn all_threads_and_servers_together_get_no_more_than_the_burst() {
         calls.push(tokio::spawn(async move {
             let mut admitted = 0;
             for _ in 0..20_000 {
-                admitted += u64::from(ask(&server, &limit, 1).await.allowed);
+                admitted += u64::from(check(&server, &limit, 1).await.allowed);
             }
             admitted
         }));

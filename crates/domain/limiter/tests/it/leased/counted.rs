@@ -3,8 +3,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use stanchion_limiter::port::{Backend, LeaseRequest, LendResult, Lender, Memory, Settled};
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError};
+use stanchion_limiter::backend::{Backend, LeaseRequest, LendResult, Lender, Memory, Settled};
+use stanchion_limiter::{Check, Decision, Limit, LimiterError};
 use tokio::sync::Barrier;
 
 /// A store that counts its calls, answers asynchronously, and can lose answers.
@@ -41,8 +41,8 @@ impl Counted {
     }
 
     /// Loses the next answers to lease requests and settlements.
-    pub(super) fn lose(&self, answers: u64) {
-        self.lose.store(answers, Ordering::SeqCst);
+    pub(super) fn lose(&self, responses: u64) {
+        self.lose.store(responses, Ordering::SeqCst);
     }
 
     /// Answers checks only together with others, until `calls` of them have arrived.
@@ -57,8 +57,8 @@ impl Counted {
 
     /// Remaining tokens of a bucket.
     pub(super) async fn left(&self, limit: &Limit, key: &str) -> u64 {
-        let ask = Ask::new(limit, key, 0).expect("a question");
-        self.inner.check(&[ask]).await.expect("an answer")[0].remaining
+        let check = Check::new(limit, key, 0).expect("a question");
+        self.inner.check(&[check]).await.expect("an answer")[0].remaining
     }
 
     async fn called(&self) {
@@ -66,36 +66,36 @@ impl Counted {
         tokio::task::yield_now().await;
     }
 
-    fn answer<T>(&self, answer: Result<T, LimiterError>) -> Result<T, LimiterError> {
+    fn respond<T>(&self, response: Result<T, LimiterError>) -> Result<T, LimiterError> {
         let one_less = |lose: u64| lose.checked_sub(1);
         let lost = self
             .lose
             .fetch_update(Ordering::SeqCst, Ordering::SeqCst, one_less);
         match lost {
             Ok(_) => Err(LimiterError::Unavailable("lost".to_owned())),
-            Err(_) => answer,
+            Err(_) => response,
         }
     }
 }
 
 #[async_trait]
 impl Backend for Counted {
-    async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         self.called().await;
         if let Some(others) = self.gather.get() {
             others.wait().await;
         }
-        self.inner.check(asks).await
+        self.inner.check(checks).await
     }
 
-    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
+    async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
         self.called().await;
-        self.inner.charge(ask).await
+        self.inner.charge(check).await
     }
 
-    async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
         self.called().await;
-        self.inner.refund(ask).await
+        self.inner.refund(check).await
     }
 }
 
@@ -104,15 +104,15 @@ impl Lender for Counted {
     async fn lend(&self, request: &LeaseRequest<'_>) -> Result<LendResult, LimiterError> {
         self.called().await;
         if self.is_silent.load(Ordering::SeqCst) {
-            let answer = std::future::pending();
-            let answer = tokio::time::timeout(Duration::from_secs(1), answer).await;
-            return answer.map_err(|_| LimiterError::Unavailable("silent".to_owned()));
+            let response = std::future::pending();
+            let response = tokio::time::timeout(Duration::from_secs(1), response).await;
+            return response.map_err(|_| LimiterError::Unavailable("silent".to_owned()));
         }
         let lent = self.inner.lend(request).await;
         if matches!(lent, Ok(LendResult::Granted { .. })) {
             self.granted.fetch_add(1, Ordering::SeqCst);
         }
-        self.answer(lent)
+        self.respond(lent)
     }
 
     async fn settle(
@@ -123,6 +123,6 @@ impl Lender for Counted {
     ) -> Result<(), LimiterError> {
         self.called().await;
         let done = self.inner.settle(limit, key, settled).await;
-        self.answer(done)
+        self.respond(done)
     }
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use stanchion_kernel::Uuid;
+use stanchion_limiter::backend::{DRIFT, Epoch, LeaseId, Settled};
 use stanchion_limiter::bucket::{Bucket, Level};
 use stanchion_limiter::lease::{
     LeaseManager, LeaseRecord, LeasedTokens, LendingBucket, Order, Step, TakeResult, Terms,
     holder_end_us, store_end_us,
 };
-use stanchion_limiter::port::{DRIFT, Epoch, LeaseId, Settled};
 use stanchion_limiter::{Decision, Limit, Rate, ServerCount};
 
 /// Speed of an exact clock. Clocks differ from it by up to 1 %.
@@ -24,7 +24,7 @@ struct Server {
     /// The request without an answer.
     request: Option<Order>,
     /// The answer of the store, which has not arrived yet.
-    answer: Option<Level>,
+    response: Option<Level>,
 }
 
 struct World {
@@ -48,7 +48,7 @@ enum Act {
     /// The request arrives at the store.
     Arrive(usize),
     /// The answer arrives at the server.
-    Answer(usize),
+    Response(usize),
     /// The request or its answer is lost.
     Lose(usize),
     /// A server returns its leases. The flag tells whether it gets the answer.
@@ -65,7 +65,7 @@ impl World {
             manager: LeaseManager::new(now_us * speed / UNITS),
             speed: *speed,
             request: None,
-            answer: None,
+            response: None,
         };
         let shape = limit.shape();
         Self {
@@ -94,7 +94,7 @@ impl World {
             Act::Spend(at, cost) => self.spend(at, cost),
             Act::Ahead(at) => self.ahead(at),
             Act::Arrive(at) => self.arrive(at),
-            Act::Answer(at) => self.answer(at),
+            Act::Response(at) => self.respond(at),
             Act::Lose(at) => self.lose(at),
             Act::Withdraw(at, is_answered) => self.withdraw(at, is_answered),
             Act::Central(at, cost) => self.central(at, cost),
@@ -165,16 +165,16 @@ impl World {
             ends_us: store_end_us(store_us, self.terms.lifetime, DRIFT),
         };
         let level = self.bucket.lend(self.limit.shape(), store_us, lease);
-        self.servers[at].answer = Some(level);
+        self.servers[at].response = Some(level);
     }
 
-    fn answer(&mut self, at: usize) {
+    fn respond(&mut self, at: usize) {
         let server_us = self.server_us(at);
         let server = &mut self.servers[at];
-        if server.answer.is_none() {
+        if server.response.is_none() {
             return;
         }
-        let (Some(order), Some(level)) = (server.request.take(), server.answer.take()) else {
+        let (Some(order), Some(level)) = (server.request.take(), server.response.take()) else {
             return;
         };
         let (leased, terms, limit) = (&server.leased, &self.terms, &self.limit);
@@ -194,7 +194,7 @@ impl World {
     fn lose(&mut self, at: usize) {
         let server_us = self.server_us(at);
         let server = &mut self.servers[at];
-        server.answer = None;
+        server.response = None;
         if let Some(order) = server.request.take() {
             server
                 .manager
@@ -260,7 +260,7 @@ fn acts(servers: usize, burst: u64) -> impl Strategy<Value = Vec<Act>> {
         8 => (at.clone(), prop_oneof![1u64..5, 1u64..=60, 1u64..=burst]).prop_map(|(at, cost)| Act::Spend(at, cost)),
         2 => at.clone().prop_map(Act::Ahead),
         6 => at.clone().prop_map(Act::Arrive),
-        6 => at.clone().prop_map(Act::Answer),
+        6 => at.clone().prop_map(Act::Response),
         1 => at.clone().prop_map(Act::Lose),
         1 => (at.clone(), any::<bool>()).prop_map(|(at, is_answered)| Act::Withdraw(at, is_answered)),
         1 => (at, 1..=burst).prop_map(|(at, cost)| Act::Central(at, cost)),
@@ -348,7 +348,7 @@ fn demand_above_the_rate_gets_at_least_95_percent_of_it() {
                     world.spend(at, 3);
                 }
                 // The answer arrives after a millisecond.
-                world.answer(at);
+                world.respond(at);
                 world.arrive(at);
             }
         }

@@ -1,6 +1,6 @@
 use async_trait::async_trait;
-use stanchion_limiter::port::{Backend, Leased};
-use stanchion_limiter::{Ask, Decision, Limit, LimiterError, Rate};
+use stanchion_limiter::backend::{Backend, Leased};
+use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate};
 
 /// Multiplies all numbers of tokens, so that the limits of the cases are large enough for leases.
 #[derive(Debug)]
@@ -35,27 +35,30 @@ impl Scaled {
 
 #[async_trait]
 impl Backend for Scaled {
-    async fn check(&self, asks: &[Ask<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        let limits: Vec<_> = asks.iter().map(|ask| self.limit(ask.limit())).collect();
-        let scaled: Result<Vec<_>, _> = asks
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        let limits: Vec<_> = checks
+            .iter()
+            .map(|check| self.limit(check.limit()))
+            .collect();
+        let scaled: Result<Vec<_>, _> = checks
             .iter()
             .zip(&limits)
-            .map(|(ask, limit)| Ask::new(limit, ask.key(), ask.cost() * self.by))
+            .map(|(check, limit)| Check::new(limit, check.key(), check.cost() * self.by))
             .collect();
         let decisions = self.inner.check(&scaled?).await?;
         let decisions = decisions.into_iter();
         Ok(decisions.map(|decision| self.decision(decision)).collect())
     }
 
-    async fn charge(&self, ask: Ask<'_>) -> Result<Decision, LimiterError> {
-        let limit = self.limit(ask.limit());
-        let scaled = Ask::postpaid(&limit, ask.key(), ask.cost().saturating_mul(self.by))?;
+    async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
+        let limit = self.limit(check.limit());
+        let scaled = Check::postpaid(&limit, check.key(), check.cost().saturating_mul(self.by))?;
         Ok(self.decision(self.inner.charge(scaled).await?))
     }
 
-    async fn refund(&self, ask: Ask<'_>) -> Result<(), LimiterError> {
-        let limit = self.limit(ask.limit());
-        let scaled = Ask::new(&limit, ask.key(), ask.cost() * self.by)?;
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
+        let limit = self.limit(check.limit());
+        let scaled = Check::new(&limit, check.key(), check.cost() * self.by)?;
         self.inner.refund(scaled).await
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
-use stanchion_limiter::port::{Backend, Place, Promise, Redis, RedisConfig};
-use stanchion_limiter::{Ask, Limit, LimiterError, Rate};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{RedisCluster, eventually};
 
 use super::failover::fleet::{Fleet, limit};
@@ -20,7 +20,7 @@ fn config(cluster: &RedisCluster, prefix: &str) -> RedisConfig {
         prefix: prefix.to_owned(),
         quarantine: Some(QUARANTINE),
         tags: 16,
-        ..RedisConfig::new(Place::Cluster {
+        ..RedisConfig::new(RedisAddress::Cluster {
             urls: cluster.urls(),
         })
     }
@@ -46,8 +46,8 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
     for n in 0..200 {
         let key = n.to_string();
-        let ask = Ask::new(&limit, &key, 0).expect("a question");
-        backend.check(&[ask]).await.expect("an answer");
+        let check = Check::new(&limit, &key, 0).expect("a question");
+        backend.check(&[check]).await.expect("an answer");
     }
     age(cluster, &old, Duration::from_hours(24)).await;
     let aged = Arc::clone(cluster);
@@ -83,18 +83,18 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
     let limit = Limit::new("hot", Rate::new(1, Duration::from_mins(10)), 50)
         .and_then(|limit| limit.in_parts(8))
         .expect("a limit");
-    let ask = Ask::new(&limit, "hot", 1).expect("a question");
+    let check = Check::new(&limit, "hot", 1).expect("a question");
     let mut admitted = 0;
     for _ in 0..200 {
-        let decisions = subject.backend.check(&[ask]).await.expect("an answer");
+        let decisions = subject.backend.check(&[check]).await.expect("an answer");
         admitted += u64::from(decisions[0].allowed);
     }
     assert_eq!(admitted, 50);
     // The next part may have been used last, so the caller must wait for a whole token of a part.
     (subject.pass)(Duration::from_mins(70)).await;
-    let denied = subject.backend.check(&[ask]).await.expect("an answer")[0];
+    let denied = subject.backend.check(&[check]).await.expect("an answer")[0];
     assert_eq!(denied.retry_after, Duration::from_mins(80));
-    let large = Ask::new(&limit, "hot", 20).expect("a question");
+    let large = Check::new(&limit, "hot", 20).expect("a question");
     let refused = subject.backend.check(&[large]).await;
     // Parts have six tokens or seven.
     assert!(
@@ -113,14 +113,14 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
     let subject = subject(cluster).await;
     let limit = Limit::new("pairs", Rate::new(1, Duration::from_mins(10)), 5).expect("a limit");
     let keys: Vec<String> = (0..8).map(|n| format!("key-{n}")).collect();
-    let ask = |key, cost| Ask::new(&limit, key, cost).expect("a question");
+    let check = |key, cost| Check::new(&limit, key, cost).expect("a question");
     // One bucket is empty, so no token is taken from the others.
     subject
         .backend
-        .check(&[ask(&keys[5], 5)])
+        .check(&[check(&keys[5], 5)])
         .await
         .expect("an answer");
-    let all: Vec<_> = keys.iter().map(|key| ask(key, 1)).collect();
+    let all: Vec<_> = keys.iter().map(|key| check(key, 1)).collect();
     let decisions = subject.backend.check(&all).await.expect("an answer");
     assert!(
         decisions.iter().all(|decision| !decision.allowed),
@@ -129,7 +129,7 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
     for (n, key) in keys.iter().enumerate() {
         let decisions = subject
             .backend
-            .check(&[ask(key, 0)])
+            .check(&[check(key, 0)])
             .await
             .expect("an answer");
         assert_eq!(decisions[0].remaining, if n == 5 { 0 } else { 5 }, "{key}");
@@ -216,13 +216,13 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     let limit = Limit::new("spread", Rate::per_second(1_000), 1_000).expect("a limit");
     let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();
     let check = async |key: &str| {
-        let ask = Ask::new(&limit, key, 1).expect("a question");
-        redis.check(&[ask]).await
+        let request = Check::new(&limit, key, 1).expect("a question");
+        redis.check(&[request]).await
     };
     eventually("all buckets have tokens", DEADLINE, || async {
         let mut admitted = 0;
         for key in &keys {
-            admitted += usize::from(check(key).await.is_ok_and(|answer| answer[0].allowed));
+            admitted += usize::from(check(key).await.is_ok_and(|response| response[0].allowed));
         }
         admitted == keys.len()
     })
@@ -236,8 +236,8 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     let waiting = check(&stuck);
     let working = async {
         for key in &others {
-            let answer = check(key).await;
-            assert!(answer.is_ok_and(|answer| answer[0].allowed), "{key}");
+            let response = check(key).await;
+            assert!(response.is_ok_and(|response| response[0].allowed), "{key}");
         }
     };
     let (stuck, ()) = tokio::join!(waiting, working);
@@ -255,27 +255,27 @@ async fn calls_continue_after_the_nodes_have_closed_their_connections() {
     let cluster = RedisCluster::start().await;
     let redis = connect(RedisConfig {
         prefix: "closed".to_owned(),
-        ..RedisConfig::new(Place::Cluster {
+        ..RedisConfig::new(RedisAddress::Cluster {
             urls: cluster.urls()[..1].to_vec(),
         })
     })
     .await;
     let limit = Limit::new("closed", Rate::per_second(1), 1).expect("a limit");
-    let answers = || async { redis.start_epochs().await.is_ok() };
-    eventually("all hash tags answer", DEADLINE, answers).await;
+    let responses = || async { redis.start_epochs().await.is_ok() };
+    eventually("all hash tags answer", DEADLINE, responses).await;
     for round in 0..20 {
         for node in cluster.nodes() {
             node.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
         }
         if round % 2 == 0 {
             let key = round.to_string();
-            let ask = Ask::new(&limit, &key, 0).expect("a question");
+            let check = Check::new(&limit, &key, 0).expect("a question");
             eventually("one bucket answers again", DEADLINE, || async {
-                redis.check(&[ask]).await.is_ok()
+                redis.check(&[check]).await.is_ok()
             })
             .await;
         }
-        eventually("all hash tags answer again", DEADLINE, answers).await;
+        eventually("all hash tags answer again", DEADLINE, responses).await;
     }
 }
 
@@ -285,16 +285,16 @@ async fn an_unreachable_cluster_is_unavailable() {
     let port = stanchion_testkit::free_port();
     let unreachable = RedisConfig {
         reply_within: Duration::from_millis(300),
-        ..RedisConfig::new(Place::Cluster {
+        ..RedisConfig::new(RedisAddress::Cluster {
             urls: vec![format!("redis://127.0.0.1:{port}/")],
         })
     };
     let redis: Redis = connect(unreachable).await;
     let limit = Limit::new("none", Rate::per_second(1), 1).expect("a limit");
-    let ask = Ask::new(&limit, "none", 1).expect("a question");
-    let answer = redis.check(&[ask]).await;
+    let check = Check::new(&limit, "none", 1).expect("a question");
+    let response = redis.check(&[check]).await;
     assert!(
-        matches!(answer, Err(LimiterError::Unavailable(_))),
-        "{answer:?}"
+        matches!(response, Err(LimiterError::Unavailable(_))),
+        "{response:?}"
     );
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_limiter::port::{Backend as _, Place, Redis, RedisConfig};
-use stanchion_limiter::{Ask, Limit, LimiterError, Rate};
+use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions, eventually, free_port};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -17,11 +17,11 @@ fn limit() -> Limit {
     Limit::new("errors", Rate::per_second(1_000), 1_000).expect("a limit")
 }
 
-async fn ask(redis: &Redis) -> Result<bool, LimiterError> {
+async fn check(redis: &Redis) -> Result<bool, LimiterError> {
     let limit = limit();
-    let ask = Ask::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a question");
     redis
-        .check(&[ask])
+        .check(&[check])
         .await
         .map(|decisions| decisions[0].allowed)
 }
@@ -29,7 +29,7 @@ async fn ask(redis: &Redis) -> Result<bool, LimiterError> {
 fn impatient(url: String) -> RedisConfig {
     RedisConfig {
         reply_within: Duration::from_millis(200),
-        ..RedisConfig::new(Place::Single(url))
+        ..RedisConfig::new(RedisAddress::Single(url))
     }
 }
 
@@ -70,7 +70,7 @@ async fn a_server_can_start_after_the_limiter() {
     let port = free_port();
     let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
     assert!(matches!(
-        ask(&redis).await,
+        check(&redis).await,
         Err(LimiterError::Unavailable(_))
     ));
     assert_eq!(redis.failover_status(), None);
@@ -80,7 +80,7 @@ async fn a_server_can_start_after_the_limiter() {
     };
     let _server = Server::start(options).await;
     eventually("the buckets have tokens", DEADLINE, || async {
-        ask(&redis).await == Ok(true)
+        check(&redis).await == Ok(true)
     })
     .await;
 }
@@ -108,10 +108,10 @@ async fn a_server_with_invalid_answers_is_unavailable() {
     });
     let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
     for _ in 0..5 {
-        let answer = ask(&redis).await;
+        let response = check(&redis).await;
         assert!(
-            matches!(answer, Err(LimiterError::Unavailable(_))),
-            "{answer:?}"
+            matches!(response, Err(LimiterError::Unavailable(_))),
+            "{response:?}"
         );
     }
     server.abort();
@@ -123,18 +123,18 @@ async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(config(&server, "silent")).await;
     eventually("the buckets have tokens", DEADLINE, || async {
-        ask(&redis).await == Ok(true)
+        check(&redis).await == Ok(true)
     })
     .await;
     server.pause().await;
-    let answer = ask(&redis).await;
+    let response = check(&redis).await;
     assert!(
-        matches!(answer, Err(LimiterError::Unavailable(_))),
-        "{answer:?}"
+        matches!(response, Err(LimiterError::Unavailable(_))),
+        "{response:?}"
     );
     server.resume();
     eventually("the server is used again", DEADLINE, || async {
-        ask(&redis).await == Ok(true)
+        check(&redis).await == Ok(true)
     })
     .await;
 }
@@ -150,13 +150,13 @@ async fn calls_beyond_the_queue_fail_immediately() {
     })
     .await;
     eventually("the buckets have tokens", DEADLINE, || async {
-        ask(&redis).await == Ok(true)
+        check(&redis).await == Ok(true)
     })
     .await;
     server.pause().await;
-    let asked = futures_util::future::join_all((0..20).map(|_| ask(&redis))).await;
+    let asked = futures_util::future::join_all((0..20).map(|_| check(&redis))).await;
     let full = asked.iter().filter(
-        |answer| matches!(answer, Err(LimiterError::Unavailable(why)) if why.contains("too many")),
+        |response| matches!(response, Err(LimiterError::Unavailable(why)) if why.contains("too many")),
     );
     assert!(full.count() >= 15, "{asked:?}");
     server.resume();
@@ -174,10 +174,10 @@ async fn a_writable_replica_is_not_used() {
     .await;
     primary.wait_for_replicas(1).await;
     let redis = connect(config(&replica, "open")).await;
-    let answer = ask(&redis).await;
+    let response = check(&redis).await;
     assert!(
-        matches!(&answer, Err(LimiterError::Unavailable(why)) if why.contains("primary")),
-        "{answer:?}"
+        matches!(&response, Err(LimiterError::Unavailable(why)) if why.contains("primary")),
+        "{response:?}"
     );
     assert_eq!(redis.failover_status(), None);
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
-use stanchion_limiter::port::{
-    Backend, Leased, LeasedConfig, MemoryConfig, Place, Redis, RedisConfig, WithFallback,
+use stanchion_limiter::backend::{
+    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisAddress, RedisConfig, WithFallback,
 };
-use stanchion_limiter::{Ask, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
+use stanchion_limiter::{Check, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
 use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually};
 
 use super::failover::fleet::DEADLINE;
@@ -40,8 +40,8 @@ async fn new_limit(redis: &Redis) -> Limit {
 }
 
 async fn allows(backend: &dyn Backend, limit: &Limit, key: &str) -> bool {
-    let ask = Ask::new(limit, key, 1).expect("a question");
-    backend.check(&[ask]).await.expect("an answer")[0].allowed
+    let check = Check::new(limit, key, 1).expect("a question");
+    backend.check(&[check]).await.expect("an answer")[0].allowed
 }
 
 async fn replica(primary: &Server) -> Server {
@@ -170,7 +170,7 @@ async fn no_call_fails_after_redis_has_closed_its_connections() {
         assert!(allows(&redis, &limit, "a").await);
         close().await;
         redis
-            .refund(Ask::new(&limit, "a", 1).unwrap())
+            .refund(Check::new(&limit, "a", 1).unwrap())
             .await
             .unwrap();
     }
@@ -185,7 +185,7 @@ async fn the_sentinels_tell_when_a_node_counts_as_lost() {
         ..SentinelsOptions::default()
     };
     let sentinels = Sentinels::start(&server, options).await;
-    let place = Place::Sentinel {
+    let place = RedisAddress::Sentinel {
         urls: sentinels.urls(),
         name: sentinels.name().to_owned(),
         username: None,

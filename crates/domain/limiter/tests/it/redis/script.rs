@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::properties::{rates, step_us};
 
-const SCRIPT: &str = include_str!("../../../src/port/redis/buckets.lua");
+const SCRIPT: &str = include_str!("../../../src/backend/redis/buckets.lua");
 /// Replaces the clock by arguments, and removes the expiry, which depends on the clock of the server.
 const REPLACED: [(&str, &str); 3] = [
     ("redis.call('TIME')", "{ ARGV[#ARGV - 1], ARGV[#ARGV] }"),
@@ -68,8 +68,8 @@ impl TimedScript<'_> {
             .arg(cost)
             .arg(now_us / 1_000_000)
             .arg(now_us % 1_000_000);
-        let answer: Vec<Value> = call.invoke(self.connection).expect("the script runs");
-        redis::from_redis_value(answer[1].clone()).expect("integers")
+        let response: Vec<Value> = call.invoke(self.connection).expect("the script runs");
+        redis::from_redis_value(response[1].clone()).expect("integers")
     }
 }
 
@@ -99,14 +99,14 @@ fn check_one(script: &mut TimedScript<'_>, steps: &[Step]) -> Result<(), TestCas
                 model.refund(shape, now_us, *cost);
             }
             Step::Check(cost) if *cost <= shape.burst() => {
-                let answer = script.call(now_us, shape, &["check", "1"], *cost);
+                let response = script.call(now_us, shape, &["check", "1"], *cost);
                 let level = model.debit(shape, now_us, *cost, false);
-                prop_assert_eq!(answer, numbers(level), "{:?} at {}", level, now_us);
+                prop_assert_eq!(response, numbers(level), "{:?} at {}", level, now_us);
             }
             Step::Charge(cost) => {
-                let answer = script.call(now_us, shape, &["charge"], *cost);
+                let response = script.call(now_us, shape, &["charge"], *cost);
                 let level = model.debit(shape, now_us, *cost, true);
-                prop_assert_eq!(answer, numbers(level), "{:?} at {}", level, now_us);
+                prop_assert_eq!(response, numbers(level), "{:?} at {}", level, now_us);
             }
             Step::Refund(_) | Step::Check(_) => {}
         }

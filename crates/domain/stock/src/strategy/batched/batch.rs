@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use stanchion_store::StoreError;
 
-use super::{Answer, Pending};
+use super::{Pending, Response};
 use crate::StockError;
+use crate::backend::{RowLock, StickyConnection};
 use crate::command::{Batch, Command};
 use crate::engine::Engine;
 use crate::locked_rows::LOCK_WAIT;
 use crate::model::Outcome;
 use crate::observe;
-use crate::port::{RowLock, StickyConnection};
 use crate::strategy::attempts::Attempts;
 use crate::strategy::{atomic, pessimistic};
 
@@ -50,7 +50,7 @@ pub(super) async fn decide(
         let error = match decide_together(engine, connection, batch.clone(), until).await {
             Ok(outcomes) => {
                 for (pending, outcome) in part.into_iter().zip(outcomes) {
-                    pending.answer(Ok(outcome));
+                    pending.respond(Ok(outcome));
                 }
                 continue;
             }
@@ -71,8 +71,8 @@ pub(super) async fn decide(
 fn without_locked(engine: &Engine, batch: Vec<Pending>) -> Vec<Pending> {
     let is_blocked = |pending: &Pending| engine.locked.block(&pending.command);
     let (blocked, free): (Vec<_>, Vec<_>) = batch.into_iter().partition(is_blocked);
-    for Pending { command, answer } in blocked {
-        let _is_received = answer.send(Answer::Locked(command));
+    for Pending { command, response } in blocked {
+        let _is_received = response.send(Response::Locked(command));
     }
     free
 }
@@ -80,7 +80,7 @@ fn without_locked(engine: &Engine, batch: Vec<Pending>) -> Vec<Pending> {
 fn fail(part: Vec<Pending>, error: &StockError) {
     tracing::warn!(%error, commands = part.len(), "a batch failed");
     for pending in part {
-        pending.answer(Err(error.clone()));
+        pending.respond(Err(error.clone()));
     }
 }
 

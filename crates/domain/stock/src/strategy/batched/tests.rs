@@ -1,9 +1,9 @@
 use stanchion_kernel::{Clock, Entropy, Ids};
 
 use super::*;
+use crate::backend::plans;
+use crate::backend::sqlite::SqliteLedger;
 use crate::command::Action;
-use crate::port::plans;
-use crate::port::sqlite::SqliteLedger;
 
 /// An engine with one queue, and the directory of its database.
 async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
@@ -11,22 +11,22 @@ async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let ids = Ids::new(clock.clone(), entropy.clone());
     let config = StockConfig {
-        lanes: 1,
+        batch_queues: 1,
         ..StockConfig::default()
     };
-    let port = Arc::new(SqliteLedger::new(store, sqlite, config.deadline));
-    let engine = Engine::new(port, ids, clock, entropy, config);
+    let backend = Arc::new(SqliteLedger::new(store, sqlite, config.deadline));
+    let engine = Engine::new(backend, ids, clock, entropy, config);
     (Arc::new(engine), directory)
 }
 
-fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Answer>) {
-    let (answer, answered) = oneshot::channel();
+fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Response>) {
+    let (response, answered) = oneshot::channel();
     let action = Action::SetLowStock {
         sku: "A".to_owned(),
         threshold: 1,
     };
     let command = Command { action, key: None };
-    let pending = Pending { command, answer };
+    let pending = Pending { command, response };
     let offer = engine.queues.lock(0).offer(pending, 1, Duration::MAX);
     (offer, answered)
 }

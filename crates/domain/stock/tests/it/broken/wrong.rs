@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp, Uuid};
+use stanchion_stock::backend::{DueSearch, RowLock, StockStore};
 use stanchion_stock::command::{Action, Batch, Command};
 use stanchion_stock::decide::{Plan, View, decide};
-use stanchion_stock::port::{DueSearch, Port, RowLock};
 use stanchion_stock::{Finding, Lines, MovementKind, Outcome, Reservation, State, StockRow, TOPIC};
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
@@ -41,7 +41,7 @@ pub(super) struct Memory {
 
 #[derive(Debug)]
 pub(super) struct Broken {
-    pub(super) inner: Arc<dyn Port>,
+    pub(super) inner: Arc<dyn StockStore>,
     pub(super) store: Store,
     pub(super) wrong: Wrong,
     pub(super) is_second: bool,
@@ -248,7 +248,7 @@ fn an_hour_behind(now: Timestamp) -> Timestamp {
 }
 
 #[async_trait]
-impl Port for Broken {
+impl StockStore for Broken {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
         self.inner.view(&self.seen(batch)).await
     }

@@ -40,9 +40,9 @@ impl Model {
     fn offer(&mut self, lines: usize, patience: u64) {
         let until = self.now + Duration::from_millis(patience);
         let was_full = self.queue.depth() >= BOUNDS.queue;
-        let answer = self.queue.offer((self.offered, lines, until), lines, until);
+        let response = self.queue.offer((self.offered, lines, until), lines, until);
         self.offered += 1;
-        match answer {
+        match response {
             Offer::Full(_) => {
                 assert!(was_full);
                 self.rejected += 1;

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::fixtures::{Queue, reports};
 use crate::events::shop::Shop;
-use crate::program::{fail, succeed};
+use crate::process::{fail, succeed};
 
 /// Publishes a body that is not UTF-8, which our own sender cannot do.
 const PUBLISH_BINARY: &str = r#"X = rabbit_misc:r(<<"/">>, exchange, <<>>),

@@ -10,7 +10,7 @@ use stanchion_testkit::{Broker, Clock};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::events::shop::Shop;
-use crate::program::DEADLINE;
+use crate::process::DEADLINE;
 
 /// Limit of a wait. A subscription backs off for as long as its broker was away, and a restart can take a minute on a busy machine.
 pub(super) const RECOVERY: Duration = Duration::from_secs(120);

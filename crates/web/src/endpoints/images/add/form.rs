@@ -47,9 +47,9 @@ impl Form {
             .saturating_add(FORM_BYTES);
         let constraints = Constraints::new().size_limit(SizeLimit::new().whole_stream(max_bytes));
         let has_progress = Arc::default();
-        let pieces = limited(body, Arc::clone(&has_progress));
+        let chunks = limited(body, Arc::clone(&has_progress));
         Ok(Self {
-            parts: Multipart::with_constraints(pieces, boundary, constraints),
+            parts: Multipart::with_constraints(chunks, boundary, constraints),
             has_progress,
             has_image: false,
             field_bytes: 0,
@@ -74,9 +74,9 @@ impl Form {
             }
             self.field_bytes += FIELD_BYTES;
             while self.field_bytes <= FORM_BYTES
-                && let Some(piece) = bytes.try_next().await?
+                && let Some(chunk) = bytes.try_next().await?
             {
-                self.field_bytes += piece.len() as u64;
+                self.field_bytes += chunk.len() as u64;
             }
             if self.field_bytes > FORM_BYTES {
                 return Err(too_much_text());
@@ -97,8 +97,8 @@ fn limited(
     body: &Drainable,
     has_progress: Arc<AtomicBool>,
 ) -> impl Stream<Item = Result<Bytes, BodyError>> + Send + use<> {
-    let start = (body.pieces().boxed(), 0_u64, [0_u64; 2]);
-    stream::unfold(start, move |(mut pieces, mut searched, mut recent)| {
+    let start = (body.chunks().boxed(), 0_u64, [0_u64; 2]);
+    stream::unfold(start, move |(mut chunks, mut searched, mut recent)| {
         let has_progress = Arc::clone(&has_progress);
         async move {
             // The parser reads all available pieces before it searches them. The yield limits this to two pieces.
@@ -107,12 +107,12 @@ fn limited(
                 (searched, recent) = (0, [0; 2]);
             }
             if searched > FORM_BYTES {
-                return Some((Err(BodyError(too_much_text())), (pieces, searched, recent)));
+                return Some((Err(BodyError(too_much_text())), (chunks, searched, recent)));
             }
-            let piece = pieces.next().await?;
-            let bytes = piece.as_ref().map_or(0, |piece| piece.len() as u64);
+            let chunk = chunks.next().await?;
+            let bytes = chunk.as_ref().map_or(0, |chunk| chunk.len() as u64);
             let [before, last] = recent;
-            Some((piece, (pieces, searched + before, [last, bytes])))
+            Some((chunk, (chunks, searched + before, [last, bytes])))
         }
     })
 }
@@ -157,28 +157,28 @@ mod tests {
     const MAX_BYTES: u64 = 8 << 20;
 
     /// Parses a form whose pieces are all available immediately. Returns the image and the number of bytes that were read.
-    async fn found(whole: &[u8], piece_bytes: usize) -> (Result<Vec<u8>, ProblemKind>, u64) {
+    async fn found(whole: &[u8], chunk_bytes: usize) -> (Result<Vec<u8>, ProblemKind>, u64) {
         let kind = HeaderValue::from_static("multipart/form-data; boundary=border");
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, kind)]);
         let read = Arc::new(AtomicU64::new(0));
-        let pieces: Vec<Bytes> = whole
-            .chunks(piece_bytes)
+        let chunks: Vec<Bytes> = whole
+            .chunks(chunk_bytes)
             .map(Bytes::copy_from_slice)
             .collect();
-        let pieces = stream::iter(pieces).map({
+        let chunks = stream::iter(chunks).map({
             let read = Arc::clone(&read);
-            move |piece: Bytes| {
-                read.fetch_add(piece.len() as u64, Ordering::Relaxed);
-                Ok::<_, Infallible>(piece)
+            move |chunk: Bytes| {
+                read.fetch_add(chunk.len() as u64, Ordering::Relaxed);
+                Ok::<_, Infallible>(chunk)
             }
         });
-        let body = Drainable::new(Body::from_stream(pieces), SOON);
+        let body = Drainable::new(Body::from_stream(chunks), SOON);
         let mut form = Form::new(&headers, &body, MAX_BYTES).unwrap();
         let taken = match form.next_image().await {
             Ok(image) => image.unwrap().try_collect::<Vec<Bytes>>().await,
             Err(problem) => Err(problem),
         };
-        let taken = taken.map(|pieces| pieces.concat());
+        let taken = taken.map(|chunks| chunks.concat());
         let taken = taken.map_err(|problem| problem.kind());
         (taken, read.load(Ordering::Relaxed))
     }
@@ -199,11 +199,11 @@ mod tests {
             b"--border--\r\n".to_vec(),
         ]
         .concat();
-        for piece_bytes in [100, 16 << 10, 64 << 10, 100_000, whole.len()] {
-            let (found, _) = found(&whole, piece_bytes).await;
+        for chunk_bytes in [100, 16 << 10, 64 << 10, 100_000, whole.len()] {
+            let (found, _) = found(&whole, chunk_bytes).await;
             assert!(
                 found.is_ok_and(|found| found == image),
-                "in pieces of {piece_bytes} bytes"
+                "in pieces of {chunk_bytes} bytes"
             );
         }
     }
@@ -217,10 +217,10 @@ mod tests {
             "--border\r\ncontent-disposition: form-data; name=\"title\"\r\n\r\n",
         ] {
             let whole = [start.as_bytes(), &filler].concat();
-            for piece_bytes in [1_000, 16 << 10] {
-                let (found, read) = found(&whole, piece_bytes).await;
+            for chunk_bytes in [1_000, 16 << 10] {
+                let (found, read) = found(&whole, chunk_bytes).await;
                 assert_eq!(found.err(), Some(ProblemKind::BadRequest), "{start:?}");
-                let most = FORM_BYTES + 4 * piece_bytes as u64;
+                let most = FORM_BYTES + 4 * chunk_bytes as u64;
                 assert!(read <= most, "{read} bytes were read: {start:?}");
             }
         }

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::port::{
-    Backend as _, LeaseId, LeaseRequest, LendResult, Lender as _, Place, Redis, RedisConfig,
+use stanchion_limiter::backend::{
+    Backend as _, LeaseId, LeaseRequest, LendResult, Lender as _, Redis, RedisAddress, RedisConfig,
 };
-use stanchion_limiter::{Ask, LimiterError};
+use stanchion_limiter::{Check, LimiterError};
 use stanchion_testkit::{Direction, Proxy, eventually};
 
 use super::fleet::{DEADLINE, at, fill, limit, primary, replica, unfenced};
@@ -13,7 +13,7 @@ use super::partition::partition;
 const LIFETIME: Duration = Duration::from_secs(30);
 
 /// The replica confirms every debit, and a promotion starts no epoch.
-fn acknowledged(place: Place) -> RedisConfig {
+fn acknowledged(place: RedisAddress) -> RedisConfig {
     RedisConfig {
         acknowledged_by: 1,
         ..unfenced(place)
@@ -55,8 +55,8 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     };
     // Opens both connections and loads the script before the partition.
     for redis in [&first, &second] {
-        let ask = Ask::new(&limit, "key", 0).expect("a question");
-        redis.check(&[ask]).await.expect("an answer");
+        let check = Check::new(&limit, "key", 0).expect("a question");
+        redis.check(&[check]).await.expect("an answer");
     }
     proxy.drop_bytes(Direction::Both);
     for redis in [&first, &second] {

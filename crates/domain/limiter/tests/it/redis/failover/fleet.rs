@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{Admission, History};
-use stanchion_limiter::port::{Backend, Place, Promise, Redis, RedisConfig};
-use stanchion_limiter::{Ask, Limit, Rate};
+use stanchion_limiter::{Check, Limit, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, eventually, hold};
 use tokio::task::JoinHandle;
 
@@ -56,7 +56,7 @@ pub(super) async fn replica(of: u16, settings: Settings) -> Server {
     .await
 }
 
-pub(super) fn fenced(place: Place) -> RedisConfig {
+pub(super) fn fenced(place: RedisAddress) -> RedisConfig {
     RedisConfig {
         quarantine: Some(QUARANTINE),
         probe_every: Duration::from_millis(100),
@@ -64,7 +64,7 @@ pub(super) fn fenced(place: Place) -> RedisConfig {
     }
 }
 
-pub(super) fn unfenced(place: Place) -> RedisConfig {
+pub(super) fn unfenced(place: RedisAddress) -> RedisConfig {
     RedisConfig {
         quarantine: None,
         ..fenced(place)
@@ -85,12 +85,12 @@ pub(super) async fn fill(server: &Server, is_fenced: bool) {
         .await;
 }
 
-pub(super) fn at(server: &Server) -> Place {
-    Place::Single(server.url())
+pub(super) fn at(server: &Server) -> RedisAddress {
+    RedisAddress::Single(server.url())
 }
 
-pub(super) fn of(sentinels: &Sentinels) -> Place {
-    Place::Sentinel {
+pub(super) fn of(sentinels: &Sentinels) -> RedisAddress {
+    RedisAddress::Sentinel {
         urls: sentinels.urls(),
         name: sentinels.name().to_owned(),
         username: None,
@@ -181,14 +181,14 @@ impl Fleet {
 }
 
 async fn client(redis: Arc<Redis>, limit: Limit, history: Arc<History>, clock: Clock) {
-    let ask = Ask::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a question");
     let mut pace = tokio::time::interval(PACE);
     loop {
         pace.tick().await;
         let sent = clock.monotonic();
-        let answer = redis.check(&[ask]).await;
+        let response = redis.check(&[check]).await;
         let decided = clock.monotonic();
-        if answer.is_ok_and(|decisions| decisions[0].allowed) {
+        if response.is_ok_and(|decisions| decisions[0].allowed) {
             history.add(Admission {
                 sent,
                 decided,

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_limiter::port::{Place, RedisConfig};
+use stanchion_limiter::backend::{RedisAddress, RedisConfig};
 use stanchion_testkit::{Direction, Proxy, Sentinels, SentinelsOptions};
 
 use super::fleet::{Fleet, Settings, at, fenced, fencing, limit, of, primary, replica, unfenced};
@@ -8,7 +8,7 @@ use super::fleet::{Fleet, Settings, at, fenced, fencing, limit, of, primary, rep
 /// Disconnects a primary and its clients from the replica and the Sentinels. Returns the tokens beyond the limit.
 pub(super) async fn partition(
     settings: Settings,
-    config: fn(Place) -> RedisConfig,
+    config: fn(RedisAddress) -> RedisConfig,
     is_exact: bool,
 ) -> u64 {
     let old = primary(settings.clone()).await;

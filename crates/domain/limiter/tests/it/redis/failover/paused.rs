@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{Admission, History};
 use stanchion_limiter::lease::Terms;
-use stanchion_limiter::port::{Backend, Leased, LeasedConfig, Place, Redis, RedisConfig};
-use stanchion_limiter::{Ask, Limit, Rate, ServerCount};
-use stanchion_testkit::{Program, Proxy, Redis as Server, RedisOptions, Running, eventually, hold};
+use stanchion_limiter::{Check, Limit, Rate, ServerCount};
+use stanchion_testkit::{Process, Proxy, Redis as Server, RedisOptions, Running, eventually, hold};
 
 use super::fleet::DEADLINE;
 
@@ -33,7 +33,7 @@ fn config(url: String) -> RedisConfig {
         reply_within: if is_patient { DEADLINE } else { REPLY_WITHIN },
         quarantine: Some(Duration::from_millis(900)),
         longest_lease: LIFETIME,
-        ..RedisConfig::new(Place::Single(url))
+        ..RedisConfig::new(RedisAddress::Single(url))
     }
 }
 
@@ -69,15 +69,15 @@ async fn a_server() {
     let mut out = std::io::stdout();
     let backend = backend(url, std::env::var(IS_LEASED).is_ok(), &clock).await;
     let limit = limit();
-    let ask = Ask::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a question");
     let mut pace = tokio::time::interval(Duration::from_millis(1));
     loop {
         pace.tick().await;
         for _ in 0..2 {
             let sent = clock.boot().as_micros();
-            let answer = backend.check(&[ask]).await;
+            let response = backend.check(&[check]).await;
             let decided = clock.boot().as_micros();
-            if answer.is_ok_and(|decisions| decisions[0].allowed) {
+            if response.is_ok_and(|decisions| decisions[0].allowed) {
                 writeln!(out, "admitted {sent} {decided}").expect("the output is read");
             }
         }
@@ -86,18 +86,18 @@ async fn a_server() {
 
 fn start(port: u16, flag: Option<&str>) -> Running {
     let this = std::env::current_exe().expect("this program");
-    let program = Program::new(this)
+    let process = Process::new(this)
         .args([
             "--exact",
             "redis::failover::paused::a_server",
             "--nocapture",
         ])
         .env(URL, format!("redis://127.0.0.1:{port}/"));
-    let program = match flag {
-        Some(flag) => program.env(flag, "1"),
-        None => program,
+    let process = match flag {
+        Some(flag) => process.env(flag, "1"),
+        None => process,
     };
-    program.start()
+    process.start()
 }
 
 fn admissions(running: &Running) -> Vec<Admission> {

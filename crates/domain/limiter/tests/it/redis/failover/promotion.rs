@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use stanchion_limiter::port::{Place, RedisConfig};
+use stanchion_limiter::backend::{RedisAddress, RedisConfig};
 use stanchion_testkit::{Direction, Proxy, Redis as Server, eventually};
 
 use crate::redis::age;
@@ -23,7 +23,7 @@ async fn follow(server: &Server, primary: &Server) {
 }
 
 /// Settings of Redis and configuration of the limiter, with or without the fence.
-fn configured(is_fenced: bool) -> (Settings, fn(Place) -> RedisConfig) {
+fn configured(is_fenced: bool) -> (Settings, fn(RedisAddress) -> RedisConfig) {
     if is_fenced {
         (fencing(1), fenced)
     } else {

@@ -1,0 +1,425 @@
+//! Operations that a database provides for the catalog, with one module for each database.
+
+#[cfg(test)]
+mod plans;
+pub(crate) mod postgres;
+pub(crate) mod sqlite;
+
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use async_trait::async_trait;
+use stanchion_kernel::Uuid;
+use stanchion_store::feed::{Change, Kind};
+use stanchion_store::{StoreError, Tx};
+
+use crate::CatalogError;
+pub use crate::cursor::{Position, RowKey, SortKey};
+use crate::model::{
+    AddedImage, Category, Image, ImageState, NewImage, NewProduct, Product, Rendition, Revision,
+    Status,
+};
+pub use crate::query::CheckedQuery;
+use crate::query::Sort;
+pub use crate::row::Prepared;
+use crate::terms::Language;
+pub use crate::terms::{Condition, Field, Search, Terms};
+
+/// Topic of products in the change feed.
+pub const TOPIC: &str = "product";
+/// Topic of images in the change feed. The version of an image is that of its product after the change.
+pub const IMAGE_TOPIC: &str = "image";
+
+/// Condition on a product that is to be changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Precondition {
+    /// The product exists.
+    Exists,
+    /// The product has one of these revisions.
+    OneOf(Vec<Revision>),
+    /// The product has this SKU.
+    HasSku(String),
+}
+
+impl Precondition {
+    /// Returns [`CatalogError::RevisionConflict`] if the condition does not hold for `current`.
+    fn check(&self, current: &Product) -> Result<(), CatalogError> {
+        match self {
+            Self::Exists => Ok(()),
+            Self::OneOf(revisions) if revisions.contains(&current.revision()) => Ok(()),
+            Self::HasSku(sku) if *sku == current.sku => Ok(()),
+            _ => Err(CatalogError::RevisionConflict {
+                current: Box::new(current.clone()),
+            }),
+        }
+    }
+}
+
+/// A change of a product.
+#[derive(Clone, Debug)]
+pub enum Edit {
+    /// Replaces all fields that clients set.
+    Replace(Box<NewProduct>),
+    /// Applies a JSON Merge Patch (RFC 7396).
+    Patch(serde_json::Value),
+}
+
+/// Result of an upsert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Upserted {
+    /// The SKU was new.
+    Created,
+    /// The product had other content.
+    Updated,
+    /// The product had the same content and was not written.
+    Unchanged,
+}
+
+/// State of a product's row, also if the product is deleted. Caches compare it to detect old values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RowState {
+    /// Revision of the row. Deletion increases the version, too.
+    pub revision: Revision,
+    /// Whether the product is deleted.
+    pub deleted: bool,
+}
+
+/// A view of a product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct View {
+    /// Id of the product.
+    pub product: Uuid,
+    /// Whether the viewer sees products with any status, and not only active ones.
+    pub sees_everything: bool,
+}
+
+/// A product in a list, with its position in the sort order.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// The product.
+    pub product: Product,
+    /// Its position, for the cursor of the next page.
+    pub position: Position,
+}
+
+/// Products in a database.
+///
+/// A write with a transaction becomes part of it. A write without one has its own. Each write increases the version of
+/// its product and appends to the change feed in the same transaction. A rejected write changes nothing and leaves the
+/// given transaction usable.
+///
+/// All methods return [`CatalogError::Store`] if the database fails.
+#[async_trait]
+pub trait CatalogStore: IndexStore + ImageRecords + ViewStore + Send + Sync + fmt::Debug {
+    /// Reads products by id, in any order, without those that are missing or deleted.
+    async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError>;
+
+    /// Reads the product with each SKU, without images, in the order of `skus`; `None` if there is no such product.
+    ///
+    /// Returns answers for the first SKUs only, at least one, if the products together are larger than `max_bytes`.
+    async fn products_by_sku(
+        &self,
+        skus: &[&str],
+        max_bytes: usize,
+    ) -> Result<Vec<Option<Product>>, CatalogError>;
+
+    /// Reads the status of the product with each SKU, in the order of `skus`; `None` if there is no such product.
+    async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError>;
+
+    /// Reads the state of a product's row, also if the product is deleted.
+    async fn row_state(&self, id: Uuid) -> Result<Option<RowState>, CatalogError>;
+
+    /// Lists up to `limit + 1` products after `after`. The additional product shows that there is another page. The list can
+    /// end one product after [`MAX_PAGE_BYTES`](crate::MAX_PAGE_BYTES).
+    async fn list(
+        &self,
+        query: &CheckedQuery,
+        after: Option<&Position>,
+    ) -> Result<Vec<Listed>, CatalogError>;
+
+    /// Lists the categories by name, at most 10,000.
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError>;
+
+    /// Lists up to `limit` products with one of `statuses`, by SKU, after the SKU `after`. Large products make the list
+    /// shorter. Only the list after the last product is empty.
+    async fn export(
+        &self,
+        after: Option<String>,
+        statuses: &[Status],
+        limit: u32,
+    ) -> Result<Vec<Product>, CatalogError>;
+
+    /// Creates a product.
+    ///
+    /// # Errors
+    /// [`CatalogError::SkuTaken`].
+    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError>;
+
+    /// Changes a product. An edit without effect keeps the version.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`], [`CatalogError::RevisionConflict`], [`CatalogError::SkuTaken`],
+    /// [`CatalogError::InvalidPatch`] or [`CatalogError::Invalid`].
+    async fn update(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Edit,
+    ) -> Result<Product, CatalogError>;
+
+    /// Reads a product and locks it against changes until the transaction ends.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`].
+    async fn lock_product(&self, tx: &mut Tx, id: Uuid) -> Result<Product, CatalogError>;
+
+    /// Prevents changes of the product with this SKU until the transaction ends. Returns `false` if there is no such product.
+    async fn lock_sku(&self, tx: &mut Tx, sku: &str) -> Result<bool, CatalogError>;
+
+    /// Deletes a product. Its row remains, with a new version; its SKU can be used again.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] or [`CatalogError::RevisionConflict`].
+    async fn delete(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+    ) -> Result<Revision, CatalogError>;
+
+    /// Creates products, and replaces others that still have the previous version. No SKU may occur twice.
+    ///
+    /// Returns the new versions; `None` for a product that was not written, usually because its row has changed since it was
+    /// read. After an error no product is written, but new categories can remain.
+    async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError>;
+
+    /// Number of concurrent [`upsert`](CatalogStore::upsert)s that makes an import fastest, at least 1.
+    fn parallel_upserts(&self) -> usize;
+
+    /// Updates the statistics of the query planner and compacts the search index after a large import.
+    async fn refresh_statistics(&self) -> Result<(), CatalogError>;
+}
+
+/// Versions of the search terms of products. Terms from a release without such versions have the version 0.
+///
+/// All methods return [`CatalogError::Store`] if the database fails.
+#[async_trait]
+pub trait IndexStore {
+    /// Language of the terms that this backend writes.
+    fn language(&self) -> Language;
+
+    /// Counts the products whose terms have one of these versions.
+    async fn count_terms(&self, versions: RangeInclusive<i64>) -> Result<u64, CatalogError>;
+
+    /// Writes the terms of up to `limit` products whose terms have one of these versions, and returns their number. Skips products
+    /// that another client is changing. Changes neither their revisions nor the change feed.
+    async fn rewrite_terms(
+        &self,
+        versions: RangeInclusive<i64>,
+        limit: u32,
+    ) -> Result<u64, CatalogError>;
+}
+
+/// Records of images in a database. Each belongs to a product, and a change of it increases the product's version.
+///
+/// All methods return [`CatalogError::Store`] if the database fails.
+#[async_trait]
+pub trait ImageRecords {
+    /// Reads the product of an image; `None` if the image is missing or the product is deleted.
+    async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError>;
+
+    /// Lists up to `limit` pending images by id, after the id `after`.
+    async fn pending_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError>;
+
+    /// Lists up to `limit` images whose product was deleted, by id, after the id `after`. Their records remain until
+    /// [`forget_image`](ImageRecords::forget_image), so that the stored files can be deleted first.
+    async fn orphaned_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError>;
+
+    /// Adds an image after the other images of its product. If the product has an image with the same bytes already,
+    /// nothing changes, and the answer contains that one.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if there is no such product.
+    async fn add_image(
+        &self,
+        tx: Option<&mut Tx>,
+        new: NewImage,
+    ) -> Result<AddedImage, CatalogError>;
+
+    /// Reads an image and locks it against changes until the transaction ends.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn lock_image(&self, tx: &mut Tx, id: Uuid) -> Result<Image, CatalogError>;
+
+    /// Sets the state and the renditions of an image.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn settle_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        state: ImageState,
+        renditions: Vec<Rendition>,
+    ) -> Result<Product, CatalogError>;
+
+    /// Removes an image from its product.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError>;
+
+    /// Deletes the record of an image whose product was deleted. A missing record is not an error.
+    async fn forget_image(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError>;
+}
+
+/// View counts of products by day, and the popularity of products. No method gives a product a new version or appends to the change
+/// feed. Days are numbered from 1970.
+#[async_trait]
+pub trait ViewStore {
+    /// Adds views to the counts of a day. Returns for each view whether it was counted; otherwise the viewer sees no such product.
+    async fn count_views(&self, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError>;
+
+    /// Lists up to `limit` products with counts by id, after the id `after`, with their number of views since the day `since`.
+    async fn recent_views(
+        &self,
+        since: i64,
+        after: Uuid,
+        limit: u32,
+    ) -> Result<Vec<(Uuid, i64)>, StoreError>;
+
+    /// Sets the popularity of products, and deletes their counts before the day `since`. Returns the number of products that had another
+    /// popularity. Products that another client has locked are skipped and keep their counts.
+    async fn set_popularity(&self, since: i64, products: &[(Uuid, i64)])
+    -> Result<u64, StoreError>;
+}
+
+/// Finds an image among those of its product.
+fn image_of(product: Product, id: Uuid) -> Result<Image, CatalogError> {
+    let mut images = product.images.into_iter();
+    images
+        .find(|image| image.id == id)
+        .ok_or(CatalogError::NotFound)
+}
+
+/// Applies an edit to `current`. Returns `None` if the edit has no effect.
+///
+/// The stored content hash cannot decide this. It may come from a server of an older release, which does not know the
+/// newest fields.
+pub(crate) fn edited(
+    current: &Product,
+    precondition: &Precondition,
+    edit: &Edit,
+    language: Language,
+) -> Result<Option<Prepared>, CatalogError> {
+    precondition.check(current)?;
+    let product = match edit {
+        Edit::Replace(new) => (**new).clone(),
+        Edit::Patch(patch) => crate::patch::apply(Some(current), patch)?,
+    };
+    let has_effect = *product != current.to_input()?;
+    Ok(has_effect.then(|| Prepared::next(current, product, language)))
+}
+
+/// The entry of the change feed for a product that was written. New products have version 1.
+fn written(id: Uuid, version: i64) -> Change {
+    let kind = if version == 1 {
+        Kind::Created
+    } else {
+        Kind::Updated
+    };
+    change(TOPIC, id, version, kind)
+}
+
+/// A change of an image.
+#[derive(Clone, Copy)]
+enum ImageChange {
+    Added,
+    Settled(ImageState),
+    Removed,
+}
+
+/// The entries of the change feed for a changed image and its product.
+fn image_written(product: Uuid, version: i64, (image, how): (Uuid, ImageChange)) -> [Change; 2] {
+    let (kind, state) = match how {
+        ImageChange::Added => (Kind::Created, Some(ImageState::Pending)),
+        ImageChange::Settled(state) => (Kind::Updated, Some(state)),
+        ImageChange::Removed => (Kind::Deleted, None),
+    };
+    let of_image = Change {
+        state: state.map(|state| state.as_str().into()),
+        ..change(IMAGE_TOPIC, image, version, kind)
+    };
+    [written(product, version), of_image]
+}
+
+/// The entries of the change feed for a deleted product and its images.
+fn deleted(product: &Product, version: i64) -> Vec<Change> {
+    let images = product.images.iter();
+    let images = images.map(|image| change(IMAGE_TOPIC, image.id, version, Kind::Deleted));
+    let product = change(TOPIC, product.id, version, Kind::Deleted);
+    [product].into_iter().chain(images).collect()
+}
+
+fn change(topic: &'static str, id: Uuid, version: i64, kind: Kind) -> Change {
+    Change {
+        topic: topic.into(),
+        key: id.to_string(),
+        version,
+        kind,
+        state: None,
+    }
+}
+
+fn renditions_json(renditions: &[Rendition]) -> Result<String, CatalogError> {
+    serde_json::to_string(renditions).map_err(|error| crate::row::corrupt(&error))
+}
+
+fn foreign_transaction() -> CatalogError {
+    let why = "the transaction belongs to another kind of database";
+    CatalogError::Store(StoreError::Config(why.to_owned()))
+}
+
+/// Merges sorted lists of one query into the first `limit + 1` products.
+fn merge(lists: Vec<Vec<Listed>>, query: &CheckedQuery) -> Vec<Listed> {
+    use std::cmp::Reverse;
+    let mut all: Vec<Listed> = lists.into_iter().flatten().collect();
+    let position = |listed: &Listed| (listed.position.key.clone(), listed.position.row);
+    match query.sort {
+        Sort::Name | Sort::Price => all.sort_by_cached_key(position),
+        Sort::NameDescending | Sort::PriceDescending | Sort::Popular => {
+            all.sort_by_cached_key(|listed| Reverse(position(listed)));
+        }
+        Sort::Newest | Sort::Relevance => all.sort_by_cached_key(|listed| {
+            let (tier, row) = position(listed);
+            (tier, Reverse(row))
+        }),
+    }
+    all.truncate(query.limit as usize + 1);
+    all
+}
+
+/// Adds the position of a product in the order of a query.
+fn listed(query: &CheckedQuery, product: Product, row: RowKey, tier: u8) -> Listed {
+    let key = match query.sort {
+        Sort::Name | Sort::NameDescending => SortKey::Name(crate::terms::sort_key(&product.name)),
+        Sort::Price | Sort::PriceDescending => {
+            SortKey::Price(product.price.currency.clone(), product.price.amount)
+        }
+        Sort::Newest => SortKey::Newest,
+        Sort::Relevance => SortKey::Relevance(tier),
+        Sort::Popular => SortKey::Popularity(product.popularity),
+    };
+    let position = Position { key, row };
+    Listed { product, position }
+}

@@ -1,0 +1,222 @@
+use async_trait::async_trait;
+use sqlx::PgConnection;
+use stanchion_kernel::Uuid;
+use stanchion_store::Tx;
+use stanchion_store::feed::append_postgres;
+
+use super::PostgresCatalog;
+use super::products::{lock_product, product};
+use crate::CatalogError;
+use crate::backend::{
+    CatalogStore as _, ImageChange, ImageRecords, image_of, image_written, renditions_json,
+};
+use crate::model::{AddedImage, Image, ImageState, NewImage, Product, Rendition};
+
+const PENDING: &str = include_str!("pending_images.sql");
+const ORPHANED: &str = include_str!("orphaned_images.sql");
+const OF_CONTENT: &str = include_str!("image_of_content.sql");
+const ADD: &str = include_str!("add_image.sql");
+const PRODUCT_OF: &str = include_str!("product_of_image.sql");
+const SETTLE: &str = include_str!("settle_image.sql");
+const REMOVE: &str = include_str!("remove_image.sql");
+const FORGET: &str = include_str!("forget_image.sql");
+const ORPHAN: &str = include_str!("orphan_images.sql");
+const TOUCH: &str = include_str!("touch.sql");
+
+#[async_trait]
+impl ImageRecords for PostgresCatalog {
+    async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
+        let find = sqlx::query_scalar(PRODUCT_OF).bind(id);
+        let find = find.fetch_optional(self.postgres.pool());
+        let product: Option<Uuid> = self.postgres.timed("image_product", find).await?;
+        match product {
+            Some(product) => Ok(self.products(&[product]).await?.pop()),
+            None => Ok(None),
+        }
+    }
+
+    async fn pending_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError> {
+        let find = sqlx::query_scalar(PENDING).bind(after.unwrap_or_default());
+        let find = find.bind(i64::from(limit)).fetch_all(self.postgres.pool());
+        Ok(self.postgres.timed("image_pending", find).await?)
+    }
+
+    async fn orphaned_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError> {
+        let find = sqlx::query_scalar(ORPHANED).bind(after.unwrap_or_default());
+        let find = find.bind(i64::from(limit)).fetch_all(self.postgres.pool());
+        Ok(self.postgres.timed("image_orphaned", find).await?)
+    }
+
+    async fn add_image(
+        &self,
+        tx: Option<&mut Tx>,
+        new: NewImage,
+    ) -> Result<AddedImage, CatalogError> {
+        let add = self.write(tx, "image_add", new, |connection, new| {
+            Box::pin(async move {
+                // The lock of the product protects the next free position.
+                let product = lock_product(connection, new.product_id).await?;
+                let known = sqlx::query_scalar(OF_CONTENT)
+                    .bind(new.product_id)
+                    .bind(new.content_hash.as_slice());
+                if let Some(id) = known.fetch_optional(&mut *connection).await? {
+                    return Ok(AddedImage { id, product });
+                }
+                let add = sqlx::query(ADD)
+                    .bind(new.id)
+                    .bind(new.product_id)
+                    .bind(new.content_hash.as_slice())
+                    .bind(&new.media_type)
+                    .bind(new.bytes)
+                    .bind(new.width)
+                    .bind(new.height);
+                add.execute(&mut *connection).await?;
+                let image = (new.id, ImageChange::Added);
+                let product = touch(connection, new.product_id, image).await?;
+                Ok(AddedImage {
+                    id: new.id,
+                    product,
+                })
+            })
+        });
+        add.await
+    }
+
+    async fn lock_image(&self, tx: &mut Tx, id: Uuid) -> Result<Image, CatalogError> {
+        let lock = self.write(Some(tx), "image_lock", id, |connection, id| {
+            Box::pin(async move {
+                let owner = lock_owner(connection, *id).await?;
+                image_of(product(connection, owner).await?, *id)
+            })
+        });
+        lock.await
+    }
+
+    async fn settle_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        state: ImageState,
+        renditions: Vec<Rendition>,
+    ) -> Result<Product, CatalogError> {
+        let arguments = (id, state, renditions_json(&renditions)?);
+        let settle = self.write(tx, "image_settle", arguments, |connection, arguments| {
+            Box::pin(async move {
+                let (id, state, renditions) = arguments;
+                let owner = lock_owner(connection, *id).await?;
+                let settle = sqlx::query(SETTLE).bind(id).bind(state.as_str());
+                let settle = settle.bind(renditions).execute(&mut *connection);
+                if settle.await?.rows_affected() == 0 {
+                    return Err(CatalogError::NotFound);
+                }
+                touch(connection, owner, (*id, ImageChange::Settled(*state))).await
+            })
+        });
+        settle.await
+    }
+
+    async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
+        let remove = self.write(tx, "image_remove", id, |connection, id| {
+            Box::pin(async move {
+                let owner = lock_owner(connection, *id).await?;
+                let remove = sqlx::query(REMOVE).bind(id).execute(&mut *connection);
+                if remove.await?.rows_affected() == 0 {
+                    return Err(CatalogError::NotFound);
+                }
+                touch(connection, owner, (*id, ImageChange::Removed)).await
+            })
+        });
+        remove.await
+    }
+
+    async fn forget_image(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError> {
+        let forget = self.write(Some(tx), "image_forget", id, |connection, id| {
+            Box::pin(async move {
+                sqlx::query(FORGET).bind(id).execute(connection).await?;
+                Ok(())
+            })
+        });
+        forget.await
+    }
+}
+
+/// Marks the images of a product that is being deleted.
+pub(super) async fn orphan(
+    connection: &mut PgConnection,
+    product: Uuid,
+) -> Result<(), CatalogError> {
+    sqlx::query(ORPHAN)
+        .bind(product)
+        .execute(connection)
+        .await?;
+    Ok(())
+}
+
+/// Locks the product of an image. All operations lock the product first, which prevents deadlocks.
+async fn lock_owner(connection: &mut PgConnection, image: Uuid) -> Result<Uuid, CatalogError> {
+    let owner = sqlx::query_scalar(PRODUCT_OF).bind(image);
+    let owner: Option<Uuid> = owner.fetch_optional(&mut *connection).await?;
+    let owner = owner.ok_or(CatalogError::NotFound)?;
+    lock_product(connection, owner).await?;
+    Ok(owner)
+}
+
+/// Increases the version of a product after a change of `image`.
+async fn touch(
+    connection: &mut PgConnection,
+    id: Uuid,
+    image: (Uuid, ImageChange),
+) -> Result<Product, CatalogError> {
+    let touch = sqlx::query_scalar(TOUCH).bind(id);
+    let version = touch.fetch_one(&mut *connection).await?;
+    append_postgres(connection, &image_written(id, version, image)).await?;
+    product(connection, id).await
+}
+#[cfg(test)]
+mod tests {
+    use stanchion_testkit::Postgres as Server;
+
+    use super::*;
+    use crate::backend::plans;
+
+    const FILL: &str = "
+    INSERT INTO stanchion_catalog.images (
+        id, product_id, position, state, content_hash, media_type, bytes, width, height, renditions
+    )
+    SELECT gen_random_uuid(), p.id, n, CASE WHEN random() < 0.01 THEN 'pending' ELSE 'ready' END,
+        sha256(n::text::bytea), 'image/png', 1, 1, 1, '[]'
+    FROM stanchion_catalog.products AS p, generate_series(0, 2) AS n
+    ";
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn every_statement_for_images_uses_an_index() {
+        let database = Server::shared().await.empty_database().await;
+        plans::filled(database.url()).await;
+        database.psql(FILL).await;
+        database.psql("VACUUM ANALYZE").await;
+        let statements = [
+            (PENDING, "images_unsettled"),
+            (ORPHANED, "images_unsettled"),
+            (OF_CONTENT, "images_product_id_content_hash_key"),
+            (ADD, "images_product_id_position_key"),
+            (PRODUCT_OF, "images_pkey"),
+            (SETTLE, "images_pkey"),
+            (REMOVE, "images_pkey"),
+            (FORGET, "images_unsettled"),
+            (TOUCH, "products_pkey"),
+            (ORPHAN, "images_product_id_"),
+        ];
+        database
+            .assert_indexed(&statements, &["images", "images_pkey", "products"])
+            .await;
+    }
+}

@@ -1,0 +1,339 @@
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use async_trait::async_trait;
+use sqlx::{Connection as _, PgConnection, Row as _};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::{Change, append_postgres};
+use stanchion_store::{Statement, StoreError, Tx};
+
+use super::{PostgresCatalog, images, matching, statement};
+use crate::CatalogError;
+use crate::backend::{
+    CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
+};
+use crate::cursor::Position;
+use crate::model::{Category, Product, Revision, Status};
+use crate::query::CheckedQuery;
+use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
+
+pub(super) static PRODUCTS: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_get", include_str!("products.sql")));
+static KNOWN: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_known", include_str!("known.sql")));
+static WRITE: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_write", include_str!("write.sql")));
+pub(super) static EXPORT: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_export", include_str!("export.sql")));
+const STATUSES: &str = include_str!("statuses.sql");
+const BY_SKU: &str = include_str!("by_sku.sql");
+const LOCK_SKU: &str = include_str!("lock_sku.sql");
+const ROW_STATE: &str = include_str!("row_state.sql");
+const CATEGORIES: &str = include_str!("categories.sql");
+const ADD_CATEGORIES: &str = include_str!("add_categories.sql");
+const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
+const DELETE: &str = include_str!("delete.sql");
+const ANALYZE: &str = include_str!("analyze.sql");
+const CLEAN_PENDING_LIST: &str = include_str!("clean_pending_list.sql");
+
+#[async_trait]
+impl CatalogStore for PostgresCatalog {
+    async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError> {
+        let statement = PRODUCTS.postgres(&[]);
+        let find = sqlx::query(statement.sql).bind(ids);
+        let find = find.fetch_all(self.postgres.pool());
+        let rows = self.postgres.timed(statement.name, find).await?;
+        rows.iter().map(read_product).collect()
+    }
+
+    async fn products_by_sku(
+        &self,
+        skus: &[&str],
+        max_bytes: usize,
+    ) -> Result<Vec<Option<Product>>, CatalogError> {
+        let statement = KNOWN.postgres(&[]);
+        let skus: Vec<String> = skus.iter().map(|sku| (*sku).to_owned()).collect();
+        // A cached plan from the time when the table was empty can use any index.
+        let find = sqlx::query(statement.sql).persistent(false).bind(skus);
+        self.read_up_to(max_bytes, statement.name, find).await
+    }
+
+    async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
+        let find = sqlx::query_as(STATUSES).bind(skus);
+        let find = find.fetch_all(self.postgres.pool());
+        let found: Vec<(String, String)> = self.postgres.timed("product_statuses", find).await?;
+        let found: HashMap<String, String> = found.into_iter().collect();
+        let status = |sku: &&str| {
+            let status = found.get(*sku);
+            status.map(|status| status.parse().map_err(|()| corrupt(status)))
+        };
+        skus.iter().map(|sku| status(sku).transpose()).collect()
+    }
+
+    async fn row_state(&self, id: Uuid) -> Result<Option<RowState>, CatalogError> {
+        let find = sqlx::query(ROW_STATE).bind(id);
+        let find = find.fetch_optional(self.postgres.pool());
+        let Some(row) = self.postgres.timed("product_row_state", find).await? else {
+            return Ok(None);
+        };
+        let revision = Revision {
+            version: row.try_get(0)?,
+            updated_at: Timestamp::from_datetime(row.try_get(1)?),
+        };
+        let deleted = row.try_get(2)?;
+        Ok(Some(RowState { revision, deleted }))
+    }
+
+    async fn list(
+        &self,
+        query: &CheckedQuery,
+        after: Option<&Position>,
+    ) -> Result<Vec<Listed>, CatalogError> {
+        self.list_products(query, after).await
+    }
+
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
+        let find = sqlx::query(CATEGORIES).fetch_all(self.postgres.pool());
+        let rows = self.postgres.timed("category_list", find).await?;
+        let category = |row: &sqlx::postgres::PgRow| {
+            Ok(Category {
+                name: row.try_get(0)?,
+                created_at: Timestamp::from_datetime(row.try_get(1)?),
+            })
+        };
+        rows.iter().map(category).collect()
+    }
+
+    async fn export(
+        &self,
+        after: Option<String>,
+        statuses: &[Status],
+        limit: u32,
+    ) -> Result<Vec<Product>, CatalogError> {
+        let features: Vec<_> = after.as_ref().map(|_| "after").into_iter().collect();
+        let statement = EXPORT.postgres(&features);
+        let statuses: Vec<&'static str> = statuses.iter().map(|status| status.as_str()).collect();
+        let mut query = sqlx::query(statement.sql).bind(statuses);
+        if let Some(after) = after {
+            query = query.bind(after);
+        }
+        self.page(statement.name, query.bind(i64::from(limit)))
+            .await
+    }
+
+    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
+        let create = self.write(tx, "product_create", [new], |connection, new| {
+            Box::pin(async move {
+                add_categories(connection, new).await?;
+                if write(connection, "create", new).await?.is_empty() {
+                    return Err(sku_taken(connection, &new[0].product.sku).await);
+                }
+                product(connection, new[0].id).await
+            })
+        });
+        create.await
+    }
+
+    async fn update(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Edit,
+    ) -> Result<Product, CatalogError> {
+        let arguments = (id, precondition, edit, self.language);
+        let update = self.write(tx, "product_update", arguments, |connection, arguments| {
+            Box::pin(async move {
+                let (id, precondition, edit, language) = arguments;
+                let current = lock_product(connection, *id).await?;
+                let Some(new) = edited(&current, precondition, edit, *language)? else {
+                    return Ok(current);
+                };
+                let new = [new];
+                // Without the savepoint a unique violation would end the caller's transaction.
+                let mut savepoint = connection.begin().await?;
+                add_categories(&mut savepoint, &new).await?;
+                match write(&mut savepoint, "replace", &new).await {
+                    Ok(_) => savepoint.commit().await?,
+                    Err(error) => {
+                        savepoint.rollback().await?;
+                        if matches!(error, CatalogError::Store(StoreError::Duplicate(_))) {
+                            return Err(sku_taken(connection, &new[0].product.sku).await);
+                        }
+                        return Err(error);
+                    }
+                }
+                product(connection, *id).await
+            })
+        });
+        update.await
+    }
+
+    async fn lock_product(&self, tx: &mut Tx, id: Uuid) -> Result<Product, CatalogError> {
+        let lock = self.write(Some(tx), "product_lock", id, |connection, id| {
+            Box::pin(lock_product(connection, *id))
+        });
+        lock.await
+    }
+
+    async fn lock_sku(&self, tx: &mut Tx, sku: &str) -> Result<bool, CatalogError> {
+        let lock = self.write(Some(tx), "product_lock_sku", sku, |connection, sku| {
+            Box::pin(async move {
+                let lock = sqlx::query(LOCK_SKU).bind(*sku);
+                Ok(lock.fetch_optional(connection).await?.is_some())
+            })
+        });
+        lock.await
+    }
+
+    async fn delete(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+    ) -> Result<Revision, CatalogError> {
+        let arguments = (id, precondition);
+        let delete = self.write(tx, "product_delete", arguments, |connection, arguments| {
+            Box::pin(async move {
+                let (id, precondition) = arguments;
+                let current = lock_product(connection, *id).await?;
+                precondition.check(&current)?;
+                let row = sqlx::query(DELETE).bind(id);
+                let row = row.fetch_one(&mut *connection).await?;
+                let revision = Revision {
+                    version: row.try_get(0)?,
+                    updated_at: Timestamp::from_datetime(row.try_get(1)?),
+                };
+                images::orphan(connection, *id).await?;
+                append_postgres(connection, &deleted(&current, revision.version)).await?;
+                Ok(revision)
+            })
+        });
+        delete.await
+    }
+
+    async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
+        // Committed first, because all writers of a new category wait for the transaction that inserts it.
+        let add = self.write(None, "category_add", &batch, |connection, batch| {
+            Box::pin(async move {
+                shorten_lock_timeout(connection, batch).await?;
+                add_categories(connection, batch).await
+            })
+        });
+        add.await?;
+        let count = batch.len();
+        let upsert = self.write(None, "product_upsert", batch, |connection, batch| {
+            Box::pin(async move {
+                shorten_lock_timeout(connection, batch).await?;
+                let written = write(connection, "upsert", batch).await?;
+                let version = |new: &Prepared| written.get(&new.product.sku).copied();
+                Ok(batch.iter().map(version).collect())
+            })
+        });
+        match upsert.await {
+            // A product was deleted or got another SKU. Its id exists, so that it cannot be inserted again.
+            Err(CatalogError::Store(StoreError::Duplicate(_))) => Ok(vec![None; count]),
+            result => result,
+        }
+    }
+
+    /// One transaction keeps a core of the database busy. More than two wait for each other's index pages.
+    fn parallel_upserts(&self) -> usize {
+        2
+    }
+
+    async fn refresh_statistics(&self) -> Result<(), CatalogError> {
+        let analyze = sqlx::query(ANALYZE).execute(self.postgres.pool());
+        self.postgres.timed("product_analyze", analyze).await?;
+        let clean = sqlx::query(CLEAN_PENDING_LIST).execute(self.postgres.pool());
+        self.postgres.timed("product_clean_index", clean).await?;
+        Ok(())
+    }
+}
+
+/// Names the product that has a SKU.
+async fn sku_taken(connection: &mut PgConnection, sku: &str) -> CatalogError {
+    let find = sqlx::query_scalar(BY_SKU).bind(sku);
+    match find.fetch_optional(connection).await {
+        Ok(id) => CatalogError::SkuTaken {
+            sku: sku.to_owned(),
+            id,
+        },
+        Err(error) => error.into(),
+    }
+}
+
+/// Reads a product in a transaction.
+pub(super) async fn product(
+    connection: &mut PgConnection,
+    id: Uuid,
+) -> Result<Product, CatalogError> {
+    find(connection, id, &[]).await
+}
+
+/// Reads a product and locks it until the transaction ends.
+pub(super) async fn lock_product(
+    connection: &mut PgConnection,
+    id: Uuid,
+) -> Result<Product, CatalogError> {
+    find(connection, id, &["lock"]).await
+}
+
+async fn find(
+    connection: &mut PgConnection,
+    id: Uuid,
+    features: &[&'static str],
+) -> Result<Product, CatalogError> {
+    let find = sqlx::query(PRODUCTS.postgres(features).sql).bind([id]);
+    let found = find.fetch_optional(connection).await?;
+    read_product(&found.ok_or(CatalogError::NotFound)?)
+}
+
+/// Makes a transaction for several products give up soon at a lock, because other writers wait for the locks that it already has.
+async fn shorten_lock_timeout(tx: &mut PgConnection, batch: &[Prepared]) -> sqlx::Result<()> {
+    if batch.len() > 1 {
+        sqlx::query(SHORT_LOCK_TIMEOUT).execute(tx).await?;
+    }
+    Ok(())
+}
+
+/// Creates the missing categories of products.
+async fn add_categories(tx: &mut PgConnection, batch: &[Prepared]) -> Result<(), CatalogError> {
+    let names = of_each(batch, |new| new.product.category.as_str());
+    sqlx::query(ADD_CATEGORIES).bind(names).execute(tx).await?;
+    Ok(())
+}
+
+/// Writes products in a `mode` of `write.sql`, and the changes to the feed. Returns the new version of each SKU that was
+/// written.
+async fn write(
+    connection: &mut PgConnection,
+    mode: &'static str,
+    batch: &[Prepared],
+) -> Result<HashMap<String, i64>, CatalogError> {
+    let mut write = sqlx::query_as(WRITE.postgres(&[mode]).sql)
+        .bind(of_each(batch, |new| new.id))
+        .bind(of_each(batch, matching::lexemes))
+        .bind(of_each(batch, |new| new.version));
+    for column in COLUMNS {
+        write = match column {
+            Column::Text(_, value) | Column::Json(_, value) => write.bind(of_each(batch, value)),
+            Column::Integer(_, value) => write.bind(of_each(batch, value)),
+            Column::Bytes(_, value) => write.bind(of_each(batch, value)),
+        };
+    }
+    let rows: Vec<(String, Uuid, i64)> = write.fetch_all(&mut *connection).await?;
+    let changes: Vec<Change> = rows
+        .iter()
+        .map(|(_, id, version)| written(*id, *version))
+        .collect();
+    if !changes.is_empty() {
+        append_postgres(connection, &changes).await?;
+    }
+    let versions = rows.into_iter().map(|(sku, _, version)| (sku, version));
+    Ok(versions.collect())
+}
+
+fn of_each<'a, T>(batch: &'a [Prepared], value: impl Fn(&'a Prepared) -> T) -> Vec<T> {
+    batch.iter().map(value).collect()
+}

@@ -1,0 +1,174 @@
+use async_trait::async_trait;
+use rusqlite::{Connection, params};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::Tx;
+use stanchion_store::feed::append_sqlite;
+
+use super::products::{existing, product};
+use super::{SqliteCatalog, one};
+use crate::CatalogError;
+use crate::backend::{ImageChange, ImageRecords, image_of, image_written, renditions_json};
+use crate::model::{AddedImage, Image, ImageState, NewImage, Product, Rendition};
+
+const PENDING: &str = include_str!("pending_images.sql");
+const ORPHANED: &str = include_str!("orphaned_images.sql");
+const OF_CONTENT: &str = include_str!("image_of_content.sql");
+const ADD: &str = include_str!("add_image.sql");
+const PRODUCT_OF: &str = include_str!("product_of_image.sql");
+const SETTLE: &str = include_str!("settle_image.sql");
+const REMOVE: &str = include_str!("remove_image.sql");
+const FORGET: &str = include_str!("forget_image.sql");
+const ORPHAN: &str = include_str!("orphan_images.sql");
+const TOUCH: &str = include_str!("touch.sql");
+
+#[async_trait]
+impl ImageRecords for SqliteCatalog {
+    async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
+        let read = move |connection: &Connection| match owner(connection, id)? {
+            Some(owner) => product(connection, owner),
+            None => Ok(None),
+        };
+        self.sqlite.look_up("image_product", read).await
+    }
+
+    async fn pending_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError> {
+        let after = after.unwrap_or_default();
+        let read = move |connection: &Connection| {
+            ids(connection, PENDING, params![after.as_bytes(), limit])
+        };
+        self.sqlite.read("image_pending", read).await
+    }
+
+    async fn orphaned_images(
+        &self,
+        after: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, CatalogError> {
+        let after = after.unwrap_or_default();
+        let read = move |connection: &Connection| {
+            ids(connection, ORPHANED, params![after.as_bytes(), limit])
+        };
+        self.sqlite.read("image_orphaned", read).await
+    }
+
+    async fn add_image(
+        &self,
+        tx: Option<&mut Tx>,
+        new: NewImage,
+    ) -> Result<AddedImage, CatalogError> {
+        let add = self.write(tx, "image_add", move |connection, now| {
+            let product = existing(connection, new.product_id)?;
+            let same = (product.id.as_bytes(), new.content_hash);
+            if let Some(id) = one(connection, OF_CONTENT, same, |row| row.get(0))? {
+                let id = Uuid::from_bytes(id);
+                return Ok(AddedImage { id, product });
+            }
+            connection.prepare_cached(ADD)?.execute(params![
+                new.id.as_bytes(),
+                new.product_id.as_bytes(),
+                new.content_hash,
+                new.media_type,
+                new.bytes,
+                new.width,
+                new.height,
+                now.as_micros(),
+            ])?;
+            Ok(AddedImage {
+                id: new.id,
+                product: touch(
+                    connection,
+                    now,
+                    new.product_id,
+                    (new.id, ImageChange::Added),
+                )?,
+            })
+        });
+        add.await
+    }
+
+    /// A transaction that writes is the only one, so that it needs no further lock.
+    async fn lock_image(&self, tx: &mut Tx, id: Uuid) -> Result<Image, CatalogError> {
+        let lock = self.write(Some(tx), "image_lock", move |connection, _| {
+            let owner = owner(connection, id)?.ok_or(CatalogError::NotFound)?;
+            image_of(existing(connection, owner)?, id)
+        });
+        lock.await
+    }
+
+    async fn settle_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        state: ImageState,
+        renditions: Vec<Rendition>,
+    ) -> Result<Product, CatalogError> {
+        let renditions = renditions_json(&renditions)?;
+        let settle = self.write(tx, "image_settle", move |connection, now| {
+            let owner = owner(connection, id)?.ok_or(CatalogError::NotFound)?;
+            let row = (id.as_bytes(), state.as_str(), renditions);
+            connection.prepare_cached(SETTLE)?.execute(row)?;
+            touch(connection, now, owner, (id, ImageChange::Settled(state)))
+        });
+        settle.await
+    }
+
+    async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
+        let remove = self.write(tx, "image_remove", move |connection, now| {
+            let owner = owner(connection, id)?.ok_or(CatalogError::NotFound)?;
+            let mut remove = connection.prepare_cached(REMOVE)?;
+            remove.execute([id.as_bytes()])?;
+            touch(connection, now, owner, (id, ImageChange::Removed))
+        });
+        remove.await
+    }
+
+    async fn forget_image(&self, tx: &mut Tx, id: Uuid) -> Result<(), CatalogError> {
+        let forget = self.write(Some(tx), "image_forget", move |connection, _| {
+            let mut forget = connection.prepare_cached(FORGET)?;
+            forget.execute([id.as_bytes()])?;
+            Ok(())
+        });
+        forget.await
+    }
+}
+
+/// Marks the images of a product that is being deleted. `product` is the number of its row.
+pub(super) fn orphan(connection: &Connection, product: i64) -> Result<(), CatalogError> {
+    connection.prepare_cached(ORPHAN)?.execute([product])?;
+    Ok(())
+}
+
+/// Reads the id of an image's product; `None` if the image is missing or the product is deleted.
+fn owner(connection: &Connection, image: Uuid) -> Result<Option<Uuid>, CatalogError> {
+    one(connection, PRODUCT_OF, [image.as_bytes()], |row| {
+        row.get(0).map(Uuid::from_bytes)
+    })
+}
+
+fn ids(
+    connection: &Connection,
+    sql: &str,
+    parameters: impl rusqlite::Params,
+) -> Result<Vec<Uuid>, CatalogError> {
+    let mut statement = connection.prepare_cached(sql)?;
+    let found = statement.query_and_then(parameters, |row| Ok(Uuid::from_bytes(row.get(0)?)))?;
+    found.collect()
+}
+
+/// Increases the version of a product after a change of `image`.
+fn touch(
+    connection: &Connection,
+    now: Timestamp,
+    id: Uuid,
+    image: (Uuid, ImageChange),
+) -> Result<Product, CatalogError> {
+    let version: i64 = connection
+        .prepare_cached(TOUCH)?
+        .query_row((id.as_bytes(), now.as_micros()), |row| row.get(0))?;
+    append_sqlite(connection, now, &image_written(id, version, image))?;
+    existing(connection, id)
+}

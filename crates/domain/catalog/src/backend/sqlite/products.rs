@@ -1,0 +1,365 @@
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::{Connection, ToSql, params_from_iter};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::append_sqlite;
+use stanchion_store::{Statement, StoreError, Tx};
+
+use super::{SqliteCatalog, images, one, statement};
+use crate::CatalogError;
+use crate::backend::{
+    CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
+};
+use crate::cursor::Position;
+use crate::model::{Category, Product, Revision, Status};
+use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
+use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
+use crate::terms::{category_tag, status_tag};
+
+static PRODUCT: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_get", include_str!("product.sql")));
+static WRITE: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_write", include_str!("write.sql")));
+static KNOWN: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_known", include_str!("known.sql")));
+pub(super) static EXPORT: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_export", include_str!("export.sql")));
+const STATUS: &str = include_str!("status.sql");
+const ROW_STATE: &str = include_str!("row_state.sql");
+const CATEGORIES: &str = include_str!("categories.sql");
+const BY_SKU: &str = include_str!("by_sku.sql");
+const DELETE: &str = include_str!("delete.sql");
+pub(super) const INDEX: &str = include_str!("index.sql");
+pub(super) const UNINDEX: &str = include_str!("unindex.sql");
+const ADD_CATEGORY: &str = include_str!("add_category.sql");
+
+/// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.
+const UPSERT_TIME: Duration = Duration::from_millis(50);
+
+#[async_trait]
+impl CatalogStore for SqliteCatalog {
+    async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError> {
+        let ids = ids.to_vec();
+        let read = move |connection: &Connection| {
+            // SQLite locks the file once for each transaction.
+            let _shared = match ids.len() {
+                0 | 1 => None,
+                _ => Some(connection.unchecked_transaction()?),
+            };
+            let found = ids.iter().map(|id| product(connection, *id));
+            found.filter_map(Result::transpose).collect()
+        };
+        self.sqlite.look_up("product_get", read).await
+    }
+
+    async fn products_by_sku(
+        &self,
+        skus: &[&str],
+        max_bytes: usize,
+    ) -> Result<Vec<Option<Product>>, CatalogError> {
+        let skus: Vec<String> = skus.iter().map(|sku| (*sku).to_owned()).collect();
+        let read = move |connection: &Connection| {
+            let sql = KNOWN.sqlite(&[]).sql;
+            let find = |sku: &String| one(connection, sql, [sku], |row| read_product(row));
+            SizeLimit::new(max_bytes).collect(skus.iter().map(find), Option::as_ref)
+        };
+        self.sqlite.read("product_known", read).await
+    }
+
+    async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
+        let skus: Vec<String> = skus.iter().map(|sku| (*sku).to_owned()).collect();
+        let read = move |connection: &Connection| {
+            let status = |sku: &String| {
+                let status = one(connection, STATUS, [sku], |row| row.get::<_, String>(0))?;
+                let parsed = status.map(|status| status.parse().map_err(|()| corrupt(&status)));
+                parsed.transpose()
+            };
+            skus.iter().map(status).collect()
+        };
+        self.sqlite.look_up("product_statuses", read).await
+    }
+
+    async fn row_state(&self, id: Uuid) -> Result<Option<RowState>, CatalogError> {
+        let read = move |connection: &Connection| {
+            one(connection, ROW_STATE, [id.as_bytes()], |row| {
+                Ok::<_, rusqlite::Error>(RowState {
+                    revision: revision(row)?,
+                    deleted: row.get(2)?,
+                })
+            })
+        };
+        self.sqlite.look_up("product_row_state", read).await
+    }
+
+    async fn list(
+        &self,
+        query: &CheckedQuery,
+        after: Option<&Position>,
+    ) -> Result<Vec<Listed>, CatalogError> {
+        self.list_products(query, after).await
+    }
+
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
+        let read = |connection: &Connection| {
+            let mut statement = connection.prepare_cached(CATEGORIES)?;
+            let categories = statement.query_and_then([], |row| {
+                Ok(Category {
+                    name: row.get(0)?,
+                    created_at: Timestamp::from_micros(row.get(1)?),
+                })
+            })?;
+            categories.collect()
+        };
+        self.sqlite.read("category_list", read).await
+    }
+
+    async fn export(
+        &self,
+        after: Option<String>,
+        statuses: &[Status],
+        limit: u32,
+    ) -> Result<Vec<Product>, CatalogError> {
+        let wanted = |status: Status| statuses.contains(&status).then(|| status.as_str());
+        let statuses = Status::ALL.map(wanted);
+        let read = move |connection: &Connection| {
+            let features: &[&str] = if after.is_some() { &["after"] } else { &[] };
+            let mut statement = connection.prepare_cached(EXPORT.sqlite(features).sql)?;
+            let [draft, active, archived] = &statuses;
+            let mut parameters: Vec<(&str, &dyn ToSql)> = vec![
+                (":draft", draft),
+                (":active", active),
+                (":archived", archived),
+                (":limit", &limit),
+            ];
+            parameters.extend(after.as_ref().map(|after| (":after", after as &dyn ToSql)));
+            let products =
+                statement.query_and_then(parameters.as_slice(), |row| read_product(row))?;
+            SizeLimit::new(MAX_PAGE_BYTES).collect(products, |product| Some(product))
+        };
+        self.sqlite.read("product_export", read).await
+    }
+
+    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
+        let new = Indexed::from(new);
+        let create = self.write(tx, "product_create", move |connection, now| {
+            add_categories(connection, now, std::slice::from_ref(&new))?;
+            write(connection, now, &new)?;
+            existing(connection, new.row.id)
+        });
+        create.await
+    }
+
+    async fn update(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Edit,
+    ) -> Result<Product, CatalogError> {
+        let precondition = precondition.clone();
+        let language = self.language;
+        let update = self.write(tx, "product_update", move |connection, now| {
+            let current = existing(connection, id)?;
+            let Some(new) = edited(&current, &precondition, &edit, language)? else {
+                return Ok(current);
+            };
+            let new = Indexed::from(new);
+            add_categories(connection, now, std::slice::from_ref(&new))?;
+            write(connection, now, &new)?;
+            existing(connection, id)
+        });
+        update.await
+    }
+
+    /// A transaction that writes is the only one, so that it needs no further lock.
+    async fn lock_product(&self, tx: &mut Tx, id: Uuid) -> Result<Product, CatalogError> {
+        let lock = self.write(Some(tx), "product_lock", move |connection, _| {
+            existing(connection, id)
+        });
+        lock.await
+    }
+
+    async fn lock_sku(&self, tx: &mut Tx, sku: &str) -> Result<bool, CatalogError> {
+        let sku = sku.to_owned();
+        let lock = self.write(Some(tx), "product_lock_sku", move |connection, _| {
+            let status = one(connection, STATUS, [&sku], |row| row.get::<_, String>(0))?;
+            Ok(status.is_some())
+        });
+        lock.await
+    }
+
+    async fn delete(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        precondition: &Precondition,
+    ) -> Result<Revision, CatalogError> {
+        let precondition = precondition.clone();
+        let delete = self.write(tx, "product_delete", move |connection, now| {
+            let current = existing(connection, id)?;
+            precondition.check(&current)?;
+            let row = (id.as_bytes(), now.as_micros());
+            let mut delete = connection.prepare_cached(DELETE)?;
+            let (revision, number) =
+                delete.query_row(row, |row| Ok((revision(row)?, row.get::<_, i64>(2)?)))?;
+            connection.prepare_cached(UNINDEX)?.execute([number])?;
+            images::orphan(connection, number)?;
+            append_sqlite(connection, now, &deleted(&current, revision.version))?;
+            Ok(revision)
+        });
+        delete.await
+    }
+
+    async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
+        // Shared, so that the only writer thread does not spend time on freeing it.
+        let batch: Arc<[Indexed]> = batch.into_iter().map(Indexed::from).collect();
+        let mut versions = Vec::new();
+        while versions.len() < batch.len() {
+            let (all, done, clock) = (Arc::clone(&batch), versions.len(), self.clock.clone());
+            let write = move |connection: &Connection| -> Result<Vec<_>, CatalogError> {
+                let (now, until) = (clock.now(), clock.monotonic() + UPSERT_TIME);
+                add_categories(connection, now, &all[done..])?;
+                let next =
+                    (done..all.len()).take_while(|at| *at == done || clock.monotonic() < until);
+                next.map(|at| upsert(connection, now, &all[at])).collect()
+            };
+            match self.sqlite.write_many("product_upsert", write).await {
+                Ok(written) => versions.extend(written),
+                // The caller must learn what is committed. It gets the error when it repeats the rest.
+                Err(_) if done > 0 => versions.resize(batch.len(), None),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(versions)
+    }
+
+    /// One, because SQLite has a single writer.
+    fn parallel_upserts(&self) -> usize {
+        1
+    }
+
+    /// Does nothing, because the query plans do not depend on statistics.
+    async fn refresh_statistics(&self) -> Result<(), CatalogError> {
+        Ok(())
+    }
+}
+
+/// A product with the text for the full-text index, which is built before the only writer thread is needed.
+pub(super) struct Indexed {
+    pub(super) row: Prepared,
+    pub(super) name: String,
+    pub(super) body: String,
+    pub(super) tags: String,
+}
+
+impl From<Prepared> for Indexed {
+    fn from(row: Prepared) -> Self {
+        let mut tags = join(&row.terms.tags);
+        tags.push_str(&category_tag(&row.product.category));
+        tags.push(' ');
+        tags.push_str(&status_tag(row.product.status));
+        Self {
+            name: join(&row.terms.name),
+            body: join(&row.terms.body),
+            tags,
+            row,
+        }
+    }
+}
+
+fn join(terms: &BTreeSet<String>) -> String {
+    terms.iter().flat_map(|term| [term.as_str(), " "]).collect()
+}
+
+fn revision(row: &rusqlite::Row<'_>) -> rusqlite::Result<Revision> {
+    Ok(Revision {
+        version: row.get(0)?,
+        updated_at: Timestamp::from_micros(row.get(1)?),
+    })
+}
+
+/// Reads a product; `None` if it does not exist or is deleted.
+pub(super) fn product(connection: &Connection, id: Uuid) -> Result<Option<Product>, CatalogError> {
+    let sql = PRODUCT.sqlite(&[]).sql;
+    one(connection, sql, [id.as_bytes()], |row| read_product(row))
+}
+
+/// Reads a product that must exist.
+pub(super) fn existing(connection: &Connection, id: Uuid) -> Result<Product, CatalogError> {
+    product(connection, id)?.ok_or(CatalogError::NotFound)
+}
+
+/// Writes a product if the row with its SKU still has the previous version. Returns the new version.
+fn upsert(
+    connection: &Connection,
+    now: Timestamp,
+    new: &Indexed,
+) -> Result<Option<i64>, CatalogError> {
+    let (id, version) = (*new.row.id.as_bytes(), new.row.version);
+    let stored: Option<([u8; 16], i64)> = one(connection, BY_SKU, [&new.row.product.sku], |row| {
+        Ok::<_, rusqlite::Error>((row.get(0)?, row.get(1)?))
+    })?;
+    let expected = (version > 1).then(|| (id, version - 1));
+    if stored != expected {
+        return Ok(None);
+    }
+    write(connection, now, new).map(|()| Some(version))
+}
+
+/// Writes a product with its index entry and its change.
+fn write(connection: &Connection, now: Timestamp, new: &Indexed) -> Result<(), CatalogError> {
+    let id = new.row.id;
+    let columns = COLUMNS.iter().map(|column| match column {
+        Column::Text(_, value) | Column::Json(_, value) => ValueRef::from(value(&new.row)),
+        Column::Integer(_, value) => value(&new.row).map_or(ValueRef::Null, ValueRef::Integer),
+        Column::Bytes(_, value) => ValueRef::from(value(&new.row)),
+    });
+    let parameters = [
+        ValueRef::Blob(id.as_bytes()),
+        ValueRef::Integer(now.as_micros()),
+    ];
+    let parameters = parameters.into_iter().chain(columns);
+    let parameters = params_from_iter(parameters.map(ToSqlOutput::Borrowed));
+    let (number, version): (i64, i64) = connection
+        .prepare_cached(WRITE.sqlite(&[]).sql)?
+        .query_row(parameters, |row| Ok((row.get(0)?, row.get(1)?)))
+        .map_err(|error| sku_taken(connection, error.into(), &new.row.product.sku))?;
+    if version > 1 {
+        connection.prepare_cached(UNINDEX)?.execute([number])?;
+    }
+    let entry = (number, &new.name, &new.body, &new.tags);
+    connection.prepare_cached(INDEX)?.execute(entry)?;
+    Ok(append_sqlite(connection, now, &[written(id, version)])?)
+}
+
+/// Names the product that caused a unique violation.
+fn sku_taken(connection: &Connection, error: StoreError, sku: &str) -> CatalogError {
+    if !matches!(error, StoreError::Duplicate(_)) {
+        return error.into();
+    }
+    match one(connection, BY_SKU, [sku], |row| row.get(0)) {
+        Ok(id) => CatalogError::SkuTaken {
+            sku: sku.to_owned(),
+            id: id.map(Uuid::from_bytes),
+        },
+        Err(error) => error,
+    }
+}
+
+/// Creates the missing categories of a batch.
+fn add_categories(
+    connection: &Connection,
+    now: Timestamp,
+    batch: &[Indexed],
+) -> Result<(), CatalogError> {
+    let names = batch.iter().map(|new| new.row.product.category.as_str());
+    let mut statement = connection.prepare_cached(ADD_CATEGORY)?;
+    for name in names.collect::<BTreeSet<&str>>() {
+        statement.execute((name, now.as_micros()))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,98 @@
+use std::time::Duration;
+
+use stanchion_incident::IncidentStatus::{Mitigated, Open, Recovered};
+use stanchion_incident::{Incident, MIGRATIONS, Window, WindowConfig, backend};
+use stanchion_kernel::{Clock, Entropy, Uuid};
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::{Plan, Postgres, TempDir};
+
+async fn conforms(url: &str) {
+    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system())
+        .await
+        .unwrap();
+    store
+        .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
+        .await
+        .unwrap();
+    for (holder, seconds, fence) in [
+        ("a", 600, Some(1)),
+        ("b", 600, None),
+        ("a", 0, Some(2)),
+        ("b", 600, Some(3)),
+        ("a", 600, None),
+    ] {
+        assert_eq!(
+            backend::acquire(&store, holder, Duration::from_secs(seconds))
+                .await
+                .unwrap(),
+            fence
+        );
+    }
+    let empty = crate::shop::explain(&Window::new(WindowConfig::default()));
+    let incident = |id, title: &str| Incident {
+        id: Uuid::from_u128(id),
+        title: title.to_owned(),
+        ..empty.clone()
+    };
+    for id in 1..=1_002 {
+        backend::save(&store, &incident(id, "old")).await.unwrap();
+    }
+    backend::save(&store, &incident(4, "new")).await.unwrap();
+    let oldest: Vec<_> = backend::list(&store, Uuid::from_u128(4), 9)
+        .await
+        .unwrap()
+        .into_iter()
+        .filter_map(|(_, incident)| incident)
+        .collect();
+    assert_eq!(oldest, [incident(4, "new"), incident(3, "old")]);
+
+    store.ready().await.unwrap();
+    let before = store.newest_change().await.unwrap();
+    for status in [Open, Open, Mitigated, Recovered, Recovered] {
+        backend::save(
+            &store,
+            &Incident {
+                status,
+                ..incident(2_000, "")
+            },
+        )
+        .await
+        .unwrap();
+    }
+    let announced = store.changes(&before, 9).await.unwrap().unwrap().entries;
+    let states: Vec<_> = announced
+        .iter()
+        .map(|entry| entry.change.state.as_deref())
+        .collect();
+    assert_eq!(states, [Some("opened"), Some("resolved")]);
+}
+
+#[tokio::test]
+async fn sqlite_has_one_holder_and_a_thousand_incidents() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("test.db");
+    conforms(&format!("sqlite:{}", path.display())).await;
+    let explain = format!(
+        "EXPLAIN QUERY PLAN {}",
+        include_str!("../../src/backend/sqlite/list.sql")
+    );
+    let plan: String = rusqlite::Connection::open(path)
+        .unwrap()
+        .query_row(&explain, [1, 1], |step| step.get(3))
+        .unwrap();
+    assert!(plan.starts_with("SEARCH"), "{plan}");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_has_one_holder_and_a_thousand_incidents() {
+    let database = Postgres::shared().await.empty_database().await;
+    conforms(database.url()).await;
+    let plan = database
+        .plan(
+            include_str!("../../src/backend/postgres/list.sql"),
+            Plan::Generic,
+        )
+        .await;
+    assert!(plan.contains("Index"), "{plan}");
+}

@@ -1,0 +1,125 @@
+//! The interface to stored jobs, [`JobStore`], and its implementation for each database.
+
+mod depth;
+mod ending;
+mod jitter;
+mod job_store;
+mod page;
+#[cfg(test)]
+mod plans;
+mod postgres;
+mod queue;
+mod requeue;
+mod sqlite;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use stanchion_kernel::Entropy;
+use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreError};
+
+pub(crate) use ending::is_rejection;
+pub use job_store::{
+    Cancelled, Filter, JobStore, Page, Requeue, Requeued, RescueRules, RescueScope, Rescued,
+    Retention, RunningAttempt, Sample, Selection, SkipReason, Throughput,
+};
+pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict};
+
+/// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of the last attempt.
+pub const TOPIC: &str = "job";
+
+/// Tables of this crate. They require those of `stanchion-store`.
+pub const MIGRATIONS: Migrations = Migrations {
+    component: "jobs",
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "leases_and_counts",
+            sql: include_str!("../migrations/sqlite/0002_leases_and_counts.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "published_at",
+            sql: include_str!("../migrations/sqlite/0003_published_at.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "returned",
+            sql: include_str!("../migrations/postgres/0002_returned.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "room",
+            sql: include_str!("../migrations/postgres/0003_room.sql"),
+        },
+        Migration {
+            version: 4,
+            name: "inserts",
+            sql: include_str!("../migrations/postgres/0004_inserts.sql"),
+        },
+        Migration {
+            version: 5,
+            name: "leases_and_counts",
+            sql: include_str!("../migrations/postgres/0005_leases_and_counts.sql"),
+        },
+        Migration {
+            version: 6,
+            name: "published_at",
+            sql: include_str!("../migrations/postgres/0006_published_at.sql"),
+        },
+    ],
+};
+
+/// Opens the jobs in the database of `store`. The schema of [`MIGRATIONS`] must exist.
+#[must_use]
+pub fn open(store: &Store) -> Arc<dyn JobStore> {
+    match store.backend() {
+        Backend::Sqlite(sqlite) => Arc::new(sqlite::SqliteJobs::new(store.clone(), sqlite.clone())),
+        Backend::Postgres(postgres) => {
+            Arc::new(postgres::PostgresJobs::new(store.clone(), postgres.clone()))
+        }
+    }
+}
+
+/// Shortest statement timeout of a reopened ledger.
+const SHORTEST_CALL_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// Implements [`JobStore::reopen`] for both databases.
+async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError> {
+    // SQLite has its own threads, and a second writer would only wait for the lock of the first.
+    let Backend::Postgres(_) = store.backend() else {
+        return Ok(open(store));
+    };
+    let call_timeout = call_timeout.max(SHORTEST_CALL_TIMEOUT);
+    let config = StoreConfig {
+        // One connection each for renewals, for rescues and for the listener of the store.
+        max_connections: 3,
+        acquire_timeout: call_timeout,
+        statement_timeout: call_timeout,
+        ..store.config().clone()
+    };
+    let own = Store::open(config, store.clock().clone(), Entropy::system()).await?;
+    Ok(open(&own))
+}
+
+/// Returns the error for a transaction of the other database.
+fn foreign_transaction() -> StoreError {
+    StoreError::Config("the transaction belongs to another kind of database".to_owned())
+}
+
+fn corrupt(problem: impl fmt::Display) -> StoreError {
+    StoreError::Corrupt(problem.to_string())
+}

@@ -1,0 +1,450 @@
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use stanchion_kernel::Timestamp;
+use stanchion_store::{Listener, StoreError, Tx};
+
+use super::queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict};
+use crate::error::JobsError;
+use crate::model::{
+    Args, Claimed, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy, Priority,
+    QueueName, Reason, Settlement, Worker,
+};
+use crate::states::State;
+
+/// Lead of a stored time that [`JobStore::rewind`] tolerates.
+pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
+
+/// The jobs of a database, with their leases.
+///
+/// Each call is one transaction, except for the calls that take the caller's. Each call is bounded by its arguments.
+///
+/// The conformance suite has a case for each of these promises:
+/// * An enqueued job is never lost.
+/// * One lease at a time holds a job. Each claim creates a new [`Fence`] with a higher attempt number.
+///   Calls with an older fence change nothing and return [`Verdict::Lost`].
+/// * The clock of the database decides when a lease expires.
+/// * A completed or cancelled job never runs again. Only a dead letter can be requeued.
+/// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose transaction commits late can be
+///   overtaken.
+///
+/// # Errors
+/// After [`StoreError::CommitUnknown`] the call may have taken effect. After every other error it has not.
+/// It is safe to repeat a call after an unknown commit: [`JobStore::job`] finds an enqueued job, a
+/// repeated settlement returns [`Verdict::Lost`], and the jobs of an unknown claim are rescued when the lease expires.
+#[async_trait]
+pub trait JobStore: Send + Sync + fmt::Debug {
+    /// Subscribes to hints about new jobs. Hints can be lost, so poll as well. Subscribe before the first claim, so that
+    /// no hint is missed in between.
+    fn listen(&self) -> Listener;
+
+    /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller has validated the jobs
+    /// with [`NewJob::check`].
+    async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+
+    /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::most`] in all.
+    ///
+    /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`].
+    /// A worker that holds suspects gets no more jobs than their group limits allow.
+    /// The result can therefore be shorter than the quota although more jobs are due.
+    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError>;
+
+    /// Renews leases until `lease` from now, and stores progress. Returns one status for each heartbeat, in the same order.
+    ///
+    /// If a transaction of the holder has locked the job, the status is [`LeaseStatus::Held`] and a later call renews the
+    /// lease.
+    async fn renew(
+        &self,
+        heartbeats: Vec<Heartbeat>,
+        lease: Duration,
+    ) -> Result<Vec<LeaseStatus>, StoreError>;
+
+    /// Ends attempts: completes jobs, retries them after a delay, or makes them dead letters. Returns one verdict for each
+    /// settlement, in the same order.
+    ///
+    /// * A job with a requested cancellation is cancelled instead of retried.
+    /// * A crash makes the input suspected. If a suspected job ends without a crash, its input is cleared,
+    ///   unless the job was only given back.
+    /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had started.
+    async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError>;
+
+    /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are omitted. All but running
+    /// jobs are counted up to `count_to`.
+    async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError>;
+
+    /// Opens the same queue on other connections, which belong to the runtime of the caller. A call on them takes at most
+    /// `call_timeout`. Workers renew their leases there, so that a busy handler or a full connection pool cannot delay them.
+    async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError>;
+
+    /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
+    async fn enqueue_in(&self, tx: &mut Tx, jobs: Vec<NewJob>)
+    -> Result<Vec<Enqueued>, StoreError>;
+
+    /// Ends attempts as [`JobStore::settle`] does, in the caller's transaction, so that effects and completion are atomic.
+    async fn settle_in(
+        &self,
+        tx: &mut Tx,
+        settlements: Vec<Settlement>,
+    ) -> Result<Vec<Verdict>, StoreError>;
+
+    /// Checks a fence and locks its job until the caller's transaction ends. No other call can rescue, cancel or settle the
+    /// job in the meantime. Call it before the first effect, and roll back on [`Verdict::Lost`].
+    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError>;
+
+    /// Marks claimed jobs as started. If a worker process dies, only the inputs of its started jobs become suspected.
+    /// Returns one verdict for each fence, in the same order.
+    async fn start(&self, fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError>;
+
+    /// Returns the running attempts with these fences, in any order. Expired fences are omitted.
+    async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError>;
+
+    /// Whether it is the turn of a suspect: one is due, and no more urgent job of its queue is. Each `ageing` that the suspect has
+    /// waited counts as one priority.
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError>;
+
+    /// Claims the most urgent due job with a suspected input, unless the leases of the worker would then exceed the group limit of
+    /// one of its suspects. The job then reserves one such worker, whose other claims are empty for a while. Call [`JobStore::start`]
+    /// when it starts.
+    ///
+    /// [`Claimed::crashes`] is the number of processes that died on the input. If it reaches the limit, the caller settles
+    /// the job with [`Reason::Poison`].
+    async fn claim_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        holder: Holder,
+    ) -> Result<Option<Claimed>, StoreError>;
+
+    /// Ends up to `limit` expired leases. [`crate::rescue::after_lost_lease`] decides the next state of each job. Locked jobs
+    /// are left for a later call.
+    ///
+    /// # Errors
+    /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::patience`]. Nothing was changed then.
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError>;
+
+    /// Ends expired leases of all queues and durations, as [`JobStore::rescue_within`] does.
+    async fn rescue(&self, rules: RescueRules, limit: u32) -> Result<Vec<Rescued>, JobsError> {
+        self.rescue_within(RescueScope::default(), rules, limit)
+            .await
+    }
+
+    /// Corrects jobs that were changed while the clock was more than ten seconds ahead, and returns their number.
+    ///
+    /// Up to `limit` leases start again. Among the next `limit` jobs of each queue and priority, retries and jobs without a delay
+    /// become due.
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError>;
+
+    /// Makes a waiting job due. Returns `false` if the job is missing or in another state.
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError>;
+
+    /// Lists up to `limit` kinds of the parked jobs of a queue.
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError>;
+
+    /// Extends up to `limit` expired leases until `lease` from now, and returns their number. Use it after an outage, in which
+    /// no worker could renew its leases.
+    async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError>;
+
+    /// Requeues up to `limit` jobs that claims or rescues have skipped because their transactions committed late. Returns their
+    /// number. The default is for databases whose claims skip no jobs.
+    async fn requeue_skipped(&self, limit: u32) -> Result<u64, StoreError> {
+        let _ = limit;
+        Ok(0)
+    }
+
+    /// Requeues up to `limit` parked jobs of these queues and kinds, and returns their number.
+    async fn unpark(
+        &self,
+        queues: Vec<QueueName>,
+        kinds: Vec<Kind>,
+        limit: u32,
+    ) -> Result<u64, StoreError>;
+
+    /// Cancels a job. If a worker holds it, the worker is notified with its next heartbeat.
+    async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError>;
+
+    /// Finds a job, whether it has ended or not.
+    async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError>;
+
+    /// Lists up to `limit` jobs, the newest first, that are older than `before`. A page can be shorter than `limit` although
+    /// more jobs follow; continue with [`Page::next`].
+    async fn jobs(
+        &self,
+        filter: Filter,
+        before: Option<JobId>,
+        limit: u32,
+    ) -> Result<Page, StoreError>;
+
+    /// Times of the last `limit` completed jobs, the newest first.
+    async fn recent(&self, limit: u32) -> Result<Vec<Sample>, StoreError>;
+
+    /// Number of jobs by queue that ended after `since` and not after `until`. Completed jobs, dead letters and cancelled jobs
+    /// are each counted up to `count_to`. Transactions that commit late can be missing.
+    async fn throughput(
+        &self,
+        since: Timestamp,
+        until: Timestamp,
+        count_to: u32,
+    ) -> Result<Vec<Throughput>, StoreError>;
+
+    /// Number of jobs that each worker holds.
+    async fn holders(&self) -> Result<Vec<(Worker, u64)>, StoreError>;
+
+    /// Requeues up to `limit` dead letters, the oldest first. Their failures and lost leases are reset; ids, attempts and traces
+    /// stay. Poison stays suspected. A dead letter is skipped if another job has its unique key.
+    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError>;
+
+    /// Deletes up to `limit` ended jobs that are older than their retention, and returns their number. Also deletes suspected
+    /// inputs without a crash within [`Retention::suspected`].
+    async fn prune(&self, keep: Retention, limit: u32) -> Result<u64, StoreError>;
+
+    /// Enqueues the job of a schedule for a tick. Returns `None` if any server has fired that tick or a later one.
+    async fn fire(
+        &self,
+        schedule: &str,
+        tick: Timestamp,
+        job: NewJob,
+    ) -> Result<Option<Enqueued>, StoreError>;
+
+    /// The last fired tick of a schedule. A new schedule starts at `begin` for all servers, so that only later ticks are due.
+    /// So does a schedule whose last tick is more than a minute ahead of the clock.
+    async fn last_fired(&self, schedule: &str, begin: Timestamp) -> Result<Timestamp, StoreError>;
+
+    /// The time by the database's clock.
+    async fn now(&self) -> Result<Timestamp, StoreError>;
+}
+
+/// A running attempt, with the members of its job that decide about its end.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunningAttempt {
+    /// Fence of the attempt.
+    pub fence: Fence,
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Priority of the job.
+    pub priority: Priority,
+    /// Limits and backoff.
+    pub policy: Policy,
+    /// Number of failed attempts.
+    pub failures: u32,
+    /// See [`NewJob::published_at`](crate::NewJob::published_at).
+    pub published_at: Option<Timestamp>,
+    /// Time of the enqueue.
+    pub created_at: Timestamp,
+    /// Start of the attempt; `None` if it has not started.
+    pub started_at: Option<Timestamp>,
+    /// Duration of the lease; `None` if an older server granted it.
+    pub lease: Option<Duration>,
+}
+
+/// Limits for the rescue of jobs, in addition to the policy of each job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RescueRules {
+    /// Number of crashes that handlers may report for an input before it is quarantined, 2 or more. A suspected input has one
+    /// crash, also after a requeue.
+    pub crashes_to_quarantine: u32,
+    /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
+    /// and the holders keep their leases.
+    pub patience: Duration,
+}
+
+impl RescueRules {
+    /// Whether the search for expired leases was fast enough.
+    pub(super) fn is_in_time(&self, began: Duration, ended: Duration) -> bool {
+        ended.saturating_sub(began) <= self.patience
+    }
+}
+
+impl Default for RescueRules {
+    fn default() -> Self {
+        Self {
+            crashes_to_quarantine: 2,
+            patience: Duration::MAX,
+        }
+    }
+}
+
+/// Expired leases that a rescue may end. The default is all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RescueScope {
+    /// Queues of the jobs; `None` for all.
+    pub queues: Option<Vec<QueueName>>,
+    /// Time since the last outage. Longer leases stay, because the next heartbeat of their holders may not be due yet.
+    pub uptime: Duration,
+}
+
+impl Default for RescueScope {
+    fn default() -> Self {
+        Self {
+            queues: None,
+            uptime: Duration::MAX,
+        }
+    }
+}
+
+/// A job whose lease had expired.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rescued {
+    /// Fence of the lost attempt.
+    pub fence: Fence,
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Kind of the job.
+    pub kind: Kind,
+    /// New state: waiting, dead or cancelled.
+    pub state: State,
+    /// Reason of the end; `None` if the job waits again.
+    pub reason: Option<Reason>,
+}
+
+/// Result of a cancellation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cancelled {
+    /// The job is cancelled.
+    Now,
+    /// A worker holds the job and will be notified.
+    Requested,
+    /// The job had already ended.
+    Ended(State),
+    /// The job does not exist.
+    NoJob,
+}
+
+/// Filter for jobs; `None` matches all.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Filter {
+    /// State of the job.
+    pub state: Option<State>,
+    /// Name of the queue.
+    pub queue: Option<QueueName>,
+    /// Kind of the job.
+    pub kind: Option<Kind>,
+    /// Reason of the end.
+    pub reason: Option<Reason>,
+    /// Hash of the input.
+    pub input: Option<InputHash>,
+}
+
+/// A page of jobs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page {
+    /// The jobs, the newest first.
+    pub jobs: Vec<JobRow>,
+    /// Start of the next page; `None` on the last one.
+    pub next: Option<JobId>,
+}
+
+/// Number of jobs of a queue that ended within a period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Throughput {
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Completed jobs and dead letters.
+    pub served: u64,
+    /// Total duration of their last attempts.
+    pub ran: Duration,
+    /// Cancelled jobs.
+    pub cancelled: u64,
+}
+
+/// Times of a completed job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sample {
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Kind of the job.
+    pub kind: Kind,
+    /// Priority of the job.
+    pub priority: Priority,
+    /// Time of the enqueue.
+    pub created_at: Timestamp,
+    /// Time at which the last attempt was due, but not before the end of the previous one.
+    pub run_at: Timestamp,
+    /// Start of the last attempt.
+    pub started_at: Option<Timestamp>,
+    /// Time of completion.
+    pub finished_at: Timestamp,
+}
+
+/// Request to requeue dead letters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Requeue {
+    /// The dead letters.
+    pub selection: Selection,
+    /// Change of their arguments, as an RFC 7396 merge patch.
+    pub edit: Option<Args>,
+    /// Whether to return the result without requeueing.
+    pub dry_run: bool,
+}
+
+/// Selection of dead letters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Selection {
+    /// Dead letters with these ids. Ids of other jobs are ignored.
+    Ids(Vec<JobId>),
+    /// Dead letters that match the filter. Its state is ignored.
+    Filter(Filter),
+}
+
+/// Result of a requeue.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Requeued {
+    /// Requeued jobs.
+    pub jobs: Vec<JobId>,
+    /// Skipped dead letters.
+    pub left: Vec<(JobId, SkipReason)>,
+}
+
+/// Reason why a requeue skips a dead letter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SkipReason {
+    /// This job has the same unique key.
+    Duplicate(JobId),
+    /// The new arguments would be too large.
+    ArgsTooLarge,
+}
+
+/// Retention of ended jobs, by the database's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Retention {
+    /// Retention of completed and cancelled jobs.
+    pub done: Duration,
+    /// Retention of dead letters.
+    pub dead: Duration,
+    /// Time after its last crash for which an input stays suspected or quarantined.
+    pub suspected: Duration,
+}
+
+impl Retention {
+    /// Returns the retention of each final state.
+    pub(super) fn by_state(self) -> [(State, Duration); 3] {
+        [
+            (State::Completed, self.done),
+            (State::Cancelled, self.done),
+            (State::Dead, self.dead),
+        ]
+    }
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self {
+            done: Duration::from_hours(24),
+            dead: Duration::from_hours(30 * 24),
+            suspected: Duration::from_hours(24),
+        }
+    }
+}

@@ -1,0 +1,454 @@
+mod claim;
+mod depth;
+mod enqueue;
+mod prune;
+mod read;
+mod requeue;
+mod reschedule;
+mod row;
+mod scan_ranges;
+mod settle;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use sqlx::PgConnection;
+use stanchion_kernel::Timestamp;
+use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Tx, TxKind};
+
+use super::ending::needs_hint;
+use super::{
+    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
+    Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Throughput,
+    Verdict, foreign_transaction,
+};
+use crate::error::JobsError;
+use crate::model::{
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
+    Worker,
+};
+use scan_ranges::{End, Index, Position, ScanRanges};
+
+const FIRE: &str = include_str!("postgres/fire.sql");
+const FIRED: &str = include_str!("postgres/fired.sql");
+
+/// Jobs in a PostgreSQL database.
+#[derive(Debug)]
+pub(super) struct PostgresJobs {
+    store: Store,
+    postgres: Postgres,
+    ranges: ScanRanges,
+}
+
+impl PostgresJobs {
+    pub(super) fn new(store: Store, postgres: Postgres) -> Self {
+        Self {
+            ranges: ScanRanges::new(store.clock().clone()),
+            store,
+            postgres,
+        }
+    }
+
+    async fn read<T, F>(
+        &self,
+        name: &'static str,
+        run: impl FnOnce(Connection) -> F,
+    ) -> Result<T, StoreError>
+    where
+        F: Future<Output = Result<T, StoreError>>,
+    {
+        let connection = self.postgres.acquire().await?;
+        self.postgres.timed(name, run(connection)).await
+    }
+
+    /// Runs a single statement, which is its own transaction.
+    async fn write<T, F>(
+        &self,
+        name: &'static str,
+        run: impl FnOnce(Connection) -> F,
+    ) -> Result<T, StoreError>
+    where
+        F: Future<Output = Result<T, StoreError>>,
+    {
+        self.commit(name, self.postgres.write(run)).await
+    }
+
+    /// Runs statements that end with a commit.
+    async fn commit<T>(
+        &self,
+        name: &'static str,
+        run: impl Future<Output = Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
+        self.postgres.timed_commit(name, run).await
+    }
+
+    /// Notifies workers if there may be jobs to claim.
+    fn hint_if(&self, is_needed: bool) {
+        if is_needed {
+            self.store.hint();
+        }
+    }
+}
+
+fn connection(tx: &mut Tx) -> Result<&mut PgConnection, StoreError> {
+    match tx.kind() {
+        TxKind::Postgres(tx) => Ok(tx),
+        TxKind::Sqlite(..) => Err(foreign_transaction()),
+    }
+}
+
+/// Converts the error of a statement that is its own transaction.
+fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreError> {
+    result.map_err(StoreError::of_commit)
+}
+
+fn level(priority: Priority) -> i16 {
+    priority.level().into()
+}
+
+fn micros(duration: Duration) -> i64 {
+    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
+}
+
+/// Start of a scan of a single index.
+fn start_time(starts: &[Position]) -> Timestamp {
+    starts
+        .first()
+        .map_or_else(Timestamp::default, |start| start.time)
+}
+
+#[async_trait]
+impl JobStore for PostgresJobs {
+    fn listen(&self) -> Listener {
+        self.store.listen()
+    }
+
+    async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+        let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
+        let enqueue = async {
+            let mut tx = self.postgres.begin().await?;
+            let enqueued = enqueue::enqueue(&mut tx, &jobs).await?;
+            self.postgres.commit(tx).await?;
+            Ok(enqueued)
+        };
+        let enqueued = self.commit("jobs_enqueue", enqueue).await?;
+        self.hint_if(is_due);
+        Ok(enqueued)
+    }
+
+    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+        let claim = &claim;
+        let indexes = claim.quotas.iter().map(claim::queue_priority);
+        let indexes = indexes.map(Index::Waiting).collect();
+        let run = |starts: Vec<Position>| {
+            self.write("jobs_claim", async move |mut connection| {
+                claim::claim(&mut connection, claim, &starts).await
+            })
+        };
+        self.ranges.scan(indexes, run).await
+    }
+
+    async fn renew(
+        &self,
+        heartbeats: Vec<Heartbeat>,
+        lease: Duration,
+    ) -> Result<Vec<LeaseStatus>, StoreError> {
+        self.write("jobs_renew", async |mut connection| {
+            claim::renew(&mut connection, &heartbeats, lease).await
+        })
+        .await
+    }
+
+    async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError> {
+        let needs_hint = needs_hint(&settlements);
+        let settle =
+            async |mut connection: Connection| settle::settle(&mut connection, settlements).await;
+        let verdicts = self.write("jobs_settle", settle).await?;
+        self.hint_if(needs_hint);
+        Ok(verdicts)
+    }
+
+    async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError> {
+        let known = &self.ranges.queues();
+        let count = |starts: Vec<Position>| {
+            self.read("jobs_depth", async move |mut connection| {
+                depth::depth(&mut connection, known, start_time(&starts), count_to).await
+            })
+        };
+        self.ranges.scan(vec![Index::Running], count).await
+    }
+
+    async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError> {
+        super::reopen(&self.store, call_timeout).await
+    }
+
+    async fn enqueue_in(
+        &self,
+        tx: &mut Tx,
+        jobs: Vec<NewJob>,
+    ) -> Result<Vec<Enqueued>, StoreError> {
+        enqueue::enqueue(connection(tx)?, &jobs).await
+    }
+
+    async fn settle_in(
+        &self,
+        tx: &mut Tx,
+        settlements: Vec<Settlement>,
+    ) -> Result<Vec<Verdict>, StoreError> {
+        settle::settle(connection(tx)?, settlements).await
+    }
+
+    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError> {
+        claim::hold(connection(tx)?, fence).await
+    }
+
+    async fn start(&self, fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError> {
+        self.write("jobs_start", async |mut connection| {
+            claim::start(&mut connection, &fences).await
+        })
+        .await
+    }
+
+    async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError> {
+        self.read("jobs_running", async |mut connection| {
+            read::running(&mut connection, &fences).await
+        })
+        .await
+    }
+
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError> {
+        self.read("jobs_has_suspected", async |mut connection| {
+            claim::has_suspected(&mut connection, &queues, ageing).await
+        })
+        .await
+    }
+
+    async fn claim_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        holder: Holder,
+    ) -> Result<Option<Claimed>, StoreError> {
+        self.write("jobs_claim_suspected", async |mut connection| {
+            claim::claim_suspected(&mut connection, &queues, &holder).await
+        })
+        .await
+    }
+
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError> {
+        let clock = self.store.clock();
+        let began = clock.monotonic();
+        let run = |starts: Vec<Position>| {
+            self.commit("jobs_rescue", async move {
+                let mut tx = self.postgres.begin().await?;
+                let from = start_time(&starts);
+                let (searched_at, lost) =
+                    settle::expired(&mut tx, &scope, rules, from, limit).await?;
+                if !rules.is_in_time(began, clock.monotonic()) {
+                    // A dropped transaction would keep its locks for a moment, and the next rescue would skip the jobs.
+                    tx.rollback().await?;
+                    return Ok((None, Vec::new()));
+                }
+                let end = (lost.len() < limit as usize).then_some(End {
+                    index: Index::Expired,
+                    position: Position::at(searched_at),
+                    is_complete: true,
+                });
+                let rescued = settle::rescue(&mut tx, clock, lost).await?;
+                self.postgres.commit(tx).await?;
+                Ok((Some(rescued), end.into_iter().collect()))
+            })
+        };
+        let rescued = self.ranges.scan(vec![Index::Expired], run).await?;
+        let rescued = rescued.ok_or(JobsError::SlowRescue)?;
+        self.hint_if(!rescued.is_empty());
+        Ok(rescued)
+    }
+
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let now = self.now().await?;
+        self.ranges.rewind(now);
+        let rewind = async |mut connection: Connection| {
+            reschedule::rewind(&mut connection, now, &queues, limit).await
+        };
+        let rewound = self.write("jobs_rewind", rewind).await?;
+        self.hint_if(rewound > 0);
+        Ok(rewound)
+    }
+
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
+        let run_now =
+            async |mut connection: Connection| reschedule::run_now(&mut connection, id).await;
+        let is_due = self.write("jobs_run_now", run_now).await?;
+        self.hint_if(is_due);
+        Ok(is_due)
+    }
+
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError> {
+        self.read("jobs_parked_kinds", async |mut connection| {
+            reschedule::parked_kinds(&mut connection, &queue, limit).await
+        })
+        .await
+    }
+
+    async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError> {
+        let run = |starts: Vec<Position>| {
+            self.write("jobs_prolong", async move |mut connection| {
+                let from = start_time(&starts);
+                let prolonged = settle::prolong(&mut connection, from, lease, limit).await?;
+                Ok((prolonged, Vec::new()))
+            })
+        };
+        self.ranges.scan(vec![Index::Expired], run).await
+    }
+
+    async fn requeue_skipped(&self, limit: u32) -> Result<u64, StoreError> {
+        let search = |range| {
+            self.write("jobs_requeue_skipped", async move |mut connection| {
+                claim::requeue_skipped(&mut connection, &range, limit).await
+            })
+        };
+        let requeued = self.ranges.search_skipped(limit, search).await?;
+        self.hint_if(requeued > 0);
+        Ok(requeued)
+    }
+
+    async fn unpark(
+        &self,
+        queues: Vec<QueueName>,
+        kinds: Vec<Kind>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let unpark = async |mut connection: Connection| {
+            settle::unpark(&mut connection, &queues, &kinds, limit).await
+        };
+        let unparked = self.write("jobs_unpark", unpark).await?;
+        self.hint_if(unparked > 0);
+        Ok(unparked)
+    }
+
+    async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
+        self.write("jobs_cancel", async |mut connection| {
+            settle::cancel(&mut connection, id).await
+        })
+        .await
+    }
+
+    async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {
+        self.read("jobs_job", async |mut connection| {
+            read::job(&mut connection, id).await
+        })
+        .await
+    }
+
+    async fn jobs(
+        &self,
+        filter: Filter,
+        before: Option<JobId>,
+        limit: u32,
+    ) -> Result<Page, StoreError> {
+        self.read("jobs_list", async |mut connection| {
+            read::page(&mut connection, &filter, before, limit).await
+        })
+        .await
+    }
+
+    async fn recent(&self, limit: u32) -> Result<Vec<Sample>, StoreError> {
+        self.read("jobs_recent", async |mut connection| {
+            read::recent(&mut connection, limit).await
+        })
+        .await
+    }
+
+    async fn throughput(
+        &self,
+        since: Timestamp,
+        until: Timestamp,
+        count_to: u32,
+    ) -> Result<Vec<Throughput>, StoreError> {
+        self.read("jobs_throughput", async |mut connection| {
+            read::throughput(&mut connection, since, until, count_to).await
+        })
+        .await
+    }
+
+    async fn holders(&self) -> Result<Vec<(Worker, u64)>, StoreError> {
+        self.read("jobs_holders", async |mut connection| {
+            read::holders(&mut connection).await
+        })
+        .await
+    }
+
+    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError> {
+        let run = async {
+            let mut tx = self.postgres.begin().await?;
+            let requeued = requeue::requeue(&mut tx, &requeue, limit).await?;
+            self.postgres.commit(tx).await?;
+            Ok(requeued)
+        };
+        let requeued = self.commit("jobs_requeue", run).await?;
+        self.hint_if(!requeue.dry_run && !requeued.jobs.is_empty());
+        Ok(requeued)
+    }
+
+    async fn prune(&self, keep: Retention, limit: u32) -> Result<u64, StoreError> {
+        self.write("jobs_prune", async |mut connection| {
+            prune::prune(&mut connection, keep, limit).await
+        })
+        .await
+    }
+
+    async fn fire(
+        &self,
+        schedule: &str,
+        tick: Timestamp,
+        job: NewJob,
+    ) -> Result<Option<Enqueued>, StoreError> {
+        let run = async {
+            let mut tx = self.postgres.begin().await?;
+            let fire = sqlx::query(FIRE).bind(schedule).bind(tick.to_datetime());
+            if fire.execute(&mut *tx).await?.rows_affected() == 0 {
+                return Ok(None);
+            }
+            let enqueued = enqueue::enqueue(&mut tx, std::slice::from_ref(&job)).await?;
+            self.postgres.commit(tx).await?;
+            Ok(enqueued.first().copied())
+        };
+        let fired = self.commit("jobs_fire", run).await?;
+        self.hint_if(fired.is_some());
+        Ok(fired)
+    }
+
+    async fn last_fired(&self, schedule: &str, begin: Timestamp) -> Result<Timestamp, StoreError> {
+        self.write("jobs_last_fired", async |mut connection| {
+            let fired = sqlx::query_scalar(FIRED)
+                .bind(schedule)
+                .bind(begin.to_datetime());
+            let fired = committed(fired.fetch_one(&mut *connection).await)?;
+            Ok(Timestamp::from_datetime(fired))
+        })
+        .await
+    }
+
+    async fn now(&self) -> Result<Timestamp, StoreError> {
+        self.read("jobs_now", async |mut connection| {
+            read::now(&mut connection).await
+        })
+        .await
+    }
+}

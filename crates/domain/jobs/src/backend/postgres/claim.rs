@@ -1,0 +1,249 @@
+use std::collections::HashSet;
+use std::time::Duration;
+
+use sqlx::postgres::PgRow;
+use sqlx::{PgConnection, Row as _};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+use time::OffsetDateTime;
+
+use super::row::{self, Columns};
+use super::scan_ranges::{End, Index, OVERLAP, Position, QueuePriority, SkippedRange};
+use super::{committed, level, micros};
+use crate::backend::ending::verdicts;
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, corrupt};
+use crate::model::{Claimed, Fence, JobId, QueueName};
+
+pub(super) const CLAIM: &str = include_str!("claim.sql");
+pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
+pub(super) const CLAIM_SUSPECTED: &str = include_str!("claim_suspected.sql");
+pub(super) const START: &str = include_str!("start.sql");
+pub(super) const RENEW: &str = include_str!("renew.sql");
+pub(super) const HOLD: &str = include_str!("hold.sql");
+pub(super) const REQUEUE_SKIPPED: &str = include_str!("requeue_skipped.sql");
+
+pub(super) fn queue_priority(quota: &Quota) -> QueuePriority {
+    (quota.queue.clone(), quota.priority)
+}
+
+/// Claims jobs from one position for each quota. Returns the ends of the scans, too.
+pub(super) async fn claim(
+    connection: &mut PgConnection,
+    claim: &Claim,
+    starts: &[Position],
+) -> Result<(Vec<Claimed>, Vec<End>), StoreError> {
+    let quotas = &claim.quotas;
+    let queues: Vec<&str> = quotas.iter().map(|quota| quota.queue.as_str()).collect();
+    let levels: Vec<i16> = quotas.iter().map(|quota| level(quota.priority)).collect();
+    let jobs: Vec<i64> = quotas.iter().map(|quota| i64::from(quota.jobs)).collect();
+    let (times, ids) = position_columns(starts.iter());
+    let holder = &claim.holder;
+    let query = sqlx::query(CLAIM)
+        .bind(queues)
+        .bind(levels)
+        .bind(jobs)
+        .bind(times)
+        .bind(ids)
+        .bind(holder.worker.as_str())
+        .bind(holder.lease.0)
+        .bind(micros(holder.lease_for))
+        .bind(claim.starts)
+        .bind(i64::from(claim.most));
+    let rows = committed(query.fetch_all(connection).await)?;
+    let found = Found::read(&rows, claim)?;
+    let ends = quotas.iter().filter_map(|quota| found.end(quota));
+    let ends = ends.collect();
+    Ok((found.jobs, ends))
+}
+
+/// Result of a claim.
+struct Found {
+    jobs: Vec<Claimed>,
+    /// Jobs from the index of returned jobs. They say nothing about the end of the scan.
+    returned: HashSet<JobId>,
+    /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or at the worker.
+    is_cut: bool,
+    claimed_at: Timestamp,
+}
+
+impl Found {
+    /// Reads one row for each job, or a single row without a job.
+    fn read(rows: &[PgRow], claim: &Claim) -> Result<Self, StoreError> {
+        let first = rows.first().ok_or_else(|| corrupt("a claim has no row"))?;
+        let has_suspected: bool = first.try_get("has_suspected")?;
+        let mut found = Self {
+            jobs: Vec::with_capacity(rows.len()),
+            returned: HashSet::new(),
+            is_cut: false,
+            claimed_at: Timestamp::from_datetime(first.try_get("claimed_at")?),
+        };
+        for row in rows {
+            let Some(returned) = row.try_get("returned")? else {
+                break;
+            };
+            let job = row::claimed(row, claim.holder.lease)?;
+            if returned {
+                found.returned.insert(job.fence.job);
+            }
+            found.jobs.push(job);
+        }
+        found.is_cut = has_suspected || found.jobs.len() >= claim.most as usize;
+        Ok(found)
+    }
+
+    /// Returns the end of the scan for a quota; `None` if it found nothing before a limit.
+    fn end(&self, quota: &Quota) -> Option<End> {
+        let is_of_quota =
+            |job: &&Claimed| job.queue == quota.queue && job.priority == quota.priority;
+        let (mut jobs, mut position) = (0, None);
+        for job in self.jobs.iter().filter(is_of_quota) {
+            jobs += 1;
+            if !self.returned.contains(&job.fence.job) {
+                let (time, id) = (job.run_at, job.fence.job.0);
+                position = position.max(Some(Position { time, id }));
+            }
+        }
+        let is_complete = !self.is_cut && jobs < quota.jobs;
+        if is_complete {
+            let checked = Position::at(self.claimed_at.saturating_sub(OVERLAP));
+            position = position.max(Some(checked));
+        }
+        position.map(|position| End {
+            index: Index::Waiting(queue_priority(quota)),
+            position,
+            is_complete,
+        })
+    }
+}
+
+/// Requeues up to `limit` jobs that claims and rescues have skipped, and returns their number.
+pub(super) async fn requeue_skipped(
+    connection: &mut PgConnection,
+    range: &SkippedRange,
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let (queues, levels) = queue_columns(range.queues.iter().map(|(queue, _)| queue));
+    let (times, ids) = position_columns(range.queues.iter().map(|(_, end)| end));
+    let query = sqlx::query(REQUEUE_SKIPPED)
+        .bind(queues)
+        .bind(levels)
+        .bind(times)
+        .bind(ids)
+        .bind(range.from.to_datetime())
+        .bind(range.to.map(Timestamp::to_datetime))
+        .bind(i64::from(limit));
+    Ok(committed(query.execute(connection).await)?.rows_affected())
+}
+
+/// Columns for `unnest`.
+pub(super) fn queue_columns<'a>(
+    queues: impl Iterator<Item = &'a QueuePriority>,
+) -> (Vec<&'a str>, Vec<i16>) {
+    queues
+        .map(|(queue, priority)| (queue.as_str(), level(*priority)))
+        .unzip()
+}
+
+/// Columns for `unnest`.
+fn position_columns<'a>(
+    positions: impl Iterator<Item = &'a Position>,
+) -> (Vec<OffsetDateTime>, Vec<Uuid>) {
+    positions
+        .map(|position| (position.time.to_datetime(), position.id))
+        .unzip()
+}
+
+pub(super) async fn has_suspected(
+    connection: &mut PgConnection,
+    queues: &[QueueName],
+    ageing: Duration,
+) -> Result<bool, StoreError> {
+    let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
+    let query = sqlx::query_scalar(HAS_SUSPECTED).bind(queues);
+    Ok(query.bind(micros(ageing)).fetch_one(connection).await?)
+}
+
+pub(super) async fn claim_suspected(
+    connection: &mut PgConnection,
+    queues: &[QueueName],
+    holder: &Holder,
+) -> Result<Option<Claimed>, StoreError> {
+    let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
+    let query = sqlx::query(CLAIM_SUSPECTED)
+        .bind(queues)
+        .bind(holder.worker.as_str())
+        .bind(holder.lease.0)
+        .bind(micros(holder.lease_for));
+    let row = committed(query.fetch_optional(connection).await)?;
+    row.map(|row| row::claimed(&row, holder.lease)).transpose()
+}
+
+pub(super) async fn start(
+    connection: &mut PgConnection,
+    fences: &[Fence],
+) -> Result<Vec<Verdict>, StoreError> {
+    let (ids, attempts, leases) = columns(fences.iter().copied());
+    let query = sqlx::query(START).bind(ids).bind(attempts).bind(leases);
+    let rows = committed(query.fetch_all(connection).await)?;
+    let held: Result<Vec<Fence>, StoreError> = rows.iter().map(row::fence).collect();
+    Ok(verdicts(fences, held?))
+}
+
+pub(super) async fn renew(
+    connection: &mut PgConnection,
+    heartbeats: &[Heartbeat],
+    lease: Duration,
+) -> Result<Vec<LeaseStatus>, StoreError> {
+    let (ids, attempts, leases) = columns(heartbeats.iter().map(|heartbeat| heartbeat.fence));
+    let progress = heartbeats
+        .iter()
+        .map(|heartbeat| heartbeat.progress.as_ref());
+    let percents = progress
+        .clone()
+        .map(|progress| progress.map(|progress| i16::from(progress.percent)));
+    let messages = progress.map(|progress| progress.map(|progress| progress.message.as_str()));
+    let query = sqlx::query(RENEW)
+        .bind(ids)
+        .bind(attempts)
+        .bind(leases)
+        .bind(percents.collect::<Vec<Option<i16>>>())
+        .bind(messages.collect::<Vec<Option<&str>>>())
+        .bind(micros(lease));
+    let rows = committed(query.fetch_all(connection).await)?;
+    rows.iter().map(lease_status).collect()
+}
+
+fn lease_status(row: &PgRow) -> Result<LeaseStatus, StoreError> {
+    Ok(match Columns::of(row).next::<Option<bool>>()? {
+        None => LeaseStatus::Lost,
+        Some(true) => LeaseStatus::CancelRequested,
+        Some(false) => LeaseStatus::Held,
+    })
+}
+
+pub(super) async fn hold(
+    connection: &mut PgConnection,
+    fence: Fence,
+) -> Result<Verdict, StoreError> {
+    let query = sqlx::query(HOLD)
+        .bind(fence.job.0)
+        .bind(number(fence.attempt))
+        .bind(fence.lease.0);
+    let found = query.fetch_optional(connection).await?;
+    Ok(found.map_or(Verdict::Lost, |_| Verdict::Held))
+}
+
+/// Columns for `unnest`.
+pub(super) fn columns(fences: impl Iterator<Item = Fence>) -> (Vec<Uuid>, Vec<i32>, Vec<Uuid>) {
+    let (mut ids, mut attempts, mut leases) = (Vec::new(), Vec::new(), Vec::new());
+    for fence in fences {
+        ids.push(fence.job.0);
+        attempts.push(number(fence.attempt));
+        leases.push(fence.lease.0);
+    }
+    (ids, attempts, leases)
+}
+
+fn number(count: u32) -> i32 {
+    i32::try_from(count).unwrap_or(i32::MAX)
+}

@@ -1,0 +1,116 @@
+use std::collections::{HashMap, HashSet};
+use std::sync::LazyLock;
+
+use sqlx::{PgConnection, Row as _};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{Statement, StoreError};
+
+use super::micros;
+use crate::backend::{corrupt, jitter};
+use crate::model::{Enqueued, JobId, NewJob, RunAt};
+
+pub(super) static ENQUEUE: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_enqueue", include_str!("enqueue.sql")));
+pub(super) const OWNERS: &str = include_str!("owners.sql");
+
+/// Maximum number of attempts to get a unique key that its owner frees at the same time.
+const ATTEMPTS: usize = 5;
+
+/// Enqueues jobs in the transaction of the connection.
+pub(super) async fn enqueue(
+    connection: &mut PgConnection,
+    jobs: &[NewJob],
+) -> Result<Vec<Enqueued>, StoreError> {
+    let mut results: HashMap<JobId, Enqueued> = HashMap::with_capacity(jobs.len());
+    let mut left: Vec<&NewJob> = jobs.iter().collect();
+    for _ in 0..ATTEMPTS {
+        let inserted = insert(connection, &left).await?;
+        results.extend(inserted.iter().map(|id| (*id, Enqueued::New(*id))));
+        left.retain(|job| !inserted.contains(&job.id));
+        if !left.is_empty() {
+            let owners = owners(connection, &left).await?;
+            left.retain(|job| {
+                let key = job.unique.map(|unique| unique.key);
+                let owner = key.and_then(|key| owners.get(&key));
+                results.extend(owner.map(|of| (job.id, Enqueued::Duplicate { of: *of })));
+                owner.is_none()
+            });
+        }
+        if left.is_empty() {
+            let result = |job: &NewJob| results.get(&job.id).copied();
+            let results: Option<Vec<Enqueued>> = jobs.iter().map(result).collect();
+            return results.ok_or_else(|| corrupt("a job was enqueued without a result"));
+        }
+    }
+    Err(StoreError::Conflict(
+        "a unique key was taken and freed repeatedly".to_owned(),
+    ))
+}
+
+async fn insert(
+    connection: &mut PgConnection,
+    jobs: &[&NewJob],
+) -> Result<HashSet<JobId>, StoreError> {
+    let unique = jobs.iter().any(|job| job.unique.is_some());
+    let features: &[&'static str] = if unique { &["unique"] } else { &[] };
+    let query = sqlx::query(ENQUEUE.postgres(features).sql)
+        .bind(all(jobs, |job| job.id.0))
+        .bind(all(jobs, |job| job.queue.as_str().to_owned()))
+        .bind(all(jobs, |job| job.kind.as_str().to_owned()))
+        .bind(all(jobs, |job| i16::from(job.priority.level())))
+        .bind(all(jobs, |job| job.args.as_str().to_owned()))
+        .bind(all(jobs, |job| job.input.0))
+        .bind(all(jobs, |job| match job.run_at {
+            RunAt::At(at) => Some(at.to_datetime()),
+            RunAt::Now | RunAt::After(_) => None,
+        }))
+        .bind(all(jobs, |job| match job.run_at {
+            RunAt::After(delay) => Some(micros(delay)),
+            RunAt::Now | RunAt::At(_) => None,
+        }))
+        .bind(all(jobs, |job| i32::from(job.policy.max_attempts)))
+        .bind(all(jobs, |job| i32::from(job.policy.max_lost_leases)))
+        .bind(all(jobs, |job| micros(job.policy.timeout)))
+        .bind(all(jobs, |job| micros(job.policy.backoff.base)))
+        .bind(all(jobs, |job| micros(job.policy.backoff.cap)))
+        .bind(all(jobs, |job| jitter::name(job.policy.backoff.jitter)))
+        .bind(all(jobs, |job| {
+            let trace = job.traceparent.as_ref();
+            trace.map(|trace| trace.as_str().to_owned())
+        }))
+        .bind(all(jobs, |job| job.unique.map(|unique| unique.key)))
+        .bind(all(jobs, |job| {
+            job.unique.map(|unique| unique.scope.number())
+        }))
+        .bind(all(jobs, |job| {
+            job.published_at.map(Timestamp::to_datetime)
+        }));
+    if !unique {
+        // All jobs are inserted.
+        query.execute(connection).await?;
+        return Ok(jobs.iter().map(|job| job.id).collect());
+    }
+    let rows = query.fetch_all(connection).await?;
+    let ids = rows.iter().map(|row| Ok(JobId(row.try_get(0)?)));
+    ids.collect()
+}
+
+fn all<C>(jobs: &[&NewJob], of: impl Fn(&NewJob) -> C) -> Vec<C> {
+    jobs.iter().map(|job| of(job)).collect()
+}
+
+/// Finds the jobs that have the unique keys of these jobs.
+async fn owners(
+    connection: &mut PgConnection,
+    jobs: &[&NewJob],
+) -> Result<HashMap<[u8; 32], JobId>, StoreError> {
+    let keys = jobs.iter().filter_map(|job| job.unique);
+    let keys: Vec<[u8; 32]> = keys.map(|unique| unique.key).collect();
+    let rows = sqlx::query(OWNERS).bind(keys).fetch_all(connection).await?;
+    let owner = |row: &sqlx::postgres::PgRow| -> Result<_, StoreError> {
+        let key: &[u8] = row.try_get(0)?;
+        let owner: Uuid = row.try_get(1)?;
+        Ok((key.try_into().map_err(corrupt)?, JobId(owner)))
+    };
+    rows.iter().map(owner).collect()
+}

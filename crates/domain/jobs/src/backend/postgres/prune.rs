@@ -1,0 +1,44 @@
+use std::sync::LazyLock;
+
+use sqlx::PgConnection;
+use stanchion_store::{Statement, StoreError};
+
+use super::{committed, micros};
+use crate::backend::{Retention, corrupt};
+use crate::states::State;
+
+pub(super) static PRUNE: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_prune", include_str!("prune.sql")));
+pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
+
+/// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.
+pub(super) async fn prune(
+    connection: &mut PgConnection,
+    keep: Retention,
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let mut pruned = 0;
+    for (state, keep) in keep.by_state() {
+        let rendered = PRUNE.postgres(if state == State::Completed {
+            &["done"]
+        } else {
+            &[]
+        });
+        let mut query = sqlx::query_scalar(rendered.sql);
+        for parameter in rendered.parameters {
+            query = match *parameter {
+                "keep_us" => query.bind(micros(keep)),
+                "state" => query.bind(state.as_str()),
+                "limit" => query.bind(i64::from(limit).saturating_sub(pruned)),
+                other => return Err(corrupt(format!("unknown parameter `{other}`"))),
+            };
+        }
+        let deleted: i64 = committed(query.fetch_one(&mut *connection).await)?;
+        pruned += deleted;
+    }
+    let query = sqlx::query(PRUNE_SUSPECTED)
+        .bind(micros(keep.suspected))
+        .bind(i64::from(limit));
+    committed(query.execute(connection).await)?;
+    Ok(pruned.unsigned_abs())
+}

@@ -1,0 +1,171 @@
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::{PgConnection, Postgres};
+use stanchion_kernel::Timestamp;
+use stanchion_store::{Rendered, Statement, StoreError};
+
+use super::claim::columns;
+use super::row::{self, Columns};
+use crate::backend::page::{Search, paged};
+use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput, corrupt};
+use crate::model::{Fence, JobId, JobRow, Reason, Worker};
+use crate::states::State;
+
+pub(super) static UNFINISHED: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_unfinished", include_str!("unfinished.sql")));
+pub(super) static ENDED: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_ended", include_str!("ended.sql")));
+pub(super) const RECENT: &str = include_str!("recent.sql");
+pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
+pub(super) const HOLDERS: &str = include_str!("holders.sql");
+pub(super) const RUNNING: &str = include_str!("running.sql");
+const NOW: &str = include_str!("now.sql");
+
+/// Finds a job. The third search finds one that was requeued between the first two.
+pub(super) async fn job(
+    connection: &mut PgConnection,
+    id: JobId,
+) -> Result<Option<JobRow>, StoreError> {
+    let search = Search::one(id);
+    for statement in [&UNFINISHED, &ENDED, &UNFINISHED] {
+        let query = bind(statement.postgres(&search.features()), &search)?;
+        if let Some(row) = query.fetch_optional(&mut *connection).await? {
+            return Ok(Some(row::job(&row)?));
+        }
+    }
+    Ok(None)
+}
+
+pub(super) async fn page(
+    connection: &mut PgConnection,
+    filter: &Filter,
+    before: Option<JobId>,
+    limit: u32,
+) -> Result<Page, StoreError> {
+    let search = Search::page(filter, before, limit);
+    let mut jobs = Vec::new();
+    for (statement, is_included) in [
+        (&UNFINISHED, search.includes_unfinished()),
+        (&ENDED, search.includes_ended()),
+    ] {
+        if is_included {
+            let query = bind(statement.postgres(&search.features()), &search)?;
+            for row in &query.fetch_all(&mut *connection).await? {
+                jobs.push(row::job(row)?);
+            }
+        }
+    }
+    Ok(paged(jobs, limit))
+}
+
+fn bind(
+    rendered: Rendered,
+    search: &Search,
+) -> Result<sqlx::query::Query<'static, Postgres, PgArguments>, StoreError> {
+    let mut query = sqlx::query(rendered.sql);
+    let filter = &search.filter;
+    for parameter in rendered.parameters {
+        query = match *parameter {
+            "id" => query.bind(search.id.map(|id| id.0)),
+            "before" => query.bind(search.before.map(|id| id.0)),
+            "state" => query.bind(filter.state.map(State::as_str)),
+            "queue" => query.bind(filter.queue.as_ref().map(|queue| queue.as_str().to_owned())),
+            "kind" => query.bind(filter.kind.as_ref().map(|kind| kind.as_str().to_owned())),
+            "reason" => query.bind(filter.reason.map(Reason::as_str)),
+            "input" => query.bind(filter.input.map(|input| input.0)),
+            "limit" => query.bind(i64::from(search.limit)),
+            other => return Err(corrupt(format!("unknown parameter `{other}`"))),
+        };
+    }
+    Ok(query)
+}
+
+pub(super) async fn recent(
+    connection: &mut PgConnection,
+    limit: u32,
+) -> Result<Vec<Sample>, StoreError> {
+    let query = sqlx::query(RECENT).bind(i64::from(limit));
+    let rows = query.fetch_all(connection).await?;
+    rows.iter().map(sample).collect()
+}
+
+fn sample(row: &PgRow) -> Result<Sample, StoreError> {
+    let mut columns = Columns::of(row);
+    Ok(Sample {
+        queue: columns.queue()?,
+        kind: columns.kind()?,
+        priority: columns.priority()?,
+        created_at: columns.time()?,
+        run_at: columns.time()?,
+        started_at: columns.optional_time()?,
+        finished_at: columns.time()?,
+    })
+}
+
+pub(super) async fn throughput(
+    connection: &mut PgConnection,
+    since: Timestamp,
+    until: Timestamp,
+    count_to: u32,
+) -> Result<Vec<Throughput>, StoreError> {
+    let query = sqlx::query(THROUGHPUT)
+        .bind(since.to_datetime())
+        .bind(until.to_datetime())
+        .bind(i64::from(count_to));
+    let rows = query.fetch_all(connection).await?;
+    let throughput = |row| {
+        let mut columns = Columns::of(row);
+        Ok(Throughput {
+            queue: columns.queue()?,
+            served: columns.next::<i64>()?.unsigned_abs(),
+            ran: Duration::from_micros(u64::try_from(columns.next::<i64>()?).unwrap_or_default()),
+            cancelled: columns.next::<i64>()?.unsigned_abs(),
+        })
+    };
+    rows.iter().map(throughput).collect()
+}
+
+pub(super) async fn holders(
+    connection: &mut PgConnection,
+) -> Result<Vec<(Worker, u64)>, StoreError> {
+    let rows = sqlx::query(HOLDERS).fetch_all(connection).await?;
+    let holder = |row| {
+        let mut columns = Columns::of(row);
+        let worker = Worker::new(columns.text()?).map_err(corrupt)?;
+        Ok((worker, columns.next::<i64>()?.unsigned_abs()))
+    };
+    rows.iter().map(holder).collect()
+}
+
+pub(super) async fn running(
+    connection: &mut PgConnection,
+    fences: &[Fence],
+) -> Result<Vec<RunningAttempt>, StoreError> {
+    let (ids, attempts, leases) = columns(fences.iter().copied());
+    let query = sqlx::query(RUNNING).bind(ids).bind(attempts).bind(leases);
+    let rows = query.fetch_all(connection).await?;
+    let running = |row| {
+        let mut columns = Columns::of(row);
+        Ok(RunningAttempt {
+            fence: row::read_fence(&mut columns)?,
+            queue: columns.queue()?,
+            priority: columns.priority()?,
+            policy: columns.policy()?,
+            failures: columns.count()?,
+            published_at: columns.optional_time()?,
+            created_at: columns.time()?,
+            started_at: columns.optional_time()?,
+            lease: columns
+                .next::<Option<i64>>()?
+                .map(|us| Duration::from_micros(us.unsigned_abs())),
+        })
+    };
+    rows.iter().map(running).collect()
+}
+
+pub(super) async fn now(connection: &mut PgConnection) -> Result<Timestamp, StoreError> {
+    let now = sqlx::query_scalar(NOW).fetch_one(connection).await?;
+    Ok(Timestamp::from_datetime(now))
+}

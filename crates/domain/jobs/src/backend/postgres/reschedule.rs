@@ -1,0 +1,54 @@
+//! Statements for jobs that would otherwise wait too long.
+
+use sqlx::PgConnection;
+use stanchion_kernel::Timestamp;
+use stanchion_store::StoreError;
+
+use super::{committed, level};
+use crate::backend::corrupt;
+use crate::backend::job_store::MAX_LEAD;
+use crate::model::{JobId, Kind, Priority, QueueName};
+
+pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
+pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
+pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
+pub(super) const PARKED_KINDS: &str = include_str!("parked_kinds.sql");
+
+pub(super) async fn rewind(
+    connection: &mut PgConnection,
+    now: Timestamp,
+    queues: &[(QueueName, Priority)],
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let ahead = now.saturating_add(MAX_LEAD).to_datetime();
+    let query = |sql: &'static str| sqlx::query(sql).bind(ahead).bind(i64::from(limit));
+    let leases = query(REWIND_LEASES).execute(&mut *connection).await;
+    let mut rewound = committed(leases)?.rows_affected();
+    for (queue, priority) in queues {
+        let waiting = query(REWIND_WAITING)
+            .bind(queue.as_str())
+            .bind(level(*priority));
+        rewound += committed(waiting.execute(&mut *connection).await)?.rows_affected();
+    }
+    Ok(rewound)
+}
+
+pub(super) async fn run_now(connection: &mut PgConnection, id: JobId) -> Result<bool, StoreError> {
+    let query = sqlx::query(RUN_NOW).bind(id.0);
+    Ok(committed(query.execute(connection).await)?.rows_affected() > 0)
+}
+
+pub(super) async fn parked_kinds(
+    connection: &mut PgConnection,
+    queue: &QueueName,
+    limit: u32,
+) -> Result<Vec<Kind>, StoreError> {
+    let query = sqlx::query_scalar(PARKED_KINDS)
+        .bind(queue.as_str())
+        .bind(i64::from(limit));
+    let names: Vec<String> = query.fetch_all(connection).await?;
+    names
+        .iter()
+        .map(|name| Kind::new(name).map_err(corrupt))
+        .collect()
+}

@@ -1,0 +1,237 @@
+use std::collections::HashSet;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use sqlx::postgres::PgRow;
+use sqlx::{Connection as _, PgConnection, Row as _};
+use stanchion_kernel::{Clock, Timestamp};
+use stanchion_store::{Statement, StoreError};
+use tracing::field::display;
+
+use super::claim::{columns, renew};
+use super::row::{self, Columns};
+use super::{committed, micros};
+use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
+use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, corrupt};
+use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
+use crate::rescue::{LostLease, after_lost_lease};
+use crate::states::State;
+
+pub(super) static SETTLE: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_settle", include_str!("settle.sql")));
+pub(super) const EXPIRED: &str = include_str!("expired.sql");
+const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
+pub(super) const PROLONG: &str = include_str!("prolong.sql");
+pub(super) const UNPARK: &str = include_str!("unpark.sql");
+pub(super) const CANCEL: &str = include_str!("cancel.sql");
+pub(super) const STATE: &str = include_str!("state.sql");
+
+/// Time for the isolation of rejected jobs. Each rejection can take the timeout of a lock, and the whole call has a timeout, too.
+const MAX_SPLITTING: Duration = Duration::from_secs(1);
+/// Maximum number of attempts to cancel a job that other calls change at the same time.
+const CANCEL_ATTEMPTS: usize = 10;
+
+/// Ends attempts, and returns one verdict for each settlement.
+pub(super) async fn settle(
+    connection: &mut PgConnection,
+    settlements: Vec<Settlement>,
+) -> Result<Vec<Verdict>, StoreError> {
+    let (fences, mut endings) = by_fence(settlements)?;
+    let mut valid = apply(&mut *connection, &endings).await?;
+    // If a cancellation was requested while the statement waited for the job, only a new statement sees it.
+    let done: HashSet<Fence> = valid.iter().copied().collect();
+    endings.retain(|ending| !ending.state.is_final() && !done.contains(&ending.fence));
+    valid.extend(apply(connection, &endings).await?);
+    Ok(verdicts(&fences, valid))
+}
+
+/// Applies the changes to jobs that [`expired`] has locked. A job that the database rejects is postponed, and so are the other jobs of
+/// its part after `MAX_SPLITTING`.
+pub(super) async fn rescue(
+    connection: &mut PgConnection,
+    clock: &Clock,
+    mut lost: Vec<(Ending, Rescued)>,
+) -> Result<Vec<Rescued>, StoreError> {
+    if lost.is_empty() {
+        return Ok(Vec::new());
+    }
+    sqlx::query(RESCUE_TIMEOUT)
+        .execute(&mut *connection)
+        .await?;
+    lost.sort_by_key(|(ending, _)| ending.fence);
+    let mut all = Vec::with_capacity(lost.len());
+    // A rejected part is split, to isolate the rejected job.
+    let split_until = clock.monotonic() + MAX_SPLITTING;
+    let mut parts = vec![lost];
+    while let Some(mut part) = parts.pop() {
+        let endings: Vec<Ending> = part.iter().map(|(ending, _)| ending.clone()).collect();
+        let mut savepoint = connection.begin().await?;
+        let error = match apply(&mut savepoint, &endings).await {
+            Ok(_) => {
+                savepoint.commit().await?;
+                all.extend(part.into_iter().map(|(_, rescued)| rescued));
+                continue;
+            }
+            Err(error) if is_rejection(&error) => error,
+            Err(error) => return Err(error),
+        };
+        savepoint.rollback().await?;
+        if part.len() > 1 && clock.monotonic() < split_until {
+            let rest = part.split_off(part.len() / 2);
+            parts.extend([rest, part]);
+            continue;
+        }
+        let job = part.first().map(|(ending, _)| display(ending.fence.job));
+        tracing::error!(job, jobs = part.len(), %error, "cannot requeue jobs with expired leases");
+        let heartbeat = |(ending, _): &(Ending, Rescued)| Heartbeat {
+            fence: ending.fence,
+            progress: None,
+        };
+        let postponed: Vec<Heartbeat> = part.iter().map(heartbeat).collect();
+        renew(connection, &postponed, POSTPONE).await?;
+    }
+    Ok(all)
+}
+
+/// Applies the changes whose fences are valid, and returns those fences.
+async fn apply(
+    connection: &mut PgConnection,
+    endings: &[Ending],
+) -> Result<Vec<Fence>, StoreError> {
+    if endings.is_empty() {
+        return Ok(Vec::new());
+    }
+    let requeues = endings.iter().any(|ending| !ending.state.is_final());
+    let dead = endings.iter().any(|ending| ending.state == State::Dead);
+    let features = [("requeues", requeues), ("dead", dead)].into_iter();
+    let features = features.filter_map(|(name, is_needed)| is_needed.then_some(name));
+    let features: Vec<&'static str> = features.collect();
+    let (ids, attempts, leases) = columns(endings.iter().map(|ending| ending.fence));
+    let query = sqlx::query(SETTLE.postgres(&features).sql)
+        .bind(ids)
+        .bind(attempts)
+        .bind(leases)
+        .bind(all(endings, |ending| ending.state.as_str()))
+        .bind(all(endings, |ending| ending.delay.map(micros)))
+        .bind(all(endings, |ending| ending.is_failure))
+        .bind(all(endings, |ending| ending.is_lost))
+        .bind(all(endings, |ending| ending.reason.map(Reason::as_str)))
+        .bind(all(endings, |ending| ending.message.clone()))
+        .bind(all(endings, |ending| ending.is_crash))
+        .bind(all(endings, |ending| i64::from(ending.crashes)))
+        .bind(all(endings, |ending| ending.clears_input))
+        .bind(all(endings, Ending::kept_scope))
+        .bind(all(endings, |ending| i64::from(ending.group_limit)))
+        .bind(all(endings, |ending| ending.is_lone_loss))
+        .bind(kept_scope(State::Cancelled));
+    let rows = committed(query.fetch_all(connection).await)?;
+    rows.iter().map(row::fence).collect()
+}
+
+fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {
+    endings.iter().map(of).collect()
+}
+
+/// Locks jobs with expired leases. Returns the time of the search, by the database's clock, and the change of each job.
+pub(super) async fn expired(
+    connection: &mut PgConnection,
+    scope: &RescueScope,
+    rules: RescueRules,
+    from: Timestamp,
+    limit: u32,
+) -> Result<(Timestamp, Vec<(Ending, Rescued)>), StoreError> {
+    let searched_at = super::read::now(&mut *connection).await?;
+    let queues = scope.queues.as_ref();
+    let queues: Option<Vec<&str>> = queues.map(|all| all.iter().map(QueueName::as_str).collect());
+    let query = sqlx::query(EXPIRED)
+        .bind(from.to_datetime())
+        .bind(i64::from(limit))
+        .bind(micros(scope.uptime))
+        .bind(queues);
+    let rows = query.fetch_all(&mut *connection).await?;
+    let lost: Result<_, StoreError> = rows.iter().map(|row| lost_lease(row, rules)).collect();
+    Ok((searched_at, lost?))
+}
+
+pub(super) async fn prolong(
+    connection: &mut PgConnection,
+    from: Timestamp,
+    lease: Duration,
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let query = sqlx::query(PROLONG)
+        .bind(from.to_datetime())
+        .bind(micros(lease))
+        .bind(i64::from(limit));
+    Ok(committed(query.execute(connection).await)?.rows_affected())
+}
+
+fn lost_lease(row: &PgRow, rules: RescueRules) -> Result<(Ending, Rescued), StoreError> {
+    let mut columns = Columns::of(row);
+    let fence = row::read_fence(&mut columns)?;
+    let (queue, kind) = (columns.queue()?, columns.kind()?);
+    let policy = columns.policy()?;
+    let lost = LostLease {
+        policy: &policy,
+        lone_losses: columns.count()?,
+        had_started: columns.next()?,
+        cancel_requested: columns.next()?,
+        leases: columns.count()?,
+    };
+    let ending = Ending::of_lost_lease(fence, after_lost_lease(&lost, rules))?;
+    let rescued = Rescued {
+        fence,
+        queue,
+        kind,
+        state: ending.state,
+        reason: ending.reason.filter(|_| ending.state.is_final()),
+    };
+    Ok((ending, rescued))
+}
+
+pub(super) async fn unpark(
+    connection: &mut PgConnection,
+    queues: &[QueueName],
+    kinds: &[Kind],
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
+    let kinds: Vec<&str> = kinds.iter().map(Kind::as_str).collect();
+    let query = sqlx::query(UNPARK)
+        .bind(kinds)
+        .bind(queues)
+        .bind(i64::from(limit));
+    Ok(committed(query.execute(connection).await)?.rows_affected())
+}
+
+/// Cancels a job. The search is repeated if the job is claimed or given back in the meantime.
+pub(super) async fn cancel(
+    connection: &mut PgConnection,
+    id: JobId,
+) -> Result<Cancelled, StoreError> {
+    for _ in 0..CANCEL_ATTEMPTS {
+        let cancel = sqlx::query(CANCEL)
+            .bind(id.0)
+            .bind(kept_scope(State::Cancelled));
+        let row = committed(cancel.fetch_one(&mut *connection).await)?;
+        let (ended, requested): (i64, i64) = (row.try_get(0)?, row.try_get(1)?);
+        if ended > 0 {
+            return Ok(Cancelled::Now);
+        }
+        if requested > 0 {
+            return Ok(Cancelled::Requested);
+        }
+        let state = sqlx::query_scalar(STATE).bind(id.0);
+        let state: Option<String> = state.fetch_optional(&mut *connection).await?;
+        let Some(state) = state else {
+            return Ok(Cancelled::NoJob);
+        };
+        let state = State::parse(&state).ok_or_else(|| corrupt(state))?;
+        if state.is_final() {
+            return Ok(Cancelled::Ended(state));
+        }
+    }
+    Err(StoreError::Conflict(
+        "the job was claimed and given back repeatedly during its cancellation".to_owned(),
+    ))
+}

@@ -1,0 +1,163 @@
+use stanchion_testkit::{Database, Plan, Postgres as Server, full_scan};
+
+use super::claim::{CLAIM, CLAIM_SUSPECTED, HAS_SUSPECTED, HOLD, RENEW, REQUEUE_SKIPPED, START};
+use super::depth::DEPTH;
+use super::enqueue::{ENQUEUE, OWNERS};
+use super::prune::{PRUNE, PRUNE_SUSPECTED};
+use super::read::{ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED};
+use super::requeue::{DEAD, REQUEUE};
+use super::reschedule::{PARKED_KINDS, REWIND_LEASES, REWIND_WAITING, RUN_NOW};
+use super::settle::{CANCEL, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
+use crate::backend::plans::{ROWS, migrated};
+
+const FILL: &str = "
+INSERT INTO stanchion_jobs.jobs (
+    id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
+    backoff_cap_us, jitter, lease, leased_until, alone, created_at, run_at
+)
+SELECT gen_random_uuid(), 'q' || (n % 4), 'k' || (n % 3), n % 10,
+    CASE WHEN n % 50 = 0 THEN 'running' WHEN n % 70 = 0 THEN 'parked' ELSE 'waiting' END, '1',
+    sha256(n::text::bytea), 1, 1, 1, 1, 1, 'full', CASE WHEN n % 50 = 0 THEN gen_random_uuid() END,
+    CASE WHEN n % 50 = 0 THEN now() + n * interval '1 second' END, n % 99 = 0, now(), now() - n * interval '1 second'
+FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_jobs.history (
+    id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
+    backoff_cap_us, jitter, attempt, failures, lost_leases, alone, created_at, run_at, finished_at, attempts
+)
+SELECT gen_random_uuid(), 'q' || (n % 4), 'k', n % 10,
+    CASE WHEN n % 50 = 0 THEN 'dead' WHEN n % 70 = 0 THEN 'cancelled' ELSE 'completed' END, '1', sha256(n::text::bytea), 1,
+    1, 1, 1, 1, 'full', 1, 0, 0, false, now(), now(), now() + n * interval '1 second', '[]'
+FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_jobs.uniques SELECT sha256(n::text::bytea), gen_random_uuid() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_jobs.suspects
+SELECT sha256(n::text::bytea), 1, now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
+";
+
+/// Tables, and indexes of all their rows. No plan may read one of them completely.
+const ALL: [&str; 6] = [
+    "jobs",
+    "jobs_pkey",
+    "history",
+    "history_pkey",
+    "uniques",
+    "uniques_pkey",
+];
+
+const ONE: Plan = Plan::Custom { elements: 1 };
+/// Number of jobs that a worker settles in one call.
+const BATCH: Plan = Plan::Custom { elements: 2_000 };
+
+/// Statements for a batch of jobs, each with the index that matters most.
+fn batches() -> Vec<(&'static str, &'static str)> {
+    vec![
+        (START, "jobs_pkey"),
+        (RENEW, "jobs_pkey"),
+        (RUNNING, "jobs_pkey"),
+        (SETTLE.postgres(&["requeues", "dead"]).sql, "jobs_pkey"),
+        (SETTLE.postgres(&[]).sql, "jobs_pkey"),
+        (ENQUEUE.postgres(&["unique"]).sql, "Function Scan on g"),
+    ]
+}
+
+/// Other statements, each with an index that it needs.
+fn statements() -> Vec<(&'static str, &'static str)> {
+    vec![
+        (CLAIM, "jobs_ready"),
+        (CLAIM, "(ROW(run_at, id) > ROW(q.start_at, q.start_id))"),
+        (CLAIM, "jobs_returned"),
+        (CLAIM, "jobs_pkey"),
+        (HAS_SUSPECTED, "jobs_alone"),
+        (HAS_SUSPECTED, "jobs_ready"),
+        (CLAIM_SUSPECTED, "jobs_alone"),
+        (REQUEUE_SKIPPED, "jobs_ready"),
+        (REQUEUE_SKIPPED, "jobs_leased"),
+        (REQUEUE_SKIPPED, "jobs_pkey"),
+        (HOLD, "jobs_pkey"),
+        (EXPIRED, "jobs_leased"),
+        (PROLONG, "jobs_leased"),
+        (UNPARK, "jobs_parked"),
+        (CANCEL, "jobs_pkey"),
+        (STATE, "history_pkey"),
+        (OWNERS, "uniques_pkey"),
+        (REWIND_LEASES, "jobs_leased"),
+        (REWIND_WAITING, "jobs_ready"),
+        (RUN_NOW, "jobs_pkey"),
+        (PARKED_KINDS, "jobs_parked"),
+        (DEPTH, "history_dead"),
+        (DEPTH, "jobs_retrying"),
+        (DEPTH, "jobs_ready"),
+        (DEPTH, "jobs_leased"),
+        (DEPTH, "jobs_returned"),
+        (RECENT, "history_completed"),
+        (THROUGHPUT, "history_completed"),
+        (THROUGHPUT, "history_ended"),
+        (HOLDERS, "jobs_leased"),
+        (REQUEUE, "Index Scan using history_"),
+        (PRUNE_SUSPECTED, "suspects_by_age"),
+        (PRUNE.postgres(&["done"]).sql, "history_completed"),
+        (PRUNE.postgres(&[]).sql, "history_ended"),
+        (DEAD.postgres(&[]).sql, "history_by_state"),
+        (DEAD.postgres(&["ids"]).sql, "Scan using history_"),
+        (UNFINISHED.postgres(&["id"]).sql, "jobs_pkey"),
+        (UNFINISHED.postgres(&["before"]).sql, "jobs_pkey"),
+        (ENDED.postgres(&["id"]).sql, "history_pkey"),
+        (ENDED.postgres(&["before"]).sql, "history_pkey"),
+    ]
+}
+
+/// Returns all statements with the plans that they can have.
+fn planned(plans: &[Plan]) -> Vec<(Plan, &'static str, &'static str)> {
+    let of = |plan: &Plan| {
+        let others = if *plan == BATCH {
+            Vec::new()
+        } else {
+            statements()
+        };
+        let all = batches().into_iter().chain(others);
+        let plan = *plan;
+        all.map(move |(sql, index)| (plan, sql, index))
+    };
+    plans.iter().flat_map(of).collect()
+}
+
+async fn is_served(database: &Database, when: &str, plans: &[Plan]) {
+    for (kind, sql, index) in planned(plans) {
+        let plan = database.plan(sql, kind).await;
+        let details = || format!("{when}, {kind:?}\n{sql}\n{plan}");
+        assert!(plan.contains(index), "{}", details());
+        assert_eq!(full_scan(&plan, &ALL), None, "{}", details());
+        if sql == CLAIM {
+            assert!(!plan.contains("Sort Key: j.run_at"), "{}", details());
+            // Returned jobs have an index of their own.
+            for index in ["jobs_ready", "jobs_returned"] {
+                assert_eq!(plan.matches(index).count(), 1, "{}", details());
+            }
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn every_statement_is_served_by_an_index() {
+    let database = Server::shared().await.empty_database().await;
+    migrated(database.url()).await;
+    // With few suspected inputs the planner would not use their index.
+    let suspects = FILL.split(';').find(|sql| sql.contains(".suspects"));
+    let suspects = suspects.unwrap().replace(":rows", &ROWS.to_string());
+    database.psql(&suspects).await;
+    // PostgreSQL keeps a generic plan that it made for empty tables until the next ANALYZE. It makes a custom plan for each call, with
+    // the present size of the tables.
+    is_served(&database, "empty", &[Plan::Generic]).await;
+    database.psql("VACUUM ANALYZE").await;
+    is_served(&database, "empty and analysed", &[Plan::Generic]).await;
+    database
+        .psql(
+            &FILL
+                .replace(":rows", &ROWS.to_string())
+                .replace("sha256(n", "sha256((n + 1000000)"),
+        )
+        .await;
+    is_served(&database, "full", &[Plan::Generic, ONE, BATCH]).await;
+    database.psql("VACUUM ANALYZE").await;
+    is_served(&database, "full and analysed", &[Plan::Generic, ONE, BATCH]).await;
+}

@@ -1,0 +1,100 @@
+//! Arguments and results of claims, renewals and counts.
+
+use std::time::Duration;
+
+use crate::model::{Fence, LeaseId, Priority, Progress, QueueName, Worker};
+
+/// Owner and duration of a new lease.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Holder {
+    /// Name of the worker. Leases with the same name count as those of one process.
+    pub worker: Worker,
+    /// Id of the lease, new for each call.
+    pub lease: LeaseId,
+    /// Duration of the lease, by the database's clock.
+    pub lease_for: Duration,
+}
+
+/// Request for jobs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Claim {
+    /// Owner of the lease.
+    pub holder: Holder,
+    /// Limits by queue and priority, filled in this order.
+    pub quotas: Vec<Quota>,
+    /// Largest number of jobs in all.
+    pub most: u32,
+    /// Whether all claimed jobs start at once. Otherwise [`JobStore::start`](super::Ledger::start) marks them as started.
+    pub starts: bool,
+}
+
+/// Limit for the jobs of a queue and priority in one claim.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Quota {
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Priority of the jobs.
+    pub priority: Priority,
+    /// Largest number of jobs.
+    pub jobs: u32,
+}
+
+/// Result of a call with a fence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The fence was valid and the call took effect.
+    Held,
+    /// Another worker holds the job, or it has ended. Nothing was changed.
+    Lost,
+}
+
+/// Request to renew the lease of a job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Heartbeat {
+    /// Fence of the attempt.
+    pub fence: Fence,
+    /// New progress; `None` if it has not changed.
+    pub progress: Option<Progress>,
+}
+
+/// Status of a lease after a heartbeat.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LeaseStatus {
+    /// The worker holds the job.
+    Held,
+    /// The worker holds the job, and a cancellation is requested.
+    CancelRequested,
+    /// Another worker holds the job, or it has ended.
+    Lost,
+}
+
+/// Number of jobs of a queue and priority.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QueueDepth {
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Priority of the jobs.
+    pub priority: Priority,
+    /// Jobs that are due, counted up to the limit of the call.
+    pub backlog: u64,
+    /// Longest wait in the backlog, without the time of earlier attempts.
+    pub oldest_age: Duration,
+    /// Jobs without a failure that become due later, counted up to the limit of the call.
+    pub scheduled: u64,
+    /// Jobs that workers hold.
+    pub in_flight: u64,
+    /// Parked jobs, counted up to the limit of the call.
+    pub parked: u64,
+    /// Jobs that have failed and become due later, counted up to the limit of the call.
+    pub retrying: u64,
+    /// Dead letters, counted up to the limit of the call.
+    pub dead: u64,
+}
+
+impl QueueDepth {
+    /// Returns the number of jobs that have not ended.
+    #[must_use]
+    pub fn unfinished(&self) -> u64 {
+        self.backlog + self.scheduled + self.retrying + self.in_flight + self.parked
+    }
+}

@@ -1,0 +1,355 @@
+mod claim;
+mod enqueue;
+mod history;
+mod read;
+mod reschedule;
+mod row;
+mod settle;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use rusqlite::Connection;
+use stanchion_kernel::{Clock, Timestamp};
+use stanchion_store::{Listener, Sqlite, Store, StoreError, Tx, TxKind};
+
+use super::ending::needs_hint;
+use super::{
+    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
+    Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Throughput,
+    Verdict, foreign_transaction,
+};
+use crate::error::JobsError;
+use crate::model::{
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
+    Worker,
+};
+
+const FIRE: &str = include_str!("sqlite/fire.sql");
+const FIRED: &str = include_str!("sqlite/fired.sql");
+
+/// Jobs in a SQLite file. Only one transaction writes at a time, so no row locks are needed.
+#[derive(Debug)]
+pub(super) struct SqliteJobs {
+    store: Store,
+    sqlite: Sqlite,
+    clock: Clock,
+}
+
+impl SqliteJobs {
+    pub(super) fn new(store: Store, sqlite: Sqlite) -> Self {
+        Self {
+            clock: store.clock().clone(),
+            store,
+            sqlite,
+        }
+    }
+
+    /// Runs a transaction that does not change the feed.
+    async fn write<T, F>(&self, name: &'static str, write: F) -> Result<T, StoreError>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Connection, Timestamp) -> Result<T, StoreError> + Send + 'static,
+    {
+        let clock = self.clock.clone();
+        let write = move |connection: &Connection| write(connection, clock.now());
+        self.sqlite.write_unhinted(name, write).await
+    }
+
+    /// Runs statements in the caller's transaction.
+    async fn write_in<T, F>(&self, tx: &mut Tx, write: F) -> Result<T, StoreError>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Connection, Timestamp) -> Result<T, StoreError> + Send + 'static,
+    {
+        match tx.kind() {
+            TxKind::Sqlite(tx, clock) => {
+                let clock = clock.clone();
+                tx.run(move |connection: &Connection| write(connection, clock.now()))
+                    .await
+            }
+            TxKind::Postgres(_) => Err(foreign_transaction()),
+        }
+    }
+
+    /// Notifies workers if there may be jobs to claim.
+    fn hint_if(&self, is_needed: bool) {
+        if is_needed {
+            self.store.hint();
+        }
+    }
+}
+
+#[async_trait]
+impl JobStore for SqliteJobs {
+    fn listen(&self) -> Listener {
+        self.store.listen()
+    }
+
+    async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+        let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
+        let enqueue = move |connection: &Connection, now| enqueue::enqueue(connection, now, &jobs);
+        let enqueued = self.write("jobs_enqueue", enqueue).await?;
+        self.hint_if(is_due);
+        Ok(enqueued)
+    }
+
+    async fn claim(&self, claim: Claim) -> Result<Vec<Claimed>, StoreError> {
+        self.write("jobs_claim", move |connection, now| {
+            claim::claim(connection, now, &claim)
+        })
+        .await
+    }
+
+    async fn renew(
+        &self,
+        heartbeats: Vec<Heartbeat>,
+        lease: Duration,
+    ) -> Result<Vec<LeaseStatus>, StoreError> {
+        self.write("jobs_renew", move |connection, now| {
+            claim::renew(connection, now, lease, &heartbeats)
+        })
+        .await
+    }
+
+    async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError> {
+        let needs_hint = needs_hint(&settlements);
+        let settle =
+            move |connection: &Connection, now| settle::settle(connection, now, settlements);
+        let verdicts = self.write("jobs_settle", settle).await?;
+        self.hint_if(needs_hint);
+        Ok(verdicts)
+    }
+
+    async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError> {
+        let now = self.clock.now();
+        let read = move |connection: &Connection| read::depth(connection, now, count_to);
+        self.sqlite.read("jobs_depth", read).await
+    }
+
+    async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError> {
+        super::reopen(&self.store, call_timeout).await
+    }
+
+    async fn enqueue_in(
+        &self,
+        tx: &mut Tx,
+        jobs: Vec<NewJob>,
+    ) -> Result<Vec<Enqueued>, StoreError> {
+        self.write_in(tx, move |connection, now| {
+            enqueue::enqueue(connection, now, &jobs)
+        })
+        .await
+    }
+
+    async fn settle_in(
+        &self,
+        tx: &mut Tx,
+        settlements: Vec<Settlement>,
+    ) -> Result<Vec<Verdict>, StoreError> {
+        self.write_in(tx, move |connection, now| {
+            settle::settle(connection, now, settlements)
+        })
+        .await
+    }
+
+    async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError> {
+        let read = move |connection: &Connection| read::running(connection, &fences);
+        self.sqlite.read("jobs_running", read).await
+    }
+
+    async fn has_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        ageing: Duration,
+    ) -> Result<bool, StoreError> {
+        let now = self.clock.now();
+        let read =
+            move |connection: &Connection| claim::has_suspected(connection, now, &queues, ageing);
+        self.sqlite.look_up("jobs_has_suspected", read).await
+    }
+
+    async fn claim_suspected(
+        &self,
+        queues: Vec<QueueName>,
+        holder: Holder,
+    ) -> Result<Option<Claimed>, StoreError> {
+        self.write("jobs_claim_suspected", move |connection, now| {
+            claim::claim_suspected(connection, now, &queues, &holder)
+        })
+        .await
+    }
+
+    async fn start(&self, fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError> {
+        self.write("jobs_start", move |connection, now| {
+            claim::start(connection, now, &fences)
+        })
+        .await
+    }
+
+    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError> {
+        self.write_in(tx, move |connection, _| claim::hold(connection, fence))
+            .await
+    }
+
+    async fn rescue_within(
+        &self,
+        scope: RescueScope,
+        rules: RescueRules,
+        limit: u32,
+    ) -> Result<Vec<Rescued>, JobsError> {
+        let (clock, began) = (self.clock.clone(), self.clock.monotonic());
+        let rescue = move |connection: &Connection, now| {
+            if !rules.is_in_time(began, clock.monotonic()) {
+                return Ok(None);
+            }
+            settle::rescue(connection, now, &scope, rules, limit).map(Some)
+        };
+        let rescued = self.write("jobs_rescue", rescue).await?;
+        let rescued = rescued.ok_or(JobsError::SlowRescue)?;
+        self.hint_if(!rescued.is_empty());
+        Ok(rescued)
+    }
+
+    async fn rewind(
+        &self,
+        queues: Vec<(QueueName, Priority)>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let rewind =
+            move |connection: &Connection, now| reschedule::rewind(connection, now, &queues, limit);
+        let rewound = self.write("jobs_rewind", rewind).await?;
+        self.hint_if(rewound > 0);
+        Ok(rewound)
+    }
+
+    async fn run_now(&self, id: JobId) -> Result<bool, StoreError> {
+        let run_now = move |connection: &Connection, now| reschedule::run_now(connection, now, id);
+        let is_due = self.write("jobs_run_now", run_now).await?;
+        self.hint_if(is_due);
+        Ok(is_due)
+    }
+
+    async fn parked_kinds(&self, queue: QueueName, limit: u32) -> Result<Vec<Kind>, StoreError> {
+        let read =
+            move |connection: &Connection| reschedule::parked_kinds(connection, &queue, limit);
+        self.sqlite.read("jobs_parked_kinds", read).await
+    }
+
+    async fn prolong(&self, lease: Duration, limit: u32) -> Result<u64, StoreError> {
+        let prolong =
+            move |connection: &Connection, now| settle::prolong(connection, now, lease, limit);
+        self.write("jobs_prolong", prolong).await
+    }
+
+    async fn unpark(
+        &self,
+        queues: Vec<QueueName>,
+        kinds: Vec<Kind>,
+        limit: u32,
+    ) -> Result<u64, StoreError> {
+        let unpark =
+            move |connection: &Connection, _| settle::unpark(connection, &queues, &kinds, limit);
+        let unparked = self.write("jobs_unpark", unpark).await?;
+        self.hint_if(unparked > 0);
+        Ok(unparked)
+    }
+
+    async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError> {
+        self.write("jobs_cancel", move |connection, now| {
+            settle::cancel(connection, now, id)
+        })
+        .await
+    }
+
+    async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {
+        let read = move |connection: &Connection| read::job(connection, id);
+        self.sqlite.read("jobs_job", read).await
+    }
+
+    async fn jobs(
+        &self,
+        filter: Filter,
+        before: Option<JobId>,
+        limit: u32,
+    ) -> Result<Page, StoreError> {
+        let read = move |connection: &Connection| read::page(connection, &filter, before, limit);
+        self.sqlite.read("jobs_list", read).await
+    }
+
+    async fn recent(&self, limit: u32) -> Result<Vec<Sample>, StoreError> {
+        let read = move |connection: &Connection| read::recent(connection, limit);
+        self.sqlite.read("jobs_recent", read).await
+    }
+
+    async fn throughput(
+        &self,
+        since: Timestamp,
+        until: Timestamp,
+        count_to: u32,
+    ) -> Result<Vec<Throughput>, StoreError> {
+        let read =
+            move |connection: &Connection| read::throughput(connection, since, until, count_to);
+        self.sqlite.read("jobs_throughput", read).await
+    }
+
+    async fn holders(&self) -> Result<Vec<(Worker, u64)>, StoreError> {
+        let read = |connection: &Connection| read::holders(connection);
+        self.sqlite.read("jobs_holders", read).await
+    }
+
+    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError> {
+        let is_dry = requeue.dry_run;
+        let requeue =
+            move |connection: &Connection, now| history::requeue(connection, now, &requeue, limit);
+        let requeued = self.write("jobs_requeue", requeue).await?;
+        self.hint_if(!is_dry && !requeued.jobs.is_empty());
+        Ok(requeued)
+    }
+
+    async fn prune(&self, keep: Retention, limit: u32) -> Result<u64, StoreError> {
+        let prune =
+            move |connection: &Connection, now| history::prune(connection, now, keep, limit);
+        self.write("jobs_prune", prune).await
+    }
+
+    async fn fire(
+        &self,
+        schedule: &str,
+        tick: Timestamp,
+        job: NewJob,
+    ) -> Result<Option<Enqueued>, StoreError> {
+        let schedule = schedule.to_owned();
+        let fire = move |connection: &Connection, now| {
+            let mut fire = connection.prepare_cached(FIRE)?;
+            if fire.execute((&schedule, tick.as_micros()))? == 0 {
+                return Ok(None);
+            }
+            let enqueued = enqueue::enqueue(connection, now, std::slice::from_ref(&job))?;
+            Ok(enqueued.first().copied())
+        };
+        let fired = self.write("jobs_fire", fire).await?;
+        self.hint_if(fired.is_some());
+        Ok(fired)
+    }
+
+    async fn last_fired(&self, schedule: &str, begin: Timestamp) -> Result<Timestamp, StoreError> {
+        let schedule = schedule.to_owned();
+        let last_fired = move |connection: &Connection, now: Timestamp| {
+            let mut fired = connection.prepare_cached(FIRED)?;
+            let fired = fired
+                .query_row((&schedule, begin.as_micros(), now.as_micros()), |row| {
+                    row.get(0)
+                })?;
+            Ok(Timestamp::from_micros(fired))
+        };
+        self.write("jobs_last_fired", last_fired).await
+    }
+
+    async fn now(&self) -> Result<Timestamp, StoreError> {
+        Ok(self.clock.now())
+    }
+}

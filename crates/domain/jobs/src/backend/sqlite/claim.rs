@@ -1,0 +1,265 @@
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension as _, Row};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+
+use super::row::{Columns, micros};
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, corrupt};
+use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
+
+pub(super) const READY: &str = include_str!("ready.sql");
+pub(super) const SUSPECTED: &str = include_str!("suspected.sql");
+pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
+pub(super) const ROOM: &str = include_str!("room.sql");
+pub(super) const RESERVE: &str = include_str!("reserve.sql");
+pub(super) const RESERVED: &str = include_str!("reserved.sql");
+pub(super) const CRASHES: &str = include_str!("crashes.sql");
+const HAS_SUSPECTED_INPUTS: &str = include_str!("has_suspected_inputs.sql");
+pub(super) const SET_ASIDE: &str = include_str!("set_aside.sql");
+pub(super) const CLAIM: &str = include_str!("claim.sql");
+pub(super) const START: &str = include_str!("start.sql");
+pub(super) const RENEW: &str = include_str!("renew.sql");
+pub(super) const HOLD: &str = include_str!("hold.sql");
+pub(super) const FREE_KEY: &str = include_str!("free_key.sql");
+
+/// Priority, `run_at`, id, input and group limit of a suspect.
+type Suspect = (u8, i64, [u8; 16], [u8; 32], u32);
+
+/// Claims due jobs. Jobs with a suspected input are set aside.
+pub(super) fn claim(
+    connection: &Connection,
+    now: Timestamp,
+    claim: &Claim,
+) -> Result<Vec<Claimed>, StoreError> {
+    let mut claimed = Vec::new();
+    let mut reserved = connection.prepare_cached(RESERVED)?;
+    if reserved.exists((claim.holder.worker.as_str(), now.as_micros()))? {
+        return Ok(claimed);
+    }
+    // Usually there are none, and the inputs need not be looked up.
+    let has_suspected = connection
+        .prepare_cached(HAS_SUSPECTED_INPUTS)?
+        .exists([])?;
+    let most = claim.most.min(room(connection, &claim.holder, None)?);
+    for quota in &claim.quotas {
+        let room = most.saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
+        for (id, input) in ready(connection, now, quota, room)? {
+            if has_suspected && crashes(connection, input)?.is_some() {
+                connection
+                    .prepare_cached(SET_ASIDE)?
+                    .execute([id.as_bytes()])?;
+            } else {
+                let started = claim.starts.then_some(now);
+                claimed.push(take(connection, now, &claim.holder, started, (id, 0))?);
+            }
+        }
+    }
+    Ok(claimed)
+}
+
+/// Returns the number of further leases that a worker may get: suspects with this group limit, or other jobs.
+fn room(connection: &Connection, holder: &Holder, limit: Option<u32>) -> Result<u32, StoreError> {
+    let mut room = connection.prepare_cached(ROOM)?;
+    let found = room.query_row((holder.worker.as_str(), limit), |row| row.get(0));
+    Ok(found.optional()?.unwrap_or(u32::MAX))
+}
+
+fn ready(
+    connection: &Connection,
+    now: Timestamp,
+    quota: &Quota,
+    room: u32,
+) -> Result<Vec<(Uuid, InputHash)>, StoreError> {
+    let mut ready = connection.prepare_cached(READY)?;
+    let parameters = (
+        quota.queue.as_str(),
+        quota.priority.level(),
+        now.as_micros(),
+        quota.jobs.min(room),
+    );
+    let found = ready.query_map(parameters, |row| Ok((row.get(0)?, row.get(1)?)))?;
+    let found = found.map(|row| {
+        let (id, input) = row?;
+        Ok((Uuid::from_bytes(id), InputHash(input)))
+    });
+    found.collect()
+}
+
+pub(super) fn has_suspected(
+    connection: &Connection,
+    now: Timestamp,
+    queues: &[QueueName],
+    ageing: Duration,
+) -> Result<bool, StoreError> {
+    let mut suspected = connection.prepare_cached(HAS_SUSPECTED)?;
+    for queue in queues {
+        if suspected.exists((queue.as_str(), now.as_micros(), micros(ageing)))? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Claims the most urgent suspect, if the worker has room for it. Otherwise the suspect reserves the worker.
+pub(super) fn claim_suspected(
+    connection: &Connection,
+    now: Timestamp,
+    queues: &[QueueName],
+    holder: &Holder,
+) -> Result<Option<Claimed>, StoreError> {
+    let mut firsts: Vec<Suspect> = Vec::new();
+    for queue in queues {
+        let mut suspected = connection.prepare_cached(SUSPECTED)?;
+        let found = suspected.query_row((queue.as_str(), now.as_micros()), |row| {
+            Suspect::try_from(row)
+        });
+        firsts.extend(found.optional()?);
+    }
+    let Some((_, _, id, input, group_limit)) = firsts.into_iter().min() else {
+        return Ok(None);
+    };
+    if room(connection, holder, Some(group_limit))? == 0 {
+        let (worker, lease) = (holder.worker.as_str(), micros(holder.lease_for));
+        let mut reserve = connection.prepare_cached(RESERVE)?;
+        reserve.execute((id, worker, now.as_micros(), lease))?;
+        return Ok(None);
+    }
+    let (id, input) = (Uuid::from_bytes(id), InputHash(input));
+    let crashes = crashes(connection, input)?.unwrap_or_default();
+    let claimed = take(connection, now, holder, None, (id, crashes))?;
+    Ok(Some(claimed))
+}
+
+/// Returns the number of processes that died on an input; `None` if it is not suspected.
+fn crashes(connection: &Connection, input: InputHash) -> Result<Option<u32>, StoreError> {
+    let mut crashes = connection.prepare_cached(CRASHES)?;
+    let found = crashes.query_row([input.0], |row| row.get(0));
+    Ok(found.optional()?)
+}
+
+fn take(
+    connection: &Connection,
+    now: Timestamp,
+    holder: &Holder,
+    started: Option<Timestamp>,
+    (id, crashes): (Uuid, u32),
+) -> Result<Claimed, StoreError> {
+    let mut take = connection.prepare_cached(CLAIM)?;
+    let mut rows = take.query((
+        id.as_bytes(),
+        holder.worker.as_str(),
+        holder.lease.0.as_bytes(),
+        now.saturating_add(holder.lease_for).as_micros(),
+        started.map(Timestamp::as_micros),
+        now.as_micros(),
+    ))?;
+    let row = rows
+        .next()?
+        .ok_or_else(|| corrupt("a job disappeared during its claim"))?;
+    let (claimed, unique_key) = read(row, holder, JobId(id), now, crashes)?;
+    // The statement must end before another one changes the table.
+    drop(rows);
+    if let Some(key) = unique_key {
+        let mut free_key = connection.prepare_cached(FREE_KEY)?;
+        free_key.execute((key, id.as_bytes()))?;
+    }
+    Ok(claimed)
+}
+
+/// Reads the job, and its unique key if the claim frees it.
+fn read(
+    row: &Row<'_>,
+    holder: &Holder,
+    job: JobId,
+    claimed_at: Timestamp,
+    crashes: u32,
+) -> Result<(Claimed, Option<Vec<u8>>), StoreError> {
+    let mut row = Columns::of(row);
+    let fence = Fence {
+        job,
+        attempt: row.count()?,
+        lease: holder.lease,
+    };
+    let claimed = Claimed {
+        fence,
+        queue: row.queue()?,
+        kind: row.kind()?,
+        priority: row.priority()?,
+        args: row.args()?,
+        input: row.input()?,
+        policy: row.policy()?,
+        failures: row.count()?,
+        lost_leases: row.count()?,
+        crashes,
+        traceparent: row.traceparent()?,
+        published_at: row.optional_time()?,
+        created_at: row.time()?,
+        run_at: row.time()?,
+        waiting_since: row.time()?,
+        claimed_at,
+    };
+    let key: Option<Vec<u8>> = row.next()?;
+    let scope: Option<i16> = row.next()?;
+    let is_freed = scope == Some(UniqueScope::Unstarted.number());
+    Ok((claimed, key.filter(|_| is_freed)))
+}
+
+pub(super) fn start(
+    connection: &Connection,
+    now: Timestamp,
+    fences: &[Fence],
+) -> Result<Vec<Verdict>, StoreError> {
+    let mut start = connection.prepare_cached(START)?;
+    let mut verdicts = Vec::with_capacity(fences.len());
+    for fence in fences {
+        let (id, attempt, lease) = columns(fence);
+        let started = start.execute((id, attempt, lease, now.as_micros()))?;
+        verdicts.push(if started == 1 {
+            Verdict::Held
+        } else {
+            Verdict::Lost
+        });
+    }
+    Ok(verdicts)
+}
+
+pub(super) fn renew(
+    connection: &Connection,
+    now: Timestamp,
+    lease_for: Duration,
+    heartbeats: &[Heartbeat],
+) -> Result<Vec<LeaseStatus>, StoreError> {
+    let (until, now) = (now.saturating_add(lease_for).as_micros(), now.as_micros());
+    let mut renew = connection.prepare_cached(RENEW)?;
+    let mut statuses = Vec::with_capacity(heartbeats.len());
+    for heartbeat in heartbeats {
+        let (id, attempt, lease) = columns(&heartbeat.fence);
+        let progress = heartbeat.progress.as_ref();
+        let percent = progress.map(|progress| progress.percent);
+        let message = progress.map(|progress| progress.message.as_str());
+        let parameters = (id, attempt, lease, until, percent, message, now);
+        let cancel_requested = renew.query_row(parameters, |row| row.get(0));
+        statuses.push(match cancel_requested.optional()? {
+            None => LeaseStatus::Lost,
+            Some(true) => LeaseStatus::CancelRequested,
+            Some(false) => LeaseStatus::Held,
+        });
+    }
+    Ok(statuses)
+}
+
+pub(super) fn hold(connection: &Connection, fence: Fence) -> Result<Verdict, StoreError> {
+    let mut hold = connection.prepare_cached(HOLD)?;
+    let held = hold.exists(columns(&fence))?;
+    Ok(if held { Verdict::Held } else { Verdict::Lost })
+}
+
+/// Returns a fence as parameters.
+pub(super) fn columns(fence: &Fence) -> ([u8; 16], u32, [u8; 16]) {
+    (
+        *fence.job.0.as_bytes(),
+        fence.attempt,
+        *fence.lease.0.as_bytes(),
+    )
+}

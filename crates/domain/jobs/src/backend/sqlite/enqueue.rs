@@ -1,0 +1,66 @@
+use rusqlite::{Connection, OptionalExtension as _};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+
+use super::row::micros;
+use crate::backend::jitter;
+use crate::model::{Enqueued, JobId, NewJob, RunAt, Traceparent};
+
+const INSERT: &str = include_str!("insert.sql");
+pub(super) const KEY_OWNER: &str = include_str!("key_owner.sql");
+const TAKE_KEY: &str = include_str!("take_key.sql");
+
+pub(super) fn enqueue(
+    connection: &Connection,
+    now: Timestamp,
+    jobs: &[NewJob],
+) -> Result<Vec<Enqueued>, StoreError> {
+    let enqueued = jobs.iter().map(|job| insert(connection, now, job));
+    enqueued.collect()
+}
+
+fn insert(connection: &Connection, now: Timestamp, job: &NewJob) -> Result<Enqueued, StoreError> {
+    if let Some(unique) = job.unique {
+        let mut owner = connection.prepare_cached(KEY_OWNER)?;
+        let owner = owner.query_row([unique.key], |row| row.get(0)).optional()?;
+        if let Some(owner) = owner {
+            let of = JobId(Uuid::from_bytes(owner));
+            return Ok(Enqueued::Duplicate { of });
+        }
+        let mut take_key = connection.prepare_cached(TAKE_KEY)?;
+        take_key.execute((unique.key, job.id.0.as_bytes()))?;
+    }
+    let (policy, priority) = (&job.policy, job.priority.level());
+    connection
+        .prepare_cached(INSERT)?
+        .execute(rusqlite::params![
+            job.id.0.as_bytes(),
+            job.queue.as_str(),
+            job.kind.as_str(),
+            priority,
+            job.args.as_str(),
+            job.input.0,
+            policy.max_attempts,
+            policy.max_lost_leases,
+            micros(policy.timeout),
+            micros(policy.backoff.base),
+            micros(policy.backoff.cap),
+            jitter::name(policy.backoff.jitter),
+            job.traceparent.as_ref().map(Traceparent::as_str),
+            job.unique.map(|unique| unique.key),
+            job.unique.map(|unique| unique.scope.number()),
+            now.as_micros(),
+            run_at(job.run_at, now).as_micros(),
+            job.published_at.map(Timestamp::as_micros),
+        ])?;
+    Ok(Enqueued::New(job.id))
+}
+
+/// Returns the time at which a job is due. A time in the past becomes the present.
+fn run_at(run_at: RunAt, now: Timestamp) -> Timestamp {
+    match run_at {
+        RunAt::Now => now,
+        RunAt::After(delay) => now.saturating_add(delay),
+        RunAt::At(at) => at.max(now),
+    }
+}

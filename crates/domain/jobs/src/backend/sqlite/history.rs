@@ -1,0 +1,151 @@
+use std::sync::LazyLock;
+
+use rusqlite::{Connection, Row, ToSql};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{Statement, StoreError};
+
+use super::claim::FREE_KEY;
+use super::read::bind;
+use super::row::{Columns, micros};
+use crate::backend::ending::kept_scope;
+use crate::backend::page::Search;
+use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
+use crate::backend::{Requeue, Requeued, Retention, Selection, corrupt};
+use crate::model::JobId;
+use crate::states::State;
+
+pub(super) static DEAD: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_dead", include_str!("dead.sql")));
+pub(super) static OLD: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_old", include_str!("old.sql")));
+pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
+pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
+pub(super) const RETAKE_KEY: &str = include_str!("retake_key.sql");
+pub(super) const DELETE_ENDED: &str = include_str!("delete_ended.sql");
+pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
+
+pub(super) fn requeue(
+    connection: &Connection,
+    now: Timestamp,
+    requeue: &Requeue,
+    limit: u32,
+) -> Result<Requeued, StoreError> {
+    let letters = match &requeue.selection {
+        Selection::Filter(filter) => dead_letters(connection, &Search::page(filter, None, limit))?,
+        Selection::Ids(ids) => {
+            let mut ids = ids.clone();
+            ids.sort();
+            ids.dedup();
+            let mut letters = Vec::new();
+            for id in ids {
+                if letters.len() < limit as usize {
+                    letters.extend(dead_letters(connection, &Search::one(id))?);
+                }
+            }
+            letters
+        }
+    };
+    let (requeues, requeued) = plan(letters, requeue)?;
+    for job in &requeues {
+        requeue_letter(connection, now, job)?;
+    }
+    Ok(requeued)
+}
+
+fn dead_letters(connection: &Connection, search: &Search) -> Result<Vec<DeadLetter>, StoreError> {
+    let rendered = DEAD.sqlite(&search.features());
+    let mut statement = connection.prepare_cached(rendered.sql)?;
+    bind(&mut statement, rendered, search)?;
+    let mut rows = statement.raw_query();
+    let mut letters = Vec::new();
+    while let Some(row) = rows.next()? {
+        letters.push(dead_letter(row)?);
+    }
+    Ok(letters)
+}
+
+/// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.
+pub(super) fn prune(
+    connection: &Connection,
+    now: Timestamp,
+    keep: Retention,
+    limit: u32,
+) -> Result<u64, StoreError> {
+    let before = |keep| now.as_micros().saturating_sub(micros(keep));
+    let mut pruned = 0;
+    for (state, keep) in keep.by_state() {
+        let rest = u64::from(limit).saturating_sub(pruned);
+        pruned += prune_state(connection, state, before(keep), rest)?;
+    }
+    let mut suspected = connection.prepare_cached(PRUNE_SUSPECTED)?;
+    suspected.execute((before(keep.suspected), limit))?;
+    Ok(pruned)
+}
+
+fn prune_state(
+    connection: &Connection,
+    state: State,
+    before: i64,
+    limit: u64,
+) -> Result<u64, StoreError> {
+    let is_done = state == State::Completed;
+    let rendered = OLD.sqlite(if is_done { &["done"] } else { &[] });
+    let mut old = connection.prepare_cached(rendered.sql)?;
+    for parameter in rendered.parameters {
+        let name = format!(":{parameter}");
+        let at = old.parameter_index(&name)?;
+        let at = at.ok_or_else(|| corrupt(format!("no parameter `{name}`")))?;
+        let value: &dyn ToSql = match *parameter {
+            "before" => &before,
+            "state" => &state.as_str(),
+            "limit" => &i64::try_from(limit).unwrap_or(i64::MAX),
+            other => return Err(corrupt(format!("unknown parameter `{other}`"))),
+        };
+        old.raw_bind_parameter(at, value)?;
+    }
+    let mut rows = old.raw_query();
+    let mut found: Vec<([u8; 16], Option<Vec<u8>>)> = Vec::new();
+    while let Some(row) = rows.next()? {
+        found.push((row.get(0)?, row.get(1)?));
+    }
+    for (id, key) in &found {
+        connection.prepare_cached(DELETE_ENDED)?.execute([id])?;
+        if let Some(key) = key {
+            connection.prepare_cached(FREE_KEY)?.execute((key, id))?;
+        }
+    }
+    Ok(u64::try_from(found.len()).unwrap_or(u64::MAX))
+}
+
+fn dead_letter(row: &Row<'_>) -> Result<DeadLetter, StoreError> {
+    let mut columns = Columns::of(row);
+    Ok(DeadLetter {
+        id: JobId(columns.id()?),
+        kind: columns.kind()?,
+        args: columns.args()?,
+        input: columns.input()?,
+        unique_key: columns.next()?,
+        owner: columns
+            .next::<Option<[u8; 16]>>()?
+            .map(|owner| JobId(Uuid::from_bytes(owner))),
+    })
+}
+
+fn requeue_letter(
+    connection: &Connection,
+    now: Timestamp,
+    job: &RequeuedLetter,
+) -> Result<(), StoreError> {
+    let id = job.id.0.as_bytes();
+    let (args, input) = (job.args.as_str(), job.input.0);
+    let mut requeue = connection.prepare_cached(REQUEUE_DEAD)?;
+    requeue.execute((id, args, input, now.as_micros()))?;
+    connection
+        .prepare_cached(RESET_CRASHES)?
+        .execute((id, now.as_micros()))?;
+    connection
+        .prepare_cached(RETAKE_KEY)?
+        .execute((id, kept_scope(State::Dead)))?;
+    connection.prepare_cached(DELETE_ENDED)?.execute([id])?;
+    Ok(())
+}

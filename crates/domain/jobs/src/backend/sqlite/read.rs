@@ -1,0 +1,193 @@
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use rusqlite::{Connection, ToSql, named_params};
+use stanchion_kernel::Timestamp;
+use stanchion_store::{Rendered, Statement, StoreError};
+
+use super::claim::columns;
+use super::row::{self, Columns};
+use crate::backend::depth::{Count, merge};
+use crate::backend::page::{Search, paged};
+use crate::backend::{Filter, Page, QueueDepth, RunningAttempt, Sample, Throughput, corrupt};
+use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
+use crate::states::State;
+
+pub(super) static UNFINISHED: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_unfinished", include_str!("unfinished.sql")));
+pub(super) static ENDED: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("jobs_ended", include_str!("ended.sql")));
+pub(super) const DEPTH: &str = include_str!("depth.sql");
+pub(super) const RECENT: &str = include_str!("recent.sql");
+pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
+pub(super) const RUNNING: &str = include_str!("running.sql");
+pub(super) const HOLDERS: &str = include_str!("holders.sql");
+
+pub(super) fn job(connection: &Connection, id: JobId) -> Result<Option<JobRow>, StoreError> {
+    let mut jobs = find(connection, &Search::one(id))?;
+    Ok(jobs.pop())
+}
+
+pub(super) fn page(
+    connection: &Connection,
+    filter: &Filter,
+    before: Option<JobId>,
+    limit: u32,
+) -> Result<Page, StoreError> {
+    let search = Search::page(filter, before, limit);
+    Ok(paged(find(connection, &search)?, limit))
+}
+
+fn find(connection: &Connection, search: &Search) -> Result<Vec<JobRow>, StoreError> {
+    let mut jobs = Vec::new();
+    for (statement, is_included) in [
+        (&UNFINISHED, search.includes_unfinished()),
+        (&ENDED, search.includes_ended()),
+    ] {
+        if is_included {
+            let rendered = statement.sqlite(&search.features());
+            let mut statement = connection.prepare_cached(rendered.sql)?;
+            bind(&mut statement, rendered, search)?;
+            let mut rows = statement.raw_query();
+            while let Some(row) = rows.next()? {
+                jobs.push(row::job(row)?);
+            }
+        }
+    }
+    Ok(jobs)
+}
+
+/// Binds the parameters of a search.
+pub(super) fn bind(
+    statement: &mut rusqlite::Statement<'_>,
+    rendered: Rendered,
+    search: &Search,
+) -> Result<(), StoreError> {
+    let filter = &search.filter;
+    for parameter in rendered.parameters {
+        let name = format!(":{parameter}");
+        let at = statement.parameter_index(&name)?;
+        let at = at.ok_or_else(|| corrupt(format!("no parameter `{name}`")))?;
+        let value: &dyn ToSql = match *parameter {
+            "id" => &search.id.map(|id| *id.0.as_bytes()),
+            "before" => &search.before.map(|id| *id.0.as_bytes()),
+            "state" => &filter.state.map(State::as_str),
+            "queue" => &filter.queue.as_ref().map(QueueName::as_str),
+            "kind" => &filter.kind.as_ref().map(Kind::as_str),
+            "reason" => &filter.reason.map(Reason::as_str),
+            "input" => &filter.input.map(|input| input.0),
+            "limit" => &search.limit,
+            other => return Err(corrupt(format!("unknown parameter `{other}`"))),
+        };
+        statement.raw_bind_parameter(at, value)?;
+    }
+    Ok(())
+}
+
+pub(super) fn depth(
+    connection: &Connection,
+    now: Timestamp,
+    count_to: u32,
+) -> Result<Vec<QueueDepth>, StoreError> {
+    let mut depth = connection.prepare_cached(DEPTH)?;
+    let mut rows = depth.query(named_params! {
+        ":now": now.as_micros(),
+        ":count_to": count_to,
+    })?;
+    let mut counts = Vec::new();
+    while let Some(row) = rows.next()? {
+        let mut columns = Columns::of(row);
+        counts.push(Count {
+            state: columns.next()?,
+            queue: columns.queue()?,
+            priority: columns.priority()?,
+            jobs: columns.next()?,
+            age_us: columns.next()?,
+        });
+    }
+    Ok(merge(counts, count_to))
+}
+
+pub(super) fn recent(connection: &Connection, limit: u32) -> Result<Vec<Sample>, StoreError> {
+    let mut recent = connection.prepare_cached(RECENT)?;
+    let mut rows = recent.query([limit])?;
+    let mut samples = Vec::new();
+    while let Some(row) = rows.next()? {
+        let mut columns = Columns::of(row);
+        samples.push(Sample {
+            queue: columns.queue()?,
+            kind: columns.kind()?,
+            priority: columns.priority()?,
+            created_at: columns.time()?,
+            run_at: columns.time()?,
+            started_at: columns.optional_time()?,
+            finished_at: columns.time()?,
+        });
+    }
+    Ok(samples)
+}
+
+pub(super) fn throughput(
+    connection: &Connection,
+    since: Timestamp,
+    until: Timestamp,
+    count_to: u32,
+) -> Result<Vec<Throughput>, StoreError> {
+    let mut throughput = connection.prepare_cached(THROUGHPUT)?;
+    let mut rows = throughput.query(named_params! {
+        ":since": since.as_micros(),
+        ":until": until.as_micros(),
+        ":count_to": count_to,
+    })?;
+    let mut all = Vec::new();
+    while let Some(row) = rows.next()? {
+        let mut columns = Columns::of(row);
+        all.push(Throughput {
+            queue: columns.queue()?,
+            served: columns.next::<i64>()?.unsigned_abs(),
+            ran: Duration::from_micros(u64::try_from(columns.next::<i64>()?).unwrap_or_default()),
+            cancelled: columns.next::<i64>()?.unsigned_abs(),
+        });
+    }
+    Ok(all)
+}
+
+pub(super) fn holders(connection: &Connection) -> Result<Vec<(Worker, u64)>, StoreError> {
+    let mut holders = connection.prepare_cached(HOLDERS)?;
+    let mut rows = holders.query([])?;
+    let mut all = Vec::new();
+    while let Some(row) = rows.next()? {
+        let mut columns = Columns::of(row);
+        let worker = Worker::new(columns.text()?).map_err(corrupt)?;
+        all.push((worker, columns.next::<i64>()?.unsigned_abs()));
+    }
+    Ok(all)
+}
+
+pub(super) fn running(
+    connection: &Connection,
+    fences: &[Fence],
+) -> Result<Vec<RunningAttempt>, StoreError> {
+    let mut running = connection.prepare_cached(RUNNING)?;
+    let mut found = Vec::with_capacity(fences.len());
+    for fence in fences {
+        let mut rows = running.query(columns(fence))?;
+        if let Some(row) = rows.next()? {
+            let mut columns = Columns::of(row);
+            found.push(RunningAttempt {
+                fence: *fence,
+                queue: columns.queue()?,
+                priority: columns.priority()?,
+                policy: columns.policy()?,
+                failures: columns.count()?,
+                published_at: columns.optional_time()?,
+                created_at: columns.time()?,
+                started_at: columns.optional_time()?,
+                lease: columns
+                    .next::<Option<i64>>()?
+                    .map(|us| Duration::from_micros(us.unsigned_abs())),
+            });
+        }
+    }
+    Ok(found)
+}

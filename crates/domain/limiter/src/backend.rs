@@ -1,0 +1,101 @@
+//! Backends, which keep the buckets.
+
+mod bucket_store;
+#[cfg(any(feature = "redis", feature = "store"))]
+mod calls;
+#[cfg(feature = "store")]
+mod database;
+mod fallback;
+#[cfg(feature = "gossip")]
+mod gossip;
+mod leased;
+mod lender;
+mod memory;
+mod near_cache;
+#[cfg(feature = "redis")]
+mod redis;
+mod shadow;
+mod with_local;
+
+use std::fmt;
+
+use async_trait::async_trait;
+
+use crate::{Check, Decision, LimiterError};
+
+pub use bucket_store::BucketStore;
+#[cfg(feature = "store")]
+pub use database::{Database, PRUNE_STEP};
+pub use fallback::WithFallback;
+#[cfg(feature = "gossip")]
+pub use gossip::{Gossip, GossipConfig, MAX_MEMBERS, Strictness};
+pub use leased::{Leased, LeasedConfig};
+pub use lender::{
+    DRIFT, Epoch, LeaseId, LeaseRequest, LendResult, Lender, MAX_LEASES, MAX_LIFETIME, MAX_SETTLED,
+    MIN_LIFETIME, Settled,
+};
+pub use memory::{Memory, MemoryConfig};
+pub use near_cache::{NearCache, NearCacheConfig};
+#[cfg(feature = "redis")]
+pub use redis::{FailoverStatus, Promise, Redis, RedisAddress, RedisConfig};
+pub use shadow::Shadow;
+pub use with_local::WithLocal;
+
+/// A backend, which keeps buckets.
+///
+/// For every bucket, and between any two moments of its clock, it admits at most the burst and the tokens of the rate.
+/// A restart does not grant a burst again: a backend either remembers spent tokens, or starts with empty buckets. After an
+/// error, tokens that the backend may have taken count as spent. [`Initial::Full`](crate::Initial::Full) and postpaid costs
+/// promise less, and [`Decision::bound`] states the difference.
+#[async_trait]
+pub trait Backend: Send + Sync + fmt::Debug {
+    /// Takes the costs of all questions, or none. Decisions are in the order of the questions.
+    ///
+    /// # Errors
+    /// [`LimiterError::DuplicateBucket`] when two questions name the same bucket; errors of the backend.
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError>;
+
+    /// Takes a postpaid cost, below zero if necessary. The call is allowed if the bucket had a whole token before.
+    ///
+    /// A debt is at most the refill of [`MAX_FILL`](crate::MAX_FILL), and debt and burst together have fewer than 2^53 units.
+    ///
+    /// # Errors
+    /// Errors of the backend; [`LimiterError::Config`] if it does not implement this method.
+    async fn charge(&self, _ask: Check<'_>) -> Result<Decision, LimiterError> {
+        Err(LimiterError::Config(
+            "postpaid costs are not supported".to_owned(),
+        ))
+    }
+
+    /// Returns the cost of a question to its bucket, up to the burst.
+    ///
+    /// The bucket may have refilled since the question. A time window that includes the refund and not the question can
+    /// therefore admit the cost in addition to its limit.
+    ///
+    /// # Errors
+    /// Errors of the backend.
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError>;
+
+    /// Checks a single question like [`Backend::check`] if this needs no waiting. Otherwise returns `None` and takes nothing.
+    fn check_now(&self, _ask: &Check<'_>) -> Option<Result<Decision, LimiterError>> {
+        None
+    }
+}
+
+/// Largest number of questions in one call.
+pub const MAX_ASKS: usize = 16;
+
+/// Rejects a call with too many questions, or with two questions about one bucket.
+fn all_differ(checks: &[Check<'_>]) -> Result<(), LimiterError> {
+    if checks.len() > MAX_ASKS {
+        return Err(LimiterError::TooManyQuestions);
+    }
+    let is_same = |one: &Check<'_>, other: &Check<'_>| {
+        one.key() == other.key() && one.limit().name() == other.limit().name()
+    };
+    let mut before = checks.iter().enumerate();
+    if before.any(|(n, check)| checks[..n].iter().any(|other| is_same(check, other))) {
+        return Err(LimiterError::DuplicateBucket);
+    }
+    Ok(())
+}

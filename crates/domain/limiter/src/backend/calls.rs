@@ -1,0 +1,103 @@
+//! Calls that wait for a store, which handles several of them together.
+
+use std::time::Duration;
+
+use stanchion_kernel::Clock;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::LimiterError;
+use crate::operation::{Operation, Response};
+
+/// Reason of a call that was not sent.
+pub(super) const QUEUE_FULL: &str = "too many calls wait for the store";
+
+/// Result of an operation.
+pub(super) type Reply = Result<Response, LimiterError>;
+
+/// An operation whose caller waits for the answer.
+#[derive(Debug)]
+pub(super) struct PendingCall {
+    pub(super) operation: Operation,
+    /// Moment at which the caller stops waiting.
+    until: Duration,
+    reply: oneshot::Sender<Reply>,
+}
+
+/// Bounded queue of calls, as seen by the callers.
+#[derive(Debug)]
+pub(super) struct CallQueue {
+    calls: mpsc::Sender<PendingCall>,
+    reply_within: Duration,
+    clock: Clock,
+}
+
+/// The same queue, as seen by the store.
+#[derive(Debug)]
+pub(super) struct WaitingCalls {
+    calls: mpsc::Receiver<PendingCall>,
+    clock: Clock,
+}
+
+impl CallQueue {
+    /// A queue with room for a number of calls, each of which waits for at most `reply_within`.
+    pub(super) fn new(room: usize, reply_within: Duration, clock: &Clock) -> (Self, WaitingCalls) {
+        let (sender, receiver) = mpsc::channel(room);
+        let queue = Self {
+            calls: sender,
+            reply_within,
+            clock: clock.clone(),
+        };
+        let waiting = WaitingCalls {
+            calls: receiver,
+            clock: clock.clone(),
+        };
+        (queue, waiting)
+    }
+
+    /// Waits for the answer to an operation.
+    ///
+    /// # Errors
+    /// Errors of the store, and [`LimiterError::Unavailable`] when the queue is full or the answer is late.
+    pub(super) async fn call(&self, operation: Operation) -> Reply {
+        let until = self.clock.monotonic().saturating_add(self.reply_within);
+        let (reply, answered) = oneshot::channel();
+        let call = PendingCall {
+            operation,
+            until,
+            reply,
+        };
+        let sent = self.calls.try_send(call);
+        sent.map_err(|_| unavailable(QUEUE_FULL))?;
+        match tokio::time::timeout(self.reply_within, answered).await {
+            // The timer does not notice that the process was suspended. The quarantine of Redis relies on this limit.
+            Ok(Ok(reply)) if self.clock.monotonic() < until => reply,
+            _ => Err(unavailable("the store did not answer in time")),
+        }
+    }
+}
+
+impl WaitingCalls {
+    /// Waits for the next calls; `None` when the queue is closed. Calls whose callers no longer wait are removed, because their
+    /// tokens would be lost.
+    pub(super) async fn next(&mut self, most: usize) -> Option<Vec<PendingCall>> {
+        let mut calls = Vec::new();
+        if self.calls.recv_many(&mut calls, most).await == 0 {
+            return None;
+        }
+        let now = self.clock.monotonic();
+        calls.retain(|call| call.until > now && !call.reply.is_closed());
+        Some(calls)
+    }
+}
+
+/// Sends the answers to the callers, or the same error to all of them.
+pub(super) fn reply(calls: Vec<PendingCall>, replies: Result<Vec<Reply>, LimiterError>) {
+    let replies = replies.unwrap_or_else(|error| vec![Err(error); calls.len()]);
+    for (call, reply) in calls.into_iter().zip(replies) {
+        let _caller_gone = call.reply.send(reply);
+    }
+}
+
+pub(super) fn unavailable(reason: &str) -> LimiterError {
+    LimiterError::Unavailable(reason.to_owned())
+}

@@ -1,0 +1,218 @@
+mod postgres;
+mod sqlite;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use stanchion_store::{Backend, Store, StoreError};
+
+use super::BucketStore;
+use super::calls::{CallQueue, PendingCall, Reply, WaitingCalls, reply, unavailable};
+use crate::lease::LendingBucket;
+use crate::operation::{DurableBuckets, Operation, Response};
+use crate::{LimiterError, observe};
+
+/// Most operations that wait for the database. Further ones fail immediately.
+const MAX_WAITING: usize = 4_096;
+/// Most operations of one transaction.
+const MAX_BATCH: usize = 64;
+/// Time limit for an answer.
+const REPLY_WITHIN: Duration = Duration::from_secs(1);
+/// Attempts for a transaction that conflicts with that of another server.
+const ATTEMPTS: usize = 5;
+/// Rows that one statement deletes at most.
+pub const PRUNE_STEP: u32 = 1_000;
+/// Rows are kept until a multiple of this period, so that most updates leave the index alone.
+const PRUNE_PERIOD_US: u64 = 600_000_000;
+/// Shortest time for which the row of a full bucket is kept. An open transaction with an earlier time may still need it.
+const KEEP_FULL_US: u64 = 60_000_000;
+
+/// Buckets in the service's own database, which all servers share.
+///
+/// The database remembers every spent token, and its clock decides. Operations that arrive during a transaction are
+/// performed together in the next one, so a server uses one connection for them. If another client keeps a row locked, only the
+/// operations on this row fail.
+///
+/// After a failover to an asynchronous replica, a bucket may admit the tokens again that were taken within the replication lag: at
+/// most one burst more.
+///
+/// The number of rows is bounded. While there are too many, calls that need a new row get [`LimiterError::TooManyBuckets`], and known
+/// keys are still checked. [`Database::prune`] counts the rows, so servers can exceed the bound by the rows that other servers have
+/// created since.
+///
+/// It is meant to stand behind [`Leased`](super::Leased), which saves most of the writes.
+#[derive(Debug)]
+pub struct Database {
+    store: Store,
+    calls: CallQueue,
+    rows: Arc<Rows>,
+}
+
+/// Number of rows, and its bound.
+#[derive(Debug)]
+struct Rows {
+    most: usize,
+    /// Rows at the last count, and those that this server has created since.
+    count: AtomicUsize,
+}
+
+impl Rows {
+    fn room(&self) -> usize {
+        self.most.saturating_sub(self.count.load(Ordering::Relaxed))
+    }
+}
+
+impl Database {
+    /// At most `buckets` buckets in a store with the tables of [`crate::registry::MIGRATIONS`]. Must be called within a Tokio
+    /// runtime.
+    #[must_use]
+    pub fn new(store: &Store, buckets: usize) -> Self {
+        let (calls, waiting) = CallQueue::new(MAX_WAITING, REPLY_WITHIN, store.clock());
+        let rows = Arc::new(Rows {
+            most: buckets,
+            count: AtomicUsize::new(0),
+        });
+        tokio::spawn(serve(store.clone(), waiting, Arc::clone(&rows)));
+        let store = store.clone();
+        Self { store, calls, rows }
+    }
+
+    /// Deletes the rows of full buckets in steps of [`PRUNE_STEP`] rows, and returns their number. Then it counts the remaining rows.
+    /// To be called every minute.
+    ///
+    /// # Errors
+    /// Those of the database.
+    pub async fn prune(&self) -> Result<u64, StoreError> {
+        let mut deleted = 0;
+        loop {
+            let step = match self.store.backend() {
+                Backend::Sqlite(sqlite) => sqlite::prune(sqlite, self.store.clock()).await?,
+                Backend::Postgres(postgres) => postgres::prune(postgres).await?,
+            };
+            deleted += step;
+            if step < u64::from(PRUNE_STEP) {
+                break;
+            }
+        }
+        let most = i64::try_from(self.rows.most).unwrap_or(i64::MAX);
+        let count = match self.store.backend() {
+            Backend::Sqlite(sqlite) => sqlite::count(sqlite, most).await?,
+            Backend::Postgres(postgres) => postgres::count(postgres, most).await?,
+        };
+        let count = usize::try_from(count).unwrap_or_default();
+        self.rows.count.store(count, Ordering::Relaxed);
+        Ok(deleted)
+    }
+}
+
+#[async_trait]
+impl BucketStore for Database {
+    async fn perform(&self, operation: Operation) -> Result<Response, LimiterError> {
+        self.calls.call(operation).await
+    }
+}
+
+/// Performs calls in batches until the [`Database`] is dropped.
+async fn serve(store: Store, mut waiting: WaitingCalls, rows: Arc<Rows>) {
+    while let Some(mut calls) = waiting.next(MAX_BATCH).await {
+        let mut performed = perform(&store, &calls, &rows).await;
+        if let (Err(StoreError::Busy(_)), Backend::Postgres(postgres)) =
+            (&performed, store.backend())
+        {
+            let locked = postgres::locked(postgres, &keys(operations(&calls))).await;
+            let locked: BTreeSet<String> = locked.unwrap_or_default();
+            let is_locked = |call: &mut PendingCall| {
+                let mut buckets = call.operation.buckets();
+                buckets.any(|bucket| locked.contains(&bucket.key))
+            };
+            let blocked: Vec<_> = calls.extract_if(.., is_locked).collect();
+            if !blocked.is_empty() {
+                reply(
+                    blocked,
+                    Err(unavailable("another client has locked the bucket")),
+                );
+                performed = perform(&store, &calls, &rows).await;
+            }
+        }
+        reply(
+            calls,
+            performed.map_err(|error| unavailable(&error.to_string())),
+        );
+    }
+}
+
+fn operations(calls: &[PendingCall]) -> impl Iterator<Item = &Operation> {
+    calls.iter().map(|call| &call.operation)
+}
+
+/// Performs calls in one transaction.
+async fn perform(
+    store: &Store,
+    calls: &[PendingCall],
+    rows: &Rows,
+) -> Result<Vec<Reply>, StoreError> {
+    if calls.is_empty() {
+        return Ok(Vec::new());
+    }
+    observe::batch(calls.len());
+    let operations: Arc<[Operation]> = operations(calls).cloned().collect();
+    let mut attempt = 1;
+    loop {
+        let performed = match store.backend() {
+            Backend::Sqlite(sqlite) => {
+                sqlite::perform(sqlite, store.clock(), Arc::clone(&operations), rows.room()).await
+            }
+            Backend::Postgres(postgres) => {
+                postgres::perform(postgres, &operations, rows.room()).await
+            }
+        };
+        match performed {
+            Err(StoreError::Conflict(_)) if attempt < ATTEMPTS => attempt += 1,
+            Ok((replies, created)) => {
+                rows.count.fetch_add(created, Ordering::Relaxed);
+                return Ok(replies);
+            }
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+/// Performs operations on loaded buckets. There is room for a number of new ones.
+fn perform_all(
+    buckets: &mut DurableBuckets,
+    now_us: u64,
+    operations: &[Operation],
+    room: usize,
+) -> Vec<Reply> {
+    let perform = |operation| {
+        let created = buckets.creations(operation);
+        if created > 0 && buckets.created().len() + created > room {
+            return Err(LimiterError::TooManyBuckets);
+        }
+        Ok(buckets.perform(now_us, operation))
+    };
+    operations.iter().map(perform).collect()
+}
+
+/// Keys of all buckets of the operations, each once and in order.
+fn keys<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> BTreeSet<&'a str> {
+    let buckets = operations.into_iter().flat_map(Operation::buckets);
+    buckets.map(|bucket| bucket.key.as_str()).collect()
+}
+
+/// The moment from which a row may be deleted.
+fn prunable_at_us(lending: &LendingBucket) -> i64 {
+    let kept_until_us = lending.full_at_us().saturating_add(KEEP_FULL_US);
+    let prunable_at_us = kept_until_us.next_multiple_of(PRUNE_PERIOD_US);
+    i64::try_from(prunable_at_us).unwrap_or(i64::MAX)
+}
+
+fn read(state: &[u8]) -> Result<LendingBucket, StoreError> {
+    LendingBucket::from_bytes(state)
+        .ok_or_else(|| StoreError::Corrupt("the state of a bucket".to_owned()))
+}

@@ -1,0 +1,208 @@
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use stanchion_kernel::Clock;
+
+use super::{Backend, Memory, MemoryConfig};
+use crate::model::Fallback;
+use crate::{Check, Decision, Initial, Limit, LimiterError, ServerCount};
+
+/// Applies the [`Fallback`] of each limit while the backend is unavailable.
+///
+/// * `Deny` returns the error of the backend.
+/// * `Share` uses buckets in this server's memory. They are empty when the outage starts, and removed when it ends: with the first
+///   answer of the backend at least 10 seconds after the last use of the shares. A backend can fail for a part of its keys only.
+///   A cost above the burst of a share is denied.
+///
+/// [`LimiterError::TooManyBuckets`] counts as an outage. It gets no shares, because a flood of keys would use them up.
+#[derive(Debug)]
+pub struct WithFallback {
+    inner: Arc<dyn Backend>,
+    shares: MemoryConfig,
+    servers: ServerCount,
+    clock: Clock,
+    outage: Mutex<Option<Outage>>,
+}
+
+/// Time without a use of the shares after which an answer of the backend ends the outage.
+const CALM: Duration = Duration::from_secs(10);
+/// Time until the next attempt for a cost that needs the backend.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// A period in which the backend is unavailable, at least for some keys.
+#[derive(Clone, Debug)]
+struct Outage {
+    since: Duration,
+    last_use: Duration,
+    shares: Arc<Memory>,
+}
+
+impl Outage {
+    /// Adds the shares of all disconnected servers to the bound of a decision.
+    fn with_bound(&self, limit: &Limit, decision: Decision) -> Decision {
+        let given = limit
+            .rate()
+            .given_in(self.last_use.saturating_sub(self.since));
+        let bound = given
+            .saturating_add(limit.bound_of_loss())
+            .saturating_add(decision.bound);
+        Decision { bound, ..decision }
+    }
+}
+
+impl WithFallback {
+    /// Adds the fallback to a backend. `shares` limits the buckets that are created during an outage. `servers` is the number of
+    /// servers that share a limit.
+    #[must_use]
+    pub fn new(
+        inner: Arc<dyn Backend>,
+        shares: MemoryConfig,
+        servers: ServerCount,
+        clock: Clock,
+    ) -> Self {
+        Self {
+            inner,
+            shares,
+            servers,
+            clock,
+            outage: Mutex::default(),
+        }
+    }
+
+    fn outage(&self) -> Outage {
+        let now = self.clock.monotonic();
+        let mut outage = self.outage.lock().unwrap_or_else(PoisonError::into_inner);
+        let begin = || Outage {
+            since: now,
+            last_use: now,
+            shares: Arc::new(Memory::new(self.shares, self.clock.clone())),
+        };
+        let outage = outage.get_or_insert_with(begin);
+        outage.last_use = now;
+        outage.clone()
+    }
+
+    fn end_outage(&self) {
+        let mut outage = self.outage.lock().unwrap_or_else(PoisonError::into_inner);
+        outage.take_if(|outage| {
+            let calm = self.clock.monotonic().saturating_sub(outage.last_use);
+            calm >= CALM
+        });
+    }
+
+    /// Returns this server's share of a limit; `None` if the limit allows everything, and the error if it allows nothing.
+    fn share(&self, limit: &Limit, error: &LimiterError) -> Result<Option<Limit>, LimiterError> {
+        match limit.fallback() {
+            Fallback::Allow => Ok(None),
+            Fallback::Share { servers } if *error != LimiterError::TooManyBuckets => {
+                // The smallest share, because the servers have no order.
+                let servers = servers.unwrap_or_else(|| self.servers.get());
+                let share = limit.divided(servers, servers.get() - 1);
+                // Other servers may still reach the backend, so a new limit can have spent tokens too.
+                let initial = match limit.initial() {
+                    Initial::Auto => Initial::Empty,
+                    initial => initial,
+                };
+                Ok(Some(
+                    share.ok_or_else(|| error.clone())?.with_initial(initial),
+                ))
+            }
+            Fallback::Deny | Fallback::Share { .. } => Err(error.clone()),
+        }
+    }
+
+    async fn fall_back(
+        &self,
+        checks: &[Check<'_>],
+        error: LimiterError,
+    ) -> Result<Vec<Decision>, LimiterError> {
+        let shares = checks.iter().map(|check| self.share(check.limit(), &error));
+        let shares = shares.collect::<Result<Vec<_>, _>>()?;
+        if let Some(denials) = deny_above_shares(checks, &shares) {
+            return Ok(denials);
+        }
+        let mut local = Vec::new();
+        for (check, share) in checks.iter().zip(&shares) {
+            if let Some(share) = share {
+                local.push(Check::new(share, check.key(), check.cost())?);
+            }
+        }
+        if local.is_empty() {
+            return Ok(checks.iter().map(|check| unlimited(check, true)).collect());
+        }
+        let outage = self.outage();
+        let mut decided = outage.shares.check(&local).await?.into_iter();
+        let allowed = decided.as_slice().iter().all(|decision| decision.allowed);
+        let responses = checks.iter().zip(&shares);
+        let response = |(check, share): (&Check<'_>, &Option<Limit>)| match share {
+            None => unlimited(check, allowed),
+            Some(_) => decided.next().map_or_else(
+                || unlimited(check, allowed),
+                |decision| outage.with_bound(check.limit(), decision),
+            ),
+        };
+        Ok(responses.map(response).collect())
+    }
+}
+
+/// Denies a call with a cost above the burst of its share. The cost is valid, because it fits into the whole limit.
+fn deny_above_shares(checks: &[Check<'_>], shares: &[Option<Limit>]) -> Option<Vec<Decision>> {
+    let deny = |(check, share): (&Check<'_>, &Option<Limit>)| Decision {
+        retry_after: match share {
+            Some(share) if check.cost() > share.burst() => RETRY,
+            _ => Duration::ZERO,
+        },
+        ..Decision::not_asked(check)
+    };
+    let denials: Vec<_> = checks.iter().zip(shares).map(deny).collect();
+    denials.iter().any(Decision::is_violated).then_some(denials)
+}
+
+fn unlimited(check: &Check<'_>, allowed: bool) -> Decision {
+    Decision {
+        allowed,
+        bound: u64::MAX,
+        ..Decision::not_asked(check)
+    }
+}
+
+#[async_trait]
+impl Backend for WithFallback {
+    async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
+        match self.inner.check(checks).await {
+            Err(error) if error.is_unavailable() => self.fall_back(checks, error).await,
+            response => {
+                self.end_outage();
+                response
+            }
+        }
+    }
+
+    fn check_now(&self, check: &Check<'_>) -> Option<Result<Decision, LimiterError>> {
+        let response = self.inner.check_now(check)?;
+        (!response.as_ref().is_err_and(LimiterError::is_unavailable)).then_some(response)
+    }
+
+    async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
+        let error = match self.inner.charge(check).await {
+            Err(error) if error.is_unavailable() => error,
+            response => {
+                self.end_outage();
+                return response;
+            }
+        };
+        let Some(share) = self.share(check.limit(), &error)? else {
+            return Ok(unlimited(&check, true));
+        };
+        let outage = self.outage();
+        let charged = outage
+            .shares
+            .charge(Check::postpaid(&share, check.key(), check.cost())?);
+        Ok(outage.with_bound(check.limit(), charged.await?))
+    }
+
+    async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
+        self.inner.refund(check).await
+    }
+}

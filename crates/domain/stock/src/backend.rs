@@ -1,0 +1,155 @@
+//! The port to the database, with one implementation for each backend.
+
+#[cfg(test)]
+pub(crate) mod plans;
+pub(crate) mod postgres;
+pub(crate) mod sqlite;
+mod sticky_connection;
+mod stored;
+
+use std::fmt;
+
+use async_trait::async_trait;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{StoreError, Tx};
+
+use crate::audit::{Breach, Finding};
+use crate::command::Batch;
+use crate::decide::{Plan, View};
+use crate::model::{Outcome, Reservation, StockRow};
+
+pub use crate::decide::Known;
+pub use sticky_connection::StickyConnection;
+
+/// A database for the ledger.
+///
+/// A [`Plan`] is written in one transaction, and the call returns after the commit. Rows are locked in the order of their
+/// SKUs.
+///
+/// After [`StoreError::CommitUnknown`] the effect may exist and has to be looked up. After every other error nothing was
+/// stored: [`StoreError::Conflict`] and [`StoreError::Unavailable`] allow a retry, and [`StoreError::Duplicate`] means that
+/// another call or a lost one stored an effect with the same id or key.
+#[async_trait]
+pub trait StockStore: Send + Sync + fmt::Debug {
+    /// Reads the values that a batch needs, without locks.
+    async fn view(&self, batch: &Batch) -> Result<View, StoreError>;
+
+    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row does not have the expected version.
+    async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
+
+    /// Locks the rows of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
+    /// transaction, or in one of its own.
+    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError>;
+
+    /// Decides a batch in a transaction of its own. The connection may be kept for the next batch.
+    async fn decide_next(
+        &self,
+        _connection: &mut StickyConnection,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
+        self.decide(None, batch).await
+    }
+
+    /// Reserves the single line of a batch with one conditional statement, if the available pieces stay above the
+    /// low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
+    async fn take(
+        &self,
+        _connection: &mut StickyConnection,
+        _batch: &Batch,
+    ) -> Result<Option<Reservation>, StoreError> {
+        Ok(None)
+    }
+
+    /// Reads the row of a SKU.
+    async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError>;
+
+    /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The default is an error.
+    async fn rows_after(&self, _sku: &str, _limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        Err(StoreError::Config(
+            "this database cannot list its stock".to_owned(),
+        ))
+    }
+
+    /// Waits for the locks of rows, and reads the rows under them.
+    async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError>;
+
+    /// Finds the rows that another transaction has locked or may be about to add, without waiting. Fails if the database has
+    /// no row locks.
+    async fn locked_by_others(&self, skus: Vec<String>) -> Result<Vec<RowLock>, StoreError>;
+
+    /// Reads a reservation, in the caller's transaction if there is one.
+    async fn reservation(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+    ) -> Result<Option<Reservation>, StoreError>;
+
+    /// Finds held reservations that have expired by the database's clock, in the order of expiry and id. May leave out those
+    /// that another server is ending. A reservation whose stored lines cannot be read has no lines.
+    async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError>;
+
+    /// Prevents other clients from adding the missing row of a SKU until the caller's transaction ends. Returns `false` if the row
+    /// exists. The default is for databases with one writer.
+    async fn lock_missing(&self, _tx: &mut Tx, _sku: &str) -> Result<bool, StoreError> {
+        Ok(true)
+    }
+
+    /// Finds the time at which the last held reservation with this SKU expires, in the caller's transaction. If there are more than
+    /// 10,000 later reservations, it returns a later time. The default is for databases without shared transactions.
+    async fn held_until(&self, _tx: &mut Tx, _sku: &str) -> Result<Option<Timestamp>, StoreError> {
+        Ok(None)
+    }
+
+    /// Deletes expired outcomes of keyed requests. Returns their number.
+    async fn prune_requests(&self) -> Result<u64, StoreError>;
+
+    /// Recomputes the ledger. Returns up to `limit` broken invariants.
+    async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError>;
+}
+
+/// A search for expired reservations.
+#[derive(Clone, Debug, Default)]
+pub struct DueSearch {
+    /// Largest number of reservations.
+    pub limit: u32,
+    /// Expiry and id of the last reservation before the result.
+    pub after: (Timestamp, Uuid),
+    /// SKUs that another client has locked. Reservations with one of them are left out.
+    pub except: Vec<String>,
+}
+
+/// A row lock of another transaction.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RowLock {
+    /// The SKU of the row.
+    pub sku: String,
+    /// A number that identifies the transaction, if it is known. The row then counts as locked until this transaction ends,
+    /// and otherwise for a moment.
+    pub holder: Option<i64>,
+}
+
+fn foreign_transaction() -> StoreError {
+    StoreError::Config("the transaction belongs to another kind of database".to_owned())
+}
+
+/// A row or a reservation is not in the state that the plan expects.
+fn conflict() -> StoreError {
+    StoreError::Conflict("a concurrent writer changed the row".to_owned())
+}
+
+fn known_key() -> StoreError {
+    StoreError::Duplicate("the idempotency key has an outcome".to_owned())
+}
+
+pub(crate) fn corrupt(what: impl fmt::Display) -> StoreError {
+    StoreError::Corrupt(what.to_string())
+}
+
+fn finding((breach, subject, detail): (String, String, String)) -> Result<Finding, StoreError> {
+    let breach = Breach::parse(&breach).ok_or_else(|| corrupt(breach))?;
+    Ok(Finding {
+        breach,
+        subject,
+        detail,
+    })
+}

@@ -1,0 +1,252 @@
+mod read;
+mod take;
+#[cfg(test)]
+mod tests;
+mod write;
+
+use async_trait::async_trait;
+use sqlx::{Connection as _, PgConnection};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{Postgres, Store, StoreError, Tx, TxKind};
+
+use super::{DueSearch, RowLock, StickyConnection, StockStore, finding, foreign_transaction};
+use crate::audit::Finding;
+use crate::command::Batch;
+use crate::decide::{Plan, View, decide};
+use crate::model::{Outcome, Reservation, StockRow};
+
+const PRUNE: &str = include_str!("postgres/prune.sql");
+const UNBOUNDED: &str = include_str!("postgres/unbounded.sql");
+const ADD_EMPTY: &str = include_str!("postgres/add_empty.sql");
+const REMOVE_EMPTY: &str = include_str!("postgres/remove_empty.sql");
+const AUDIT: &str = include_str!("postgres/audit.sql");
+
+/// Number of retries of a command in the caller's transaction, each under a savepoint of its own.
+const ATTEMPTS_WITHIN: u32 = 3;
+
+type Transaction<'c> = sqlx::Transaction<'c, sqlx::Postgres>;
+
+/// The ledger on a PostgreSQL database.
+#[derive(Debug)]
+pub(crate) struct PostgresLedger {
+    store: Store,
+    postgres: Postgres,
+}
+
+impl PostgresLedger {
+    pub(crate) fn new(store: Store, postgres: Postgres) -> Self {
+        Self { store, postgres }
+    }
+
+    async fn decide_alone(
+        &self,
+        sticky: &mut StickyConnection,
+        batch: &Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
+        let mut connection = sticky.take(&self.postgres).await?;
+        let mut tx = connection.begin().await?;
+        let (outcomes, announced) = decide_on(&mut tx, batch).await?;
+        self.postgres.commit(tx).await?;
+        sticky.keep(&self.postgres, connection).await?;
+        if announced {
+            self.store.hint();
+        }
+        Ok(outcomes)
+    }
+
+    async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
+        let mut tx = self.postgres.begin().await?;
+        // The update locks a single row. Several rows must be locked in order before it.
+        if plan.rows.len() > 1 {
+            let skus: Vec<String> = plan.rows.iter().map(|(_, row)| row.sku.clone()).collect();
+            read::rows(&mut tx, &skus, true, None).await?;
+        }
+        write::write(&mut tx, plan).await?;
+        self.commit(tx, !plan.changes.is_empty()).await
+    }
+
+    /// Commits, and wakes the consumers of the change feed if it has grown.
+    async fn commit(&self, tx: Transaction<'_>, announced: bool) -> Result<(), StoreError> {
+        self.postgres.commit(tx).await?;
+        if announced {
+            self.store.hint();
+        }
+        Ok(())
+    }
+}
+
+fn connection(tx: &mut Tx) -> Result<&mut PgConnection, StoreError> {
+    match tx.kind() {
+        TxKind::Postgres(tx) => Ok(tx),
+        TxKind::Sqlite(..) => Err(foreign_transaction()),
+    }
+}
+
+/// Locks, decides and writes in the open transaction of a connection. Returns the outcomes, and whether the change feed
+/// has grown.
+async fn decide_on(
+    connection: &mut PgConnection,
+    batch: &Batch,
+) -> Result<(Vec<Outcome>, bool), StoreError> {
+    let view = read::view(connection, batch, true).await?;
+    let (outcomes, plan) = decide(view, batch);
+    if !plan.is_empty() {
+        write::write(connection, &plan).await?;
+    }
+    Ok((outcomes, !plan.changes.is_empty()))
+}
+
+/// Decides in the caller's transaction, under a savepoint, so that a failed attempt leaves nothing.
+async fn decide_within(
+    connection: &mut PgConnection,
+    batch: &Batch,
+) -> Result<Vec<Outcome>, StoreError> {
+    let mut attempts = 1..=ATTEMPTS_WITHIN;
+    loop {
+        let mut savepoint = connection.begin().await?;
+        let decided = decide_on(&mut savepoint, batch).await;
+        match (decided, attempts.next()) {
+            (Ok((outcomes, _)), _) => {
+                savepoint.commit().await?;
+                return Ok(outcomes);
+            }
+            (Err(StoreError::Duplicate(_) | StoreError::Conflict(_)), Some(_)) => {
+                savepoint.rollback().await?;
+            }
+            (Err(error), _) => return Err(error),
+        }
+    }
+}
+
+#[async_trait]
+impl StockStore for PostgresLedger {
+    async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let view = read::view(&mut connection, batch, false);
+        self.postgres.timed("stock_view", view).await
+    }
+
+    async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
+        let apply = self.apply_alone(&plan);
+        self.postgres.timed_commit("stock_apply", apply).await
+    }
+
+    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+        match tx {
+            Some(tx) => decide_within(connection(tx)?, &batch).await,
+            None => {
+                self.decide_next(&mut StickyConnection::default(), batch)
+                    .await
+            }
+        }
+    }
+
+    async fn decide_next(
+        &self,
+        connection: &mut StickyConnection,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
+        connection.make_room(&self.postgres);
+        let decide = self.decide_alone(connection, &batch);
+        self.postgres.timed_commit("stock_decide", decide).await
+    }
+
+    async fn take(
+        &self,
+        sticky: &mut StickyConnection,
+        batch: &Batch,
+    ) -> Result<Option<Reservation>, StoreError> {
+        sticky.make_room(&self.postgres);
+        let take = async {
+            let mut connection = sticky.take(&self.postgres).await?;
+            let taken = take::take(&mut connection, batch).await?;
+            sticky.keep(&self.postgres, connection).await?;
+            Ok(taken)
+        };
+        self.postgres.timed_commit("stock_take", take).await
+    }
+
+    async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let row = read::row(&mut connection, sku);
+        self.postgres.timed("stock_row", row).await
+    }
+
+    async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let rows = read::rows_after(&mut connection, sku, limit);
+        self.postgres.timed("stock_rows_after", rows).await
+    }
+
+    async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
+        let _permit = self.postgres.write_permit().await?;
+        let read = async {
+            let mut tx = self.postgres.begin().await?;
+            let (_, rows) = read::rows(&mut tx, &skus, true, None).await?;
+            tx.rollback().await?;
+            Ok(rows)
+        };
+        self.postgres.timed("stock_locked_rows", read).await
+    }
+
+    async fn locked_by_others(&self, skus: Vec<String>) -> Result<Vec<RowLock>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let locked = read::locked(&mut connection, skus);
+        self.postgres.timed("stock_locked", locked).await
+    }
+
+    async fn reservation(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+    ) -> Result<Option<Reservation>, StoreError> {
+        let (_, found) = match tx {
+            Some(tx) => read::reservations(connection(tx)?, vec![id]).await?,
+            None => {
+                let mut connection = self.postgres.acquire().await?;
+                let found = read::reservations(&mut connection, vec![id]);
+                self.postgres.timed("stock_reservation", found).await?
+            }
+        };
+        Ok(found.into_iter().next())
+    }
+
+    async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let due = read::due(&mut connection, search);
+        self.postgres.timed("stock_due", due).await
+    }
+
+    async fn lock_missing(&self, tx: &mut Tx, sku: &str) -> Result<bool, StoreError> {
+        let connection = connection(tx)?;
+        let added = sqlx::query(ADD_EMPTY).bind(sku);
+        if added.execute(&mut *connection).await?.rows_affected() == 0 {
+            return Ok(false);
+        }
+        let removed = sqlx::query(REMOVE_EMPTY).bind(sku);
+        removed.execute(connection).await?;
+        Ok(true)
+    }
+
+    async fn held_until(&self, tx: &mut Tx, sku: &str) -> Result<Option<Timestamp>, StoreError> {
+        read::held_until(connection(tx)?, sku).await
+    }
+
+    async fn prune_requests(&self) -> Result<u64, StoreError> {
+        let prune = sqlx::query(PRUNE).execute(self.postgres.pool());
+        let pruned = self.postgres.timed("stock_prune", prune).await;
+        Ok(pruned.map_err(StoreError::of_commit)?.rows_affected())
+    }
+
+    async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
+        let mut tx = self.postgres.begin().await?;
+        // The audit reads all rows, and the statement timeout is meant for requests.
+        sqlx::query(UNBOUNDED).execute(&mut *tx).await?;
+        let rows: Vec<(String, String, String)> = sqlx::query_as(AUDIT)
+            .bind(i64::from(limit))
+            .fetch_all(&mut *tx)
+            .await?;
+        tx.rollback().await?;
+        rows.into_iter().map(finding).collect()
+    }
+}

@@ -1,0 +1,232 @@
+use std::sync::LazyLock;
+
+use sqlx::postgres::PgRow;
+use sqlx::{PgConnection, Row as _};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_store::{Statement, StoreError};
+
+use crate::backend::stored::Stored;
+use crate::backend::{DueSearch, RowLock, corrupt};
+use crate::command::Batch;
+use crate::decide::{Known, View};
+use crate::model::{HeldLine, Reservation, StockRow};
+
+pub(super) static ROWS: LazyLock<Statement> =
+    LazyLock::new(|| Statement::new("stock_rows", include_str!("rows.sql")));
+pub(super) const ROW: &str = include_str!("row.sql");
+pub(super) const RESERVATIONS: &str = include_str!("reservations.sql");
+pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
+pub(super) const DUE: &str = include_str!("due.sql");
+pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
+pub(super) const LOCKED: &str = include_str!("locked.sql");
+pub(super) const REQUESTS: &str = include_str!("requests.sql");
+
+/// Reads the values that a batch needs. The rows come first, because their locks protect the reservations and keys.
+pub(super) async fn view(
+    connection: &mut PgConnection,
+    batch: &Batch,
+    lock: bool,
+) -> Result<View, StoreError> {
+    let timeout = lock_timeout_ms(batch);
+    let (mut now, rows) = rows(&mut *connection, &batch.skus(), lock, timeout).await?;
+    let known = known(&mut *connection, batch).await?;
+    let wanted = batch.reservations();
+    let mut reservations = Vec::new();
+    if !wanted.is_empty() {
+        let (later, found) = self::reservations(connection, wanted).await?;
+        reservations = found;
+        now = later.unwrap_or(now);
+    }
+    Ok(View {
+        now,
+        rows,
+        reservations,
+        known,
+    })
+}
+
+/// The value of `lock_timeout` for a batch.
+pub(super) fn lock_timeout_ms(batch: &Batch) -> Option<String> {
+    let timeout = batch.lock_wait?;
+    Some(timeout.as_millis().max(1).to_string())
+}
+
+/// Reads the database's clock and the existing rows of SKUs, with locks on request.
+pub(super) async fn rows(
+    connection: &mut PgConnection,
+    skus: &[String],
+    lock: bool,
+    lock_timeout_ms: Option<String>,
+) -> Result<(Timestamp, Vec<StockRow>), StoreError> {
+    let features: &[&'static str] = match (lock, &lock_timeout_ms) {
+        (false, _) => &[],
+        (true, None) => &["locked"],
+        (true, Some(_)) => &["locked", "limited"],
+    };
+    let mut query = sqlx::query(ROWS.postgres(features).sql).bind(skus);
+    if features.contains(&"limited") {
+        query = query.bind(lock_timeout_ms);
+    }
+    let found = query.fetch_all(connection).await?;
+    // The clock of the last row was read after the last lock.
+    let now = found
+        .last()
+        .ok_or_else(|| corrupt("no clock"))?
+        .try_get(0)?;
+    let rows = found.iter().filter_map(|row| stock_row(row).transpose());
+    let rows: Result<Vec<StockRow>, StoreError> = rows.collect();
+    Ok((Timestamp::from_datetime(now), rows?))
+}
+
+/// Finds the rows that another transaction has locked or may be about to add.
+pub(super) async fn locked(
+    connection: &mut PgConnection,
+    skus: Vec<String>,
+) -> Result<Vec<RowLock>, StoreError> {
+    let locks = sqlx::query_as(LOCKED).bind(skus).fetch_all(connection);
+    let locks = locks.await?.into_iter();
+    Ok(locks.map(|(sku, holder)| RowLock { sku, holder }).collect())
+}
+
+pub(super) async fn row(
+    connection: &mut PgConnection,
+    sku: &str,
+) -> Result<Option<StockRow>, StoreError> {
+    let found = sqlx::query(ROW)
+        .bind(sku)
+        .fetch_optional(connection)
+        .await?;
+    match found {
+        Some(row) => stock_row(&row),
+        None => Ok(None),
+    }
+}
+
+pub(super) async fn rows_after(
+    connection: &mut PgConnection,
+    sku: &str,
+    limit: u32,
+) -> Result<Vec<StockRow>, StoreError> {
+    let query = sqlx::query(ROWS_AFTER).bind(sku).bind(i64::from(limit));
+    let found = query.fetch_all(connection).await?;
+    found
+        .iter()
+        .filter_map(|row| stock_row(row).transpose())
+        .collect()
+}
+
+pub(super) async fn reservations(
+    connection: &mut PgConnection,
+    ids: Vec<Uuid>,
+) -> Result<(Option<Timestamp>, Vec<Reservation>), StoreError> {
+    let query = sqlx::query(RESERVATIONS).bind(ids);
+    let rows = query.fetch_all(connection).await?;
+    let now = rows.last().map(|row| row.try_get(0)).transpose()?;
+    let found: Result<Vec<Reservation>, StoreError> = rows.iter().map(reservation).collect();
+    Ok((now.map(Timestamp::from_datetime), found?))
+}
+
+pub(super) async fn due(
+    connection: &mut PgConnection,
+    search: DueSearch,
+) -> Result<Vec<Reservation>, StoreError> {
+    let (expired_at, id) = search.after;
+    let query = sqlx::query(DUE)
+        .bind(i64::from(search.limit))
+        .bind(search.except)
+        .bind(expired_at.to_datetime())
+        .bind(id);
+    let rows = query.fetch_all(connection).await?;
+    let due = rows.iter().map(|row| {
+        let lines: &str = row.try_get(3)?;
+        with_lines(row, serde_json::from_str(lines).unwrap_or_default())
+    });
+    due.collect()
+}
+
+pub(super) async fn held_until(
+    connection: &mut PgConnection,
+    sku: &str,
+) -> Result<Option<Timestamp>, StoreError> {
+    let last = sqlx::query_scalar(HELD_UNTIL).bind(sku);
+    let last: Option<_> = last.fetch_one(connection).await?;
+    Ok(last.map(Timestamp::from_datetime))
+}
+
+/// Reads the stored outcomes of the batch's keys.
+async fn known(connection: &mut PgConnection, batch: &Batch) -> Result<Vec<Known>, StoreError> {
+    let keys: Vec<&IdempotencyKey> = batch.keys().collect();
+    if keys.is_empty() {
+        return Ok(Vec::new());
+    }
+    let part = |of: fn(&IdempotencyKey) -> &String| -> Vec<String> {
+        keys.iter().map(|key| of(key).clone()).collect()
+    };
+    let rows = sqlx::query(REQUESTS)
+        .bind(part(|key| &key.caller))
+        .bind(part(|key| &key.route))
+        .bind(part(|key| &key.key))
+        .fetch_all(&mut *connection)
+        .await?;
+    if rows.is_empty() {
+        return Ok(Vec::new());
+    }
+    let found: Result<Vec<_>, StoreError> = rows.iter().map(request).collect();
+    let found = found?;
+    let made = found.iter().filter_map(|(_, stored)| stored.made());
+    let (_, made) = reservations(connection, made.collect()).await?;
+    let known = found.into_iter().map(|(key, stored)| {
+        Ok(Known {
+            key,
+            outcome: stored.outcome(&made)?,
+        })
+    });
+    known.collect()
+}
+
+fn request(row: &PgRow) -> Result<(IdempotencyKey, Stored), StoreError> {
+    let fingerprint: Vec<u8> = row.try_get(3)?;
+    let key = IdempotencyKey {
+        caller: row.try_get(0)?,
+        route: row.try_get(1)?,
+        key: row.try_get(2)?,
+        fingerprint: fingerprint
+            .try_into()
+            .map_err(|_| corrupt("a fingerprint has the wrong length"))?,
+    };
+    Ok((key, Stored::parse(row.try_get(4)?)?))
+}
+
+/// The stock row after the clock column; `None` if the SKU has no row.
+fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
+    let Some(sku) = row.try_get(1)? else {
+        return Ok(None);
+    };
+    Ok(Some(StockRow {
+        sku,
+        on_hand: row.try_get(2)?,
+        reserved: row.try_get(3)?,
+        version: row.try_get(4)?,
+        low_stock: row.try_get(5)?,
+        updated_at: Timestamp::from_datetime(row.try_get(6)?),
+    }))
+}
+
+fn reservation(row: &PgRow) -> Result<Reservation, StoreError> {
+    let lines: &str = row.try_get(3)?;
+    with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
+}
+
+fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
+    let state: &str = row.try_get(2)?;
+    let settled_at: Option<_> = row.try_get(6)?;
+    Ok(Reservation {
+        id: row.try_get(1)?,
+        state: state.parse().map_err(|()| corrupt(state))?,
+        lines,
+        created_at: Timestamp::from_datetime(row.try_get(4)?),
+        expires_at: Timestamp::from_datetime(row.try_get(5)?),
+        settled_at: settled_at.map(Timestamp::from_datetime),
+    })
+}

@@ -1,0 +1,68 @@
+use stanchion_testkit::Postgres as Server;
+
+use super::PRUNE;
+use super::read::{
+    DUE, HELD_UNTIL, LOCKED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
+};
+use super::take::TAKE;
+use super::write::WRITE;
+use crate::backend::plans::{ROWS, migrated};
+
+const FILL: &str = "
+INSERT INTO stanchion_stock.stock SELECT 'S-' || n, 100, 1, 2, 0, now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.reservations
+SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, CASE WHEN n % 50 = 0 THEN 'held' ELSE 'released' END,
+    '[{\"sku\": \"S-1\", \"quantity\": 1}]', now(), now() + n * interval '1 second', CASE WHEN n % 50 = 0 THEN NULL ELSE now() END
+FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.stock_movements SELECT 'S-' || n, 1, 'received', 100, 0, NULL, NULL, now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.requests
+SELECT 'c', 'r', 'k' || n, decode(repeat('00', 32), 'hex'), '', now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
+";
+
+/// Tables and complete indexes, which no statement may read from end to end.
+const ALL: [&str; 7] = [
+    "stock",
+    "stock_pkey",
+    "reservations",
+    "reservations_pkey",
+    "stock_movements",
+    "requests",
+    "requests_pkey",
+];
+
+/// The statements, each with the index that it has to use.
+fn statements() -> Vec<(&'static str, &'static str)> {
+    let all = ["rows", "new", "made", "settled", "moved", "kept"];
+    vec![
+        (STOCK_ROWS.postgres(&["locked"]).sql, "stock_pkey"),
+        (
+            STOCK_ROWS.postgres(&["locked", "limited"]).sql,
+            "stock_pkey",
+        ),
+        (STOCK_ROWS.postgres(&[]).sql, "stock_pkey"),
+        (LOCKED, "stock_pkey"),
+        (ROW, "stock_pkey"),
+        (ROWS_AFTER, "stock_pkey"),
+        (RESERVATIONS, "reservations_pkey"),
+        (REQUESTS, "requests_pkey"),
+        (DUE, "reservations_due"),
+        (DUE, "(expires_at <= statement_timestamp())"),
+        (HELD_UNTIL, "Backward using reservations_due"),
+        (PRUNE, "requests_by_expiry"),
+        (TAKE.postgres(&["keyed", "limited"]).sql, "stock_pkey"),
+        (WRITE.postgres(&all).sql, "stock_pkey"),
+        (WRITE.postgres(&all).sql, "reservations_pkey"),
+    ]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn every_statement_uses_an_index() {
+    let database = Server::shared().await.empty_database().await;
+    migrated(database.url()).await;
+    database
+        .psql(&FILL.replace(":rows", &ROWS.to_string()))
+        .await;
+    database.psql("VACUUM ANALYZE").await;
+    database.assert_indexed(&statements(), &ALL).await;
+}

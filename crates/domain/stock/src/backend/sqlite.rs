@@ -1,0 +1,191 @@
+mod read;
+#[cfg(test)]
+mod tests;
+mod write;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use rusqlite::Connection;
+use stanchion_kernel::{Clock, Timestamp, Uuid};
+use stanchion_store::{Sqlite, Store, StoreError, Tx, TxKind};
+
+use super::{DueSearch, RowLock, StockStore, finding, foreign_transaction};
+use crate::audit::Finding;
+use crate::command::Batch;
+use crate::decide::{Plan, View, decide};
+use crate::model::{Outcome, Reservation, StockRow};
+
+const PRUNE: &str = include_str!("sqlite/prune.sql");
+const AUDIT: &str = include_str!("sqlite/audit.sql");
+
+/// The ledger on a SQLite file. SQLite has one writer at a time and no row locks.
+#[derive(Debug)]
+pub(crate) struct SqliteLedger {
+    store: Store,
+    sqlite: Sqlite,
+    clock: Clock,
+    /// Longest wait for the lock of the file.
+    lock_timeout: Duration,
+}
+
+impl SqliteLedger {
+    pub(crate) fn new(store: Store, sqlite: Sqlite, lock_timeout: Duration) -> Self {
+        let clock = store.clock().clone();
+        Self {
+            store,
+            sqlite,
+            clock,
+            lock_timeout,
+        }
+    }
+
+    /// Runs a write, unless another process keeps the file locked. It returns whether it appended to the change feed.
+    async fn write<T, F>(&self, name: &'static str, write: F) -> Result<T, StoreError>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Connection, Timestamp) -> Result<(T, bool), StoreError> + Send + 'static,
+    {
+        let clock = self.clock.clone();
+        let is_decided = Arc::new(AtomicBool::new(false));
+        let is_cancelled = Arc::clone(&is_decided);
+        let write = move |connection: &Connection| {
+            if is_cancelled.swap(true, Ordering::Relaxed) {
+                return Err(locked());
+            }
+            write(connection, clock.now())
+        };
+        let mut write = Box::pin(self.sqlite.write_unhinted(name, write));
+        let written = match tokio::time::timeout(self.lock_timeout, &mut write).await {
+            Ok(written) => written,
+            Err(_) if !is_decided.swap(true, Ordering::Relaxed) => Err(locked()),
+            // The write has begun.
+            Err(_) => write.await,
+        };
+        let (response, announced) = written?;
+        if announced {
+            self.store.hint();
+        }
+        Ok(response)
+    }
+}
+
+fn locked() -> StoreError {
+    StoreError::Busy("another process holds the write lock of the SQLite file")
+}
+
+/// Decides and writes. Returns the outcomes, and whether the change feed has grown.
+fn decide_on(
+    connection: &Connection,
+    now: Timestamp,
+    batch: &Batch,
+) -> Result<(Vec<Outcome>, bool), StoreError> {
+    let view = read::view(connection, now, batch)?;
+    let (outcomes, plan) = decide(view, batch);
+    write::write(connection, &plan)?;
+    Ok((outcomes, !plan.changes.is_empty()))
+}
+
+#[async_trait]
+impl StockStore for SqliteLedger {
+    async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
+        let (batch, now) = (batch.clone(), self.clock.now());
+        let read = move |connection: &Connection| read::view(connection, now, &batch);
+        self.sqlite.read("stock_view", read).await
+    }
+
+    async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
+        self.write("stock_apply", move |connection, _| {
+            write::write(connection, &plan)?;
+            Ok(((), !plan.changes.is_empty()))
+        })
+        .await
+    }
+
+    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+        let decide = move |connection: &Connection, now| decide_on(connection, now, &batch);
+        match tx.map(Tx::kind) {
+            None => self.write("stock_decide", decide).await,
+            Some(TxKind::Sqlite(tx, clock)) => {
+                let clock = clock.clone();
+                let step = move |connection: &Connection| decide(connection, clock.now());
+                let (outcomes, _) = tx.run(step).await?;
+                Ok(outcomes)
+            }
+            Some(TxKind::Postgres(_)) => Err(foreign_transaction()),
+        }
+    }
+
+    async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
+        let sku = sku.to_owned();
+        let read = move |connection: &Connection| read::row(connection, &sku);
+        self.sqlite.read("stock_row", read).await
+    }
+
+    async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
+        let sku = sku.to_owned();
+        let read = move |connection: &Connection| read::rows_after(connection, &sku, limit);
+        self.sqlite.read("stock_rows_after", read).await
+    }
+
+    async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
+        let write = move |connection: &Connection| read::rows(connection, &skus);
+        self.sqlite.write_unhinted("stock_locked_rows", write).await
+    }
+
+    async fn locked_by_others(&self, _skus: Vec<String>) -> Result<Vec<RowLock>, StoreError> {
+        Err(locked())
+    }
+
+    async fn reservation(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+    ) -> Result<Option<Reservation>, StoreError> {
+        let read = move |connection: &Connection| read::reservation(connection, id);
+        match tx.map(Tx::kind) {
+            None => self.sqlite.read("stock_reservation", read).await,
+            Some(TxKind::Sqlite(tx, _)) => tx.run(read).await,
+            Some(TxKind::Postgres(_)) => Err(foreign_transaction()),
+        }
+    }
+
+    async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError> {
+        let now = self.clock.now();
+        let read = move |connection: &Connection| read::due(connection, now, &search);
+        self.sqlite.read("stock_due", read).await
+    }
+
+    async fn held_until(&self, tx: &mut Tx, sku: &str) -> Result<Option<Timestamp>, StoreError> {
+        let TxKind::Sqlite(tx, _) = tx.kind() else {
+            return Err(foreign_transaction());
+        };
+        let sku = sku.to_owned();
+        tx.run(move |connection: &Connection| read::held_until(connection, &sku))
+            .await
+    }
+
+    async fn prune_requests(&self) -> Result<u64, StoreError> {
+        self.write("stock_prune", |connection, now| {
+            let pruned = connection
+                .prepare_cached(PRUNE)?
+                .execute([now.as_micros()])?;
+            Ok((u64::try_from(pruned).unwrap_or(u64::MAX), false))
+        })
+        .await
+    }
+
+    async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
+        let now = self.clock.now().as_micros();
+        let survey = move |connection: &Connection| {
+            let mut statement = connection.prepare(AUDIT)?;
+            let rows = statement.query_map((limit, now), |row| {
+                Ok((row.get(0)?, row.get(1)?, row.get(2)?))
+            })?;
+            rows.map(|row| finding(row?)).collect()
+        };
+        self.sqlite.survey("stock_audit", survey).await
+    }
+}

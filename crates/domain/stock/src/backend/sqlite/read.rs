@@ -1,0 +1,148 @@
+use rusqlite::{Connection, OptionalExtension as _, Row};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+use stanchion_store::idempotency::IdempotencyKey;
+
+use crate::backend::stored::Stored;
+use crate::backend::{DueSearch, corrupt};
+use crate::command::Batch;
+use crate::decide::{Known, View};
+use crate::model::{HeldLine, Reservation, StockRow};
+
+pub(super) const ROW: &str = include_str!("row.sql");
+pub(super) const RESERVATION: &str = include_str!("reservation.sql");
+pub(super) const REQUEST: &str = include_str!("request.sql");
+pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
+pub(super) const DUE: &str = include_str!("due.sql");
+pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
+
+/// Reads the values that a batch needs.
+pub(super) fn view(
+    connection: &Connection,
+    now: Timestamp,
+    batch: &Batch,
+) -> Result<View, StoreError> {
+    let known = batch.keys().map(|key| known(connection, now, key));
+    let reservations = batch.reservations().into_iter();
+    let reservations = reservations.map(|id| reservation(connection, id));
+    Ok(View {
+        now,
+        rows: rows(connection, &batch.skus())?,
+        reservations: reservations
+            .filter_map(Result::transpose)
+            .collect::<Result<_, _>>()?,
+        known: known
+            .filter_map(Result::transpose)
+            .collect::<Result<_, _>>()?,
+    })
+}
+
+pub(super) fn rows(connection: &Connection, skus: &[String]) -> Result<Vec<StockRow>, StoreError> {
+    let found = skus.iter().map(|sku| row(connection, sku));
+    found.filter_map(Result::transpose).collect()
+}
+
+pub(super) fn row(connection: &Connection, sku: &str) -> Result<Option<StockRow>, StoreError> {
+    let mut statement = connection.prepare_cached(ROW)?;
+    Ok(statement.query_row([sku], stock_row).optional()?)
+}
+
+pub(super) fn rows_after(
+    connection: &Connection,
+    sku: &str,
+    limit: u32,
+) -> Result<Vec<StockRow>, StoreError> {
+    let mut statement = connection.prepare_cached(ROWS_AFTER)?;
+    let rows = statement.query_map((sku, limit), stock_row)?;
+    Ok(rows.collect::<Result<_, _>>()?)
+}
+
+fn stock_row(row: &Row<'_>) -> rusqlite::Result<StockRow> {
+    Ok(StockRow {
+        sku: row.get(0)?,
+        on_hand: row.get(1)?,
+        reserved: row.get(2)?,
+        version: row.get(3)?,
+        low_stock: row.get(4)?,
+        updated_at: Timestamp::from_micros(row.get(5)?),
+    })
+}
+
+pub(super) fn reservation(
+    connection: &Connection,
+    id: Uuid,
+) -> Result<Option<Reservation>, StoreError> {
+    let mut statement = connection.prepare_cached(RESERVATION)?;
+    let mut rows = statement.query([id.as_bytes()])?;
+    rows.next()?.map(read_reservation).transpose()
+}
+
+pub(super) fn due(
+    connection: &Connection,
+    now: Timestamp,
+    search: &DueSearch,
+) -> Result<Vec<Reservation>, StoreError> {
+    let (expired_at, id) = search.after;
+    let after = (expired_at.as_micros(), id.as_bytes());
+    let mut statement = connection.prepare_cached(DUE)?;
+    let mut rows = statement.query((now.as_micros(), search.limit, after.0, after.1))?;
+    let mut due = Vec::new();
+    while let Some(row) = rows.next()? {
+        let lines = row.get_ref(2)?.as_str().map_err(corrupt)?;
+        due.push(with_lines(
+            row,
+            serde_json::from_str(lines).unwrap_or_default(),
+        )?);
+    }
+    Ok(due)
+}
+
+pub(super) fn held_until(
+    connection: &Connection,
+    sku: &str,
+) -> Result<Option<Timestamp>, StoreError> {
+    let mut statement = connection.prepare_cached(HELD_UNTIL)?;
+    let last: Option<i64> = statement.query_row([sku], |row| row.get(0))?;
+    Ok(last.map(Timestamp::from_micros))
+}
+
+/// Reads the stored outcome of a key.
+fn known(
+    connection: &Connection,
+    now: Timestamp,
+    key: &IdempotencyKey,
+) -> Result<Option<Known>, StoreError> {
+    let mut statement = connection.prepare_cached(REQUEST)?;
+    let scope = (&key.caller, &key.route, &key.key, now.as_micros());
+    let found = statement.query_row(scope, |row| Ok((row.get(0)?, row.get(1)?)));
+    let Some((fingerprint, outcome)): Option<([u8; 32], String)> = found.optional()? else {
+        return Ok(None);
+    };
+    let stored = Stored::parse(&outcome)?;
+    let made = match stored.made() {
+        Some(id) => reservation(connection, id)?,
+        None => None,
+    };
+    let mut key = key.clone();
+    key.fingerprint = fingerprint;
+    let outcome = stored.outcome(made.as_slice())?;
+    Ok(Some(Known { key, outcome }))
+}
+
+fn read_reservation(row: &Row<'_>) -> Result<Reservation, StoreError> {
+    let lines = row.get_ref(2)?.as_str().map_err(corrupt)?;
+    with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
+}
+
+fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
+    let state = row.get_ref(1)?.as_str().map_err(corrupt)?;
+    let settled_at: Option<i64> = row.get(5)?;
+    Ok(Reservation {
+        id: Uuid::from_bytes(row.get(0)?),
+        state: state.parse().map_err(|()| corrupt(state))?,
+        lines,
+        created_at: Timestamp::from_micros(row.get(3)?),
+        expires_at: Timestamp::from_micros(row.get(4)?),
+        settled_at: settled_at.map(Timestamp::from_micros),
+    })
+}

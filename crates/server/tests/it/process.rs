@@ -1,0 +1,71 @@
+//! Runs the `stanchion` binary.
+
+use std::path::Path;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use serde_json::Value;
+use stanchion_testkit::{Process, Running, TempDir};
+
+/// Timeout for each step. It is long enough for a busy machine.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The binary with the SQLite database `shop.db` in `directory`, without rate limits and without a delay of its shutdown.
+pub(crate) fn stanchion(directory: &Path) -> Process {
+    configured(Process::new(env!("CARGO_BIN_EXE_stanchion")), directory)
+}
+
+/// Adds the settings of [`stanchion`] to a program that starts the binary.
+pub(crate) fn configured(process: Process, directory: &Path) -> Process {
+    process
+        .cwd(directory)
+        .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
+        .env("STANCHION_LIMITER__ENABLED", "false")
+        .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0")
+}
+
+/// Creates a directory with the empty database `shop.db`.
+pub(crate) async fn directory_with_database() -> TempDir {
+    let directory = TempDir::new().expect("a directory");
+    succeed(stanchion(directory.path()).arg("migrate")).await;
+    directory
+}
+
+/// Runs a command until it exits.
+pub(crate) async fn finish(process: Process) -> (ExitStatus, Running) {
+    let running = process.start();
+    let status = running.wait(DEADLINE).await;
+    (status, running)
+}
+
+/// Runs a command, expects success and returns its standard output.
+pub(crate) async fn succeed(process: Process) -> String {
+    let (status, running) = finish(process).await;
+    assert!(
+        status.success(),
+        "{status}\n{}{}",
+        running.stdout(),
+        running.stderr()
+    );
+    running.stdout()
+}
+
+/// Creates an API key with these scopes.
+pub(crate) async fn new_key(process: Process, scopes: &str) -> String {
+    let process = process.args(["key", "create", "--name", "t", "--json", "--scopes", scopes]);
+    let made: Value = serde_json::from_str(&succeed(process).await).expect("JSON");
+    made["key"].as_str().expect("a key").to_owned()
+}
+
+/// Runs a command, expects exit code 1 and returns its standard error.
+pub(crate) async fn fail(process: Process) -> String {
+    let (status, running) = finish(process).await;
+    assert_eq!(
+        status.code(),
+        Some(1),
+        "{}{}",
+        running.stdout(),
+        running.stderr()
+    );
+    running.stderr()
+}

@@ -1,0 +1,215 @@
+//! The example programs of `docs/locking.md`, which change the same row as the service.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{Direction, Postgres, Process, Proxy, TempDir, eventually};
+
+use crate::alerts::{in_repository, read};
+use crate::process::{DEADLINE, new_key, stanchion, succeed};
+use crate::server::Server;
+
+const TIMES: i64 = 40;
+const FIRST: i64 = 1_000;
+
+fn example(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../docs/examples/locking")
+        .join(path)
+}
+
+/// Adjusts the stock by `delta`, [`TIMES`] times.
+fn python(database: &str, mode: &str, delta: i64) -> Process {
+    Process::new("python")
+        .arg(example("python/adjust.py"))
+        .args(["--dsn", database])
+        .args(common(mode, delta))
+}
+
+fn java(database: &str, mode: &str, delta: i64) -> Process {
+    let jar = std::env::var("STANCHION_JDBC_JAR")
+        .expect("`cargo xtask test --all -p stanchion` installs the driver");
+    let (_, rest) = database.split_once("://").expect("a URL");
+    let (user, place) = rest.split_once('@').expect("a user");
+    let more = if place.contains('?') { '&' } else { '?' };
+    Process::new("java")
+        .args(["-Xshare:auto", "-XX:TieredStopAtLevel=1", "-cp"])
+        .arg(jar)
+        .arg(example("java/Adjust.java"))
+        .args([
+            "--url",
+            &format!("jdbc:postgresql://{place}{more}user={user}"),
+        ])
+        .args(common(mode, delta))
+}
+
+fn common(mode: &str, delta: i64) -> Vec<String> {
+    let text = |text: &str| text.to_owned();
+    vec![
+        text("--sku"),
+        text("SHARED"),
+        text("--mode"),
+        text(mode),
+        text("--delta"),
+        delta.to_string(),
+        text("--times"),
+        TIMES.to_string(),
+        text("--deadline-ms"),
+        text("60000"),
+        text("--reason"),
+        text("test"),
+    ]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
+async fn concurrent_changes_in_three_languages_lose_no_update() {
+    let database = Postgres::shared().await.empty_database().await;
+    let directory = TempDir::new().expect("a directory");
+    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
+    succeed(process().arg("migrate")).await;
+    let key = new_key(process(), "catalog:write,stock:write").await;
+    let server = Server::start(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
+    assert_eq!(server.create(&key, "SHARED").await.status(), 201);
+    let adjust = |delta: i64| {
+        let request = server.with(&key, Method::POST, "/v1/stock/SHARED/adjustments");
+        let request = request.json(&json!({"delta": delta, "reason": "test"}));
+        async move {
+            let response = request.send().await.expect("an answer");
+            assert_eq!(response.status(), 200);
+        }
+    };
+    adjust(FIRST).await;
+
+    let others = [
+        python(database.url(), "optimistic", 1),
+        python(database.url(), "pessimistic", 2),
+        java(database.url(), "optimistic", -1),
+        java(database.url(), "pessimistic", 5),
+    ]
+    .map(Process::start);
+    for _ in 0..TIMES {
+        adjust(-3).await;
+    }
+    let ended = join_all(others.iter().map(|other| other.wait(DEADLINE))).await;
+    for (status, other) in ended.iter().zip(&others) {
+        assert!(status.success(), "{}{}", other.stdout(), other.stderr());
+        let last = other.stdout();
+        let last: Value = serde_json::from_str(last.lines().last().expect("a line")).expect("JSON");
+        assert_eq!(last["applied"], TIMES);
+    }
+    let expected = FIRST + TIMES * (1 + 2 - 1 + 5 - 3);
+    let row = "SELECT on_hand, version FROM stanchion_stock.stock WHERE sku = 'SHARED'";
+    let row = database.psql(row).await;
+    assert_eq!(row.trim(), format!("{expected}|{}", 1 + 5 * TIMES));
+    let announced =
+        "SELECT count(DISTINCT version) FROM stanchion_store.feed WHERE topic = 'stock'";
+    assert_eq!(
+        database.psql(announced).await.trim(),
+        (1 + 5 * TIMES).to_string()
+    );
+    let said = succeed(process().arg("audit")).await;
+    assert!(said.contains("the ledger is consistent"), "{said}");
+    server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
+async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let directory = TempDir::new().expect("a directory");
+    let text = read("docs/locking.md") + &read("docs/locking-orm.md");
+    let blocks = text.split("<!-- tested -->\n```sh\n").skip(1);
+    let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
+    // Maven prints color codes even if it is quiet.
+    let setup = r#"
+        stanchion() { "$PROGRAM" "$@"; }
+        mvn() { command mvn --batch-mode "$@" >&2; }
+        cp "$STANCHION_JDBC_JAR" postgresql.jar; unset STANCHION_JDBC_JAR"#;
+    let url = reqwest::Url::parse(database.url()).expect("a URL");
+    let shell = Process::new("sh")
+        .args(["-ec", &format!("{setup}\n{commands}")])
+        .cwd(directory.path())
+        .env("PROGRAM", env!("CARGO_BIN_EXE_stanchion"))
+        .env("SOURCE", in_repository("."))
+        .env("PGHOST", "127.0.0.1")
+        .env("PGPORT", postgres.port().to_string())
+        .env("PGUSER", url.username())
+        .env("PGDATABASE", database.name())
+        .start();
+    assert!(
+        shell.wait(5 * DEADLINE).await.success(),
+        "{}",
+        shell.stderr()
+    );
+    let expected: Vec<&str> = commands
+        .lines()
+        .filter_map(|line| line.strip_prefix("# "))
+        .collect();
+    assert_eq!(expected.len(), 12);
+    assert!(
+        shell.stdout().trim_end().ends_with(&expected.join("\n")),
+        "{}",
+        shell.stdout()
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
+async fn both_programs_end_at_their_deadline_on_a_silent_network() {
+    let postgres = Postgres::shared().await;
+    let database = postgres.empty_database().await;
+    let directory = TempDir::new().expect("a directory");
+    succeed(
+        stanchion(directory.path())
+            .env("STANCHION_DATABASE__URL", database.url())
+            .arg("migrate"),
+    )
+    .await;
+    database
+        .psql(&read("docs/examples/locking/stock.sql"))
+        .await;
+    let silence = async |process: fn(&str, &str, i64) -> Process, sku: &str| {
+        let proxy = Proxy::start(("127.0.0.1", postgres.port()));
+        let url = database.url().replace(
+            &format!(":{}/", postgres.port()),
+            &format!(":{}/", proxy.addr().port()),
+        );
+        let options = ["--sku", sku, "--times", "1000000", "--deadline-ms", "9000"];
+        let running = process(&url, "pessimistic", 1).args(options).start();
+        let count = format!("SELECT version - 1 FROM stanchion_stock.stock WHERE sku = '{sku}'");
+        let stored = || async {
+            database
+                .psql(&count)
+                .await
+                .trim()
+                .parse::<i64>()
+                .expect("a number")
+        };
+        eventually("the program writes", DEADLINE, || async {
+            // On an overloaded machine, the first adjustment already reaches its deadline.
+            stored().await > 0 || !running.stdout().is_empty()
+        })
+        .await;
+        proxy.drop_bytes(Direction::ToClient);
+        let status = running.wait(Duration::from_secs(20)).await.code();
+        assert!(
+            running
+                .stderr()
+                .contains("deadline passed without an answer"),
+            "{}",
+            running.stderr()
+        );
+        let summary: Value = serde_json::from_str(&running.stdout()).expect("JSON");
+        let unreported = stored().await - summary["applied"].as_i64().expect("a number");
+        assert!(
+            matches!((status, unreported), (Some(3), 0) | (Some(4), 0 | 1)),
+            "{status:?} {unreported}"
+        );
+    };
+    tokio::join!(silence(python, "LAMP-1"), silence(java, "LAMP-2"));
+}

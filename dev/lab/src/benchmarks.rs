@@ -1,0 +1,12 @@
+//! Benchmarks, with one module for each.
+
+pub(crate) mod brokers;
+pub(crate) mod cache;
+pub(crate) mod catalog;
+pub(crate) mod guard;
+pub(crate) mod incident;
+pub(crate) mod jobs;
+pub(crate) mod limiter;
+pub(crate) mod media;
+pub(crate) mod peers;
+pub(crate) mod stock;

@@ -1,0 +1,92 @@
+//! The cache of products, alone and beside the usual implementations.
+
+mod burst;
+mod counters;
+mod fleet;
+mod history;
+mod hits;
+mod mixed;
+mod rates;
+mod rule;
+mod traces;
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use clap::ValueEnum;
+use stanchion_cache::FeedAge;
+
+use crate::report::Report;
+
+/// Options of the benchmark.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Duration of each load in seconds
+    #[arg(long, default_value_t = 2)]
+    seconds: u32,
+    /// Number of products for the part `rates`
+    #[arg(long, default_value_t = 100_000)]
+    products: usize,
+    /// Number of requests for the part `mixed`
+    #[arg(long, default_value_t = 1_000_000)]
+    requests: u64,
+    /// Simulated time of each policy in the part `rule`, in minutes
+    #[arg(long, default_value_t = 75)]
+    minutes: u64,
+    /// Run only these parts
+    #[arg(long, value_enum, value_delimiter = ',')]
+    only: Vec<Part>,
+    /// Directory for the report
+    #[arg(long, default_value = "docs/benchmarks")]
+    out: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Part {
+    /// Requests per second with and without the cache
+    Rates,
+    /// Time of a hit in the process
+    Hits,
+    /// Loads and stale reads beside the usual implementations, in simulated time
+    Rule,
+    /// Hit ratio on recorded requests
+    Traces,
+    /// Many clients that request a changed product at once
+    Burst,
+    /// Reads and writes on three servers
+    Mixed,
+    /// View counts that are written through Redis or directly
+    Counters,
+}
+
+pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let mut report = Report::new("The cache, measured");
+    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
+    for part in Part::value_variants().iter().filter(is_wanted) {
+        eprintln!("--- {part:?}");
+        match part {
+            Part::Rates => rates::measure(options, &mut report).await?,
+            Part::Hits => hits::measure(&mut report).await?,
+            Part::Rule => rule::measure(options, &mut report).await?,
+            Part::Traces => traces::measure(&mut report).await?,
+            Part::Burst => burst::measure(&mut report).await?,
+            Part::Mixed => mixed::measure(options, &mut report).await?,
+            Part::Counters => counters::measure(options, &mut report).await?,
+        }
+    }
+    report.section("What is measured", include_str!("cache/measured.md"));
+    eprintln!("{}", report.markdown());
+    report.write(&options.out, "cache")
+}
+
+/// A change feed that is always current, for caches without a database.
+fn current_feed() -> Arc<FeedAge> {
+    let feed = FeedAge::new(Duration::MAX, Duration::ZERO);
+    feed.confirm(Duration::ZERO);
+    Arc::new(feed)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,132 @@
+//! A cache as it is usually built: entries expire, and the server that writes removes or replaces the entry after the commit.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::sync::{OnceCell, Semaphore};
+
+use super::database::Database;
+use crate::benchmarks::cache::lock;
+
+/// Mechanisms that reduce the load on the database.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Protections {
+    /// A server loads a product once at a time.
+    pub(super) single_flight: bool,
+    /// Entries expire at different times.
+    pub(super) jitter: bool,
+    /// Popular entries are loaded shortly before they expire.
+    pub(super) early_refresh: bool,
+    /// A server runs few loads at the same time.
+    pub(super) bounded_loads: bool,
+}
+
+impl Protections {
+    pub(super) const ALL: Self = Self {
+        single_flight: true,
+        jitter: true,
+        early_refresh: true,
+        bounded_loads: true,
+    };
+}
+
+/// Largest number of concurrent loads of a server.
+const MAX_LOADS: usize = 8;
+
+/// Entries in the memory of a server, or in a Redis that all servers share.
+#[derive(Default)]
+pub(super) struct Entries(Mutex<HashMap<usize, Entry>>);
+
+#[derive(Clone, Copy)]
+struct Entry {
+    version: usize,
+    expires_at: Duration,
+    /// Duration of the load.
+    took: Duration,
+}
+
+/// The cache of one server.
+pub(super) struct Usual {
+    database: Arc<Database>,
+    entries: Arc<Entries>,
+    ttl: Duration,
+    protections: Protections,
+    loads: Mutex<HashMap<usize, Arc<OnceCell<usize>>>>,
+    permits: Semaphore,
+}
+
+impl Usual {
+    pub(super) fn new(
+        database: &Arc<Database>,
+        entries: &Arc<Entries>,
+        ttl: Duration,
+        protections: Protections,
+    ) -> Self {
+        let permits = match protections.bounded_loads {
+            true => MAX_LOADS,
+            false => Semaphore::MAX_PERMITS,
+        };
+        Self {
+            database: Arc::clone(database),
+            entries: Arc::clone(entries),
+            ttl,
+            protections,
+            loads: Mutex::default(),
+            permits: Semaphore::new(permits),
+        }
+    }
+
+    pub(super) async fn read(&self, product: usize) -> usize {
+        let entry = lock(&self.entries.0).get(&product).copied();
+        if let Some(entry) = entry
+            && !self.is_due(&entry)
+        {
+            return entry.version;
+        }
+        if !self.protections.single_flight {
+            return self.load(product).await;
+        }
+        let load = Arc::clone(lock(&self.loads).entry(product).or_default());
+        let load_once = async {
+            let version = self.load(product).await;
+            lock(&self.loads).remove(&product);
+            version
+        };
+        *load.get_or_init(|| load_once).await
+    }
+
+    pub(super) fn remove(&self, product: usize) {
+        lock(&self.entries.0).remove(&product);
+    }
+
+    pub(super) fn store(&self, product: usize, version: usize, took: Duration) {
+        let early = match self.protections.jitter {
+            true => self.ttl.mul_f64(self.database.share() / 10.0),
+            false => Duration::ZERO,
+        };
+        let entry = Entry {
+            version,
+            expires_at: self.database.time.now() + self.ttl - early,
+            took,
+        };
+        lock(&self.entries.0).insert(product, entry);
+    }
+
+    async fn load(&self, product: usize) -> usize {
+        let _permit = self.permits.acquire().await;
+        let began = self.database.time.now();
+        let version = self.database.load(product).await;
+        self.store(product, version, self.database.time.now() - began);
+        version
+    }
+
+    /// Whether an entry has expired. With early refreshes, a reader can expect it to have expired already (XFetch).
+    fn is_due(&self, entry: &Entry) -> bool {
+        let head_start = match self.protections.early_refresh {
+            true => entry.took.mul_f64(-self.database.share().ln()),
+            false => Duration::ZERO,
+        };
+        self.database.time.now() + head_start >= entry.expires_at
+    }
+}

@@ -1,0 +1,101 @@
+pub(crate) mod bulk;
+mod footprint;
+pub(crate) mod reads;
+mod relevance;
+mod writes;
+
+use std::path::{Path, PathBuf};
+
+use stanchion_testkit::{Postgres, PostgresOptions};
+use tempfile::TempDir;
+
+use crate::report::Report;
+use crate::server::Binary;
+
+/// Options of the benchmark.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Number of products in the catalog.
+    #[arg(long, default_value_t = 100_000)]
+    products: usize,
+    /// Number of lines of the import and export that measure memory.
+    #[arg(long, default_value_t = 200_000)]
+    lines: usize,
+    /// Duration of each load in seconds.
+    #[arg(long, default_value_t = 5)]
+    seconds: u32,
+    /// Import and export 10^6 lines.
+    #[arg(long)]
+    soak: bool,
+    /// Print only the relevance of the search, and write no files.
+    #[arg(long)]
+    only_relevance: bool,
+    /// Directory for the results.
+    #[arg(long, default_value = "docs/benchmarks")]
+    out: PathBuf,
+}
+
+/// State that all parts of the benchmark share.
+struct Bench {
+    binary: Binary,
+    directory: TempDir,
+    postgres: Postgres,
+    seconds: u32,
+    report: Report,
+}
+
+/// A database with its name for the report.
+struct Database {
+    name: &'static str,
+    url: String,
+}
+
+impl Bench {
+    fn databases(&self) -> [Database; 2] {
+        let file = self.directory.path().join("catalog.db");
+        [
+            Database {
+                name: "SQLite",
+                url: format!("sqlite:{}", file.display()),
+            },
+            Database {
+                name: "PostgreSQL",
+                url: self.postgres.url(),
+            },
+        ]
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+}
+
+pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let mut report = Report::new("Catalog performance");
+    relevance::measure(&mut report).await?;
+    if options.only_relevance {
+        return Ok(());
+    }
+    let durable = PostgresOptions {
+        fsync: true,
+        ..PostgresOptions::default()
+    };
+    let mut bench = Bench {
+        binary: Binary::build()?,
+        directory: tempfile::tempdir()?,
+        postgres: Postgres::start(durable).await,
+        seconds: options.seconds,
+        report,
+    };
+    footprint::measure(&mut bench).await?;
+    let lines = if options.soak {
+        1_000_000
+    } else {
+        options.lines
+    };
+    bulk::measure(&mut bench, options.products, lines).await?;
+    reads::measure(&mut bench).await?;
+    writes::measure(&mut bench).await?;
+    eprintln!("{}", bench.report.markdown());
+    bench.report.write(Path::new(&options.out), "catalog")
+}

@@ -1,0 +1,58 @@
+//! Accuracy, speed and cost of the investigation of incidents.
+
+mod accuracy;
+mod costs;
+mod drills;
+mod faults;
+mod noise;
+mod shop;
+
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+
+use crate::report::Report;
+
+/// Options of the benchmark.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Run only these parts
+    #[arg(long, value_enum, value_delimiter = ',')]
+    only: Vec<Part>,
+    /// Run only these drills
+    #[arg(long, value_enum, value_delimiter = ',')]
+    drills: Vec<drills::Drill>,
+    /// Directory for the report of each drill
+    #[arg(long, value_name = "DIRECTORY")]
+    reports: Option<PathBuf>,
+    /// Directory for the report of the benchmark
+    #[arg(long, default_value = "docs/benchmarks")]
+    out: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Part {
+    /// Public cases in `$STANCHION_DATA/rca`
+    Accuracy,
+    /// False alarms in a simulated week
+    Noise,
+    /// Rate of received spans, and CPU time of the own telemetry
+    Costs,
+    /// Fifteen faults with real servers
+    Drills,
+}
+
+pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let mut report = Report::new("Incidents, measured");
+    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
+    for part in Part::value_variants().iter().filter(is_wanted) {
+        match part {
+            Part::Accuracy => accuracy::measure(&mut report)?,
+            Part::Noise => noise::measure(&mut report),
+            Part::Costs => costs::measure(&mut report).await?,
+            Part::Drills => drills::measure(options, &mut report).await?,
+        }
+    }
+    report.section("Method", include_str!("incident/method.md"));
+    report.write(&options.out, "incident")
+}

@@ -1,0 +1,106 @@
+//! Comparison with programs for the same purposes.
+
+mod jobs;
+mod limits;
+mod products;
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+use tempfile::TempDir;
+
+use crate::report::Report;
+use crate::server::Binary;
+use crate::summary::{Summary, ratio};
+
+/// Options of the benchmark.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Duration of a measurement in seconds; each one is repeated three times
+    #[arg(long, default_value_t = 5)]
+    seconds: u32,
+    /// Number of products
+    #[arg(long, default_value_t = 10_000)]
+    products: usize,
+    /// Run only the comparisons with these programs: `pocketbase`, `river`, `graphile-worker` or `gubernator`
+    #[arg(long, value_delimiter = ',')]
+    only: Vec<String>,
+    /// Directory for the report
+    #[arg(long, default_value = "docs/benchmarks")]
+    out: PathBuf,
+}
+
+/// State that all comparisons share.
+struct Bench {
+    binary: Binary,
+    directory: TempDir,
+    seconds: u32,
+    products: usize,
+    only: Vec<String>,
+    comparisons: Vec<Comparison>,
+    report: Report,
+}
+
+const ROUNDS: usize = 3;
+
+/// Rates of Stanchion and another program, measured alternately.
+#[derive(Serialize)]
+struct Comparison {
+    what: String,
+    peer: &'static str,
+    ours: Vec<f64>,
+    theirs: Vec<f64>,
+}
+
+impl Comparison {
+    fn new(what: &str, peer: &'static str) -> Self {
+        Self {
+            what: what.to_owned(),
+            peer,
+            ours: Vec::new(),
+            theirs: Vec::new(),
+        }
+    }
+}
+
+impl Bench {
+    fn wants(&self, peer: &str) -> bool {
+        self.only.is_empty() || self.only.iter().any(|name| name == peer)
+    }
+
+    fn add(&mut self, comparison: Comparison) {
+        let Comparison { what, peer, .. } = &comparison;
+        let (ours, theirs) = (
+            Summary::of(&comparison.ours),
+            Summary::of(&comparison.theirs),
+        );
+        let ratio = ratio(&comparison.ours, &comparison.theirs);
+        let beside = format!("{ratio:.2} × {} of {peer}", theirs.rate());
+        self.report.row(what, ours.rate(), beside, "", None);
+        self.comparisons.push(comparison);
+    }
+}
+
+pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let mut bench = Bench {
+        binary: Binary::build()?,
+        directory: tempfile::tempdir()?,
+        seconds: options.seconds,
+        products: options.products,
+        only: options.only.clone(),
+        comparisons: Vec::new(),
+        report: Report::new("Stanchion beside other programs"),
+    };
+    limits::measure(&mut bench).await?;
+    products::measure(&mut bench).await?;
+    jobs::measure(&mut bench).await?;
+    let Bench {
+        comparisons,
+        mut report,
+        ..
+    } = bench;
+    report.data("comparisons", &comparisons)?;
+    report.section("What is measured", include_str!("peers/measured.md"));
+    eprintln!("{}", report.markdown());
+    report.write(&options.out, "peers")
+}

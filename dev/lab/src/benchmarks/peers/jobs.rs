@@ -1,0 +1,73 @@
+//! Jobs without work on PostgreSQL beside River and graphile-worker.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::{Context as _, ensure};
+
+use super::{Bench, Comparison, ROUNDS};
+use crate::peers::install::{GoProgram, Source, npm};
+use crate::benchmarks::jobs::setup::{BULK, Settings};
+use crate::benchmarks::jobs::throughput::{FEW, rate};
+use crate::benchmarks::jobs::{Bench as Jobs, Options};
+
+const RIVER: GoProgram<'_> = GoProgram {
+    name: "river",
+    modules: &[
+        "github.com/riverqueue/river@v0.51.2",
+        "github.com/riverqueue/river/riverdriver/riverpgxv5@v0.51.2",
+    ],
+    source: Source::File(include_str!("river.go")),
+};
+const GRAPHILE_WORKER: &str = "graphile-worker@0.18";
+
+pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
+    let mut peers = Vec::new();
+    if bench.wants("river") {
+        peers.push(("River 0.51", vec![RIVER.build(bench.directory.path())?]));
+    }
+    if bench.wants("graphile-worker") {
+        let directory = bench.directory.path().join("graphile-worker");
+        npm(&directory, GRAPHILE_WORKER)?;
+        let script = directory.join("worker.mjs");
+        std::fs::write(&script, include_str!("graphile_worker.mjs"))?;
+        peers.push(("graphile-worker 0.18", vec!["node".into(), script]));
+    }
+    if peers.is_empty() {
+        return Ok(());
+    }
+    let jobs = Jobs::start(&Options::of(bench.seconds)).await?;
+    for (peer, command) in peers {
+        for (settings, name) in [
+            (Settings::Default, "default settings"),
+            (Settings::Batches, "2,000 concurrent jobs"),
+        ] {
+            let what = format!("jobs without work, PostgreSQL, {name}");
+            let mut comparison = Comparison::new(&what, peer);
+            for _ in 0..ROUNDS {
+                comparison.theirs.push(run(&jobs, &command).await?);
+                comparison.ours.push(rate(&jobs, settings).await?);
+            }
+            bench.add(comparison);
+        }
+    }
+    Ok(())
+}
+
+/// Runs another job queue on a new database. Returns its jobs per second.
+async fn run(jobs: &Jobs, command: &[PathBuf]) -> anyhow::Result<f64> {
+    let database = jobs.postgres.empty_database().await;
+    let (process, arguments) = command.split_first().context("a command")?;
+    let output = Command::new(process)
+        .args(arguments)
+        .arg(database.url())
+        .args([jobs.seconds.into(), FEW, BULK].map(|number: u64| number.to_string()))
+        .output()
+        .with_context(|| format!("cannot start {}", process.display()))?;
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{stderr}");
+    let rate = String::from_utf8(output.stdout)?;
+    rate.trim()
+        .parse()
+        .with_context(|| format!("no rate: {rate}{stderr}"))
+}

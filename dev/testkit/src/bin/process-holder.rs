@@ -1,0 +1,13 @@
+//! Starts a program that never ends, and keeps it running until this program is killed. Prints the process id.
+
+use std::io::Write as _;
+
+use stanchion_testkit::Process;
+
+fn main() -> std::io::Result<()> {
+    let process = Process::new("tail").args(["-f", "/dev/null"]).start();
+    writeln!(std::io::stdout(), "holding {}", process.pid())?;
+    loop {
+        std::thread::park();
+    }
+}
