@@ -41,75 +41,16 @@ const IS_WRITABLE: &str = include_str!("instance/is_writable_postgres.sql");
 /// Schema of this crate: feed, idempotency keys, API keys, references to objects.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "store",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "objects",
-            sql: include_str!("../migrations/sqlite/0002_objects.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "doomed",
-            sql: include_str!("../migrations/sqlite/0003_doomed.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "key_creators",
-            sql: include_str!("../migrations/sqlite/0004_key_creators.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "collection_pauses",
-            sql: include_str!("../migrations/sqlite/0005_collection_pauses.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "feed_state",
-            sql: include_str!("../migrations/sqlite/0006_feed_state.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "objects",
-            sql: include_str!("../migrations/postgres/0002_objects.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "doomed",
-            sql: include_str!("../migrations/postgres/0003_doomed.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "key_creators",
-            sql: include_str!("../migrations/postgres/0004_key_creators.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "history",
-            sql: include_str!("../migrations/postgres/0005_history.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "collection_pauses",
-            sql: include_str!("../migrations/postgres/0006_collection_pauses.sql"),
-        },
-        Migration {
-            version: 7,
-            name: "feed_state",
-            sql: include_str!("../migrations/postgres/0007_feed_state.sql"),
-        },
-    ],
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
 };
 
 impl Store {

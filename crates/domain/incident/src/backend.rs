@@ -12,30 +12,16 @@ use crate::Incident;
 /// Tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "incident",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "announced",
-            sql: include_str!("../migrations/sqlite/0002_announced.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "announced",
-            sql: include_str!("../migrations/postgres/0002_announced.sql"),
-        },
-    ],
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
 };
 
 /// Topic of incidents in the change feed. Their states are `opened` and `resolved`.

@@ -32,55 +32,16 @@ pub const TOPIC: &str = "job";
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "jobs",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "leases_and_counts",
-            sql: include_str!("../migrations/sqlite/0002_leases_and_counts.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "published_at",
-            sql: include_str!("../migrations/sqlite/0003_published_at.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "returned",
-            sql: include_str!("../migrations/postgres/0002_returned.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "room",
-            sql: include_str!("../migrations/postgres/0003_room.sql"),
-        },
-        Migration {
-            version: 4,
-            name: "inserts",
-            sql: include_str!("../migrations/postgres/0004_inserts.sql"),
-        },
-        Migration {
-            version: 5,
-            name: "leases_and_counts",
-            sql: include_str!("../migrations/postgres/0005_leases_and_counts.sql"),
-        },
-        Migration {
-            version: 6,
-            name: "published_at",
-            sql: include_str!("../migrations/postgres/0006_published_at.sql"),
-        },
-    ],
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
 };
 
 /// Opens the jobs in the database of `store`. The schema of [`MIGRATIONS`] must exist.

@@ -32,40 +32,16 @@ const RETRY: Duration = Duration::from_millis(200);
 /// The tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "limiter",
-    sqlite: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/sqlite/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "buckets",
-            sql: include_str!("../migrations/sqlite/0002_buckets.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "histories",
-            sql: include_str!("../migrations/sqlite/0003_histories.sql"),
-        },
-    ],
-    postgres: &[
-        Migration {
-            version: 1,
-            name: "init",
-            sql: include_str!("../migrations/postgres/0001_init.sql"),
-        },
-        Migration {
-            version: 2,
-            name: "buckets",
-            sql: include_str!("../migrations/postgres/0002_buckets.sql"),
-        },
-        Migration {
-            version: 3,
-            name: "histories",
-            sql: include_str!("../migrations/postgres/0003_histories.sql"),
-        },
-    ],
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
 };
 
 /// A stored limit.

@@ -1,7 +1,10 @@
 CREATE TABLE stanchion_store.instance (
     one boolean PRIMARY KEY DEFAULT true CHECK (one),
     id uuid NOT NULL,
-    secret bytea NOT NULL CHECK (length(secret) >= 32)
+    secret bytea NOT NULL CHECK (length(secret) >= 32),
+    -- Transaction and cluster that wrote the row. After a restore from a dump they are different.
+    written_by xid8,
+    cluster bigint
 );
 
 -- The change feed. A row carries its transaction's id, so that a consumer knows which rows it cannot have seen yet.
@@ -12,21 +15,19 @@ CREATE TABLE stanchion_store.feed (
     key text NOT NULL,
     version bigint NOT NULL,
     kind text NOT NULL,
-    at timestamptz NOT NULL DEFAULT clock_timestamp()
+    at timestamptz NOT NULL DEFAULT clock_timestamp(),
+    state text
 );
 CREATE INDEX feed_by_transaction ON stanchion_store.feed (xid, seq);
 
--- The newest transaction of which rows were pruned, and the one that pruned last: a consumer that had not seen the
--- former when the latter came has missed something.
+-- The newest transaction with pruned rows (`xid`), and the last transaction that pruned (`pruned_by`). A consumer has missed changes if
+-- it sees `pruned_by` before it has read `xid`.
 CREATE TABLE stanchion_store.feed_pruned (
     one boolean PRIMARY KEY DEFAULT true CHECK (one),
     xid xid8 NOT NULL,
-    pruned_by xid8 NOT NULL
-);
-
-CREATE TABLE stanchion_store.feed_consumers (
-    name text PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
-    position text NOT NULL
+    pruned_by xid8 NOT NULL,
+    -- Highest pruned number. An entry with a higher number that is missing was never written in this history.
+    seq bigint NOT NULL DEFAULT 0
 );
 
 CREATE TABLE stanchion_store.idempotency (
@@ -49,5 +50,33 @@ CREATE TABLE stanchion_store.keys (
     scopes text[] NOT NULL,
     created_at timestamptz NOT NULL DEFAULT now(),
     expires_at timestamptz,
-    revoked_at timestamptz
+    revoked_at timestamptz,
+    -- Creator: another key, or the subject of a token. Both are NULL for a key from the command line.
+    creator_key uuid REFERENCES stanchion_store.keys (id),
+    creator_subject text,
+    CHECK (creator_subject IS NULL OR creator_key IS NULL)
+);
+CREATE INDEX keys_by_creator ON stanchion_store.keys (creator_key) WHERE creator_key IS NOT NULL;
+
+-- Objects in the object store. A row is inserted before its object is written, and deleted after the object.
+CREATE TABLE stanchion_store.objects (
+    key text COLLATE "C" PRIMARY KEY CHECK (length(key) BETWEEN 1 AND 200),
+    -- Time since which the object may have no references.
+    marked_at timestamptz,
+    -- Start of the deletion. No new reference is allowed until the object is known to be deleted.
+    doomed_at timestamptz
+);
+CREATE INDEX objects_by_mark ON stanchion_store.objects (marked_at) WHERE marked_at IS NOT NULL;
+
+CREATE TABLE stanchion_store.object_references (
+    owner uuid NOT NULL,
+    key text COLLATE "C" NOT NULL REFERENCES stanchion_store.objects,
+    PRIMARY KEY (owner, key)
+);
+CREATE INDEX object_references_by_key ON stanchion_store.object_references (key);
+
+-- No object is deleted while a backup runs. A backup extends its pause, so that a killed one does not stop the deletion forever.
+CREATE TABLE stanchion_store.collection_pauses (
+    id uuid PRIMARY KEY,
+    ends_at timestamptz NOT NULL
 );

@@ -11,13 +11,9 @@ CREATE TABLE stanchion_store_feed (
     key TEXT NOT NULL,
     version INTEGER NOT NULL,
     kind TEXT NOT NULL,
-    at_us INTEGER NOT NULL
+    at_us INTEGER NOT NULL,
+    state TEXT
 ) STRICT;
-
-CREATE TABLE stanchion_store_feed_consumers (
-    name TEXT PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
-    position TEXT NOT NULL
-) STRICT, WITHOUT ROWID;
 
 CREATE TABLE stanchion_store_idempotency (
     caller TEXT NOT NULL,
@@ -39,5 +35,32 @@ CREATE TABLE stanchion_store_keys (
     scopes TEXT NOT NULL,
     created_at_us INTEGER NOT NULL,
     expires_at_us INTEGER,
-    revoked_at_us INTEGER
+    revoked_at_us INTEGER,
+    -- Creator: another key, or the subject of a token. Both are NULL for a key from the command line.
+    creator_key BLOB REFERENCES stanchion_store_keys (id),
+    creator_subject TEXT CHECK (creator_subject IS NULL OR creator_key IS NULL)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_store_keys_by_creator ON stanchion_store_keys (creator_key) WHERE creator_key IS NOT NULL;
+
+-- Objects in the object store. A row is inserted before its object is written, and deleted after the object.
+CREATE TABLE stanchion_store_objects (
+    key TEXT PRIMARY KEY CHECK (length(key) BETWEEN 1 AND 200),
+    -- Time since which the object may have no references.
+    marked_at_us INTEGER,
+    -- Start of the deletion. No new reference is allowed until the object is known to be deleted.
+    doomed_at_us INTEGER
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_store_objects_by_mark ON stanchion_store_objects (marked_at_us) WHERE marked_at_us IS NOT NULL;
+
+CREATE TABLE stanchion_store_object_references (
+    owner BLOB NOT NULL CHECK (length(owner) = 16),
+    key TEXT NOT NULL REFERENCES stanchion_store_objects,
+    PRIMARY KEY (owner, key)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_store_object_references_by_key ON stanchion_store_object_references (key);
+
+-- No object is deleted while a backup runs. A backup extends its pause, so that a killed one does not stop the deletion forever.
+CREATE TABLE stanchion_store_collection_pauses (
+    id BLOB PRIMARY KEY CHECK (length(id) = 16),
+    ends_at_us INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
-use stanchion_store::{MIGRATIONS, Migrations, Store, StoreConfig};
+use stanchion_store::{MIGRATIONS, Store, StoreConfig};
 use stanchion_testkit::{Postgres, PostgresOptions, Proxy, eventually};
 
 use crate::databases::{Guard, open, postgres_alone};
@@ -93,27 +93,6 @@ async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer(
     assert_eq!(page.entries.len(), 1);
     use_ids_until(&young, 4_000).await;
     assert_eq!(delivered(&mut tail).await, []);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL"]
-async fn a_dump_of_an_older_schema_hides_no_changes() {
-    let database = Postgres::shared().await.empty_database().await;
-    let old = Migrations {
-        postgres: &MIGRATIONS.postgres[..4],
-        ..MIGRATIONS
-    };
-    let store = open(StoreConfig::new(database.url())).await;
-    store.migrate(&[old]).await.unwrap();
-    let restore = "
-        INSERT INTO stanchion_store.instance (id, secret) VALUES (gen_random_uuid(), decode(repeat('00', 32), 'hex'));
-        INSERT INTO stanchion_store.feed (xid, topic, key, version, kind)
-        VALUES ('1000000000000', 'thing', 'restored', 1, 'updated')";
-    database.psql(restore).await;
-    let restored = ready(database.url()).await;
-    let mut tail = restored.tail("test", Start::Now).await.unwrap();
-    commit(&restored, vec![change("new", 1)]).await;
-    assert_eq!(delivered(&mut tail).await, expected(&[("new", 1)]));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

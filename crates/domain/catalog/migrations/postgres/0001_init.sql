@@ -20,7 +20,13 @@ CREATE TABLE stanchion_catalog.products (
     terms tsvector NOT NULL,
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),
-    deleted_at timestamptz
+    deleted_at timestamptz,
+    barcode text COLLATE "C" CHECK (barcode ~ '^([0-9]{8}|[0-9]{12,14})$'),
+    weight_grams bigint CHECK (weight_grams BETWEEN 1 AND 1000000000),
+    popularity bigint NOT NULL DEFAULT 0 CHECK (popularity >= 0),
+    -- Rules and language of the search terms. It is valid while `indexed_version` equals `version`.
+    terms_version bigint NOT NULL DEFAULT 0,
+    indexed_version bigint NOT NULL DEFAULT 0
 );
 
 CREATE UNIQUE INDEX products_by_sku ON stanchion_catalog.products (sku) WHERE deleted_at IS NULL;
@@ -35,6 +41,12 @@ CREATE INDEX products_by_name_in_category
 CREATE INDEX products_by_price_in_category
     ON stanchion_catalog.products (category, status, price_currency, price_amount, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_terms ON stanchion_catalog.products USING gin (terms) WHERE deleted_at IS NULL;
+CREATE INDEX products_by_popularity
+    ON stanchion_catalog.products (status, popularity, id) WHERE deleted_at IS NULL;
+CREATE INDEX products_by_popularity_in_category
+    ON stanchion_catalog.products (category, status, popularity, id) WHERE deleted_at IS NULL;
+CREATE INDEX products_by_terms_version
+    ON stanchion_catalog.products ((CASE WHEN indexed_version = version THEN terms_version ELSE 0 END)) WHERE deleted_at IS NULL;
 
 CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,
@@ -53,3 +65,11 @@ CREATE TABLE stanchion_catalog.images (
 );
 -- Few images wait, and few are left over.
 CREATE INDEX images_unsettled ON stanchion_catalog.images (state, id) WHERE state IN ('pending', 'orphaned');
+
+-- Views of each product by day, counted from 1970. A foreign key would lock the product for each new row.
+CREATE TABLE stanchion_catalog.views (
+    product_id uuid NOT NULL,
+    day bigint NOT NULL,
+    count bigint NOT NULL CHECK (count > 0),
+    PRIMARY KEY (product_id, day)
+);

@@ -20,7 +20,13 @@ CREATE TABLE stanchion_catalog_products (
     content_hash BLOB NOT NULL CHECK (length(content_hash) = 16),
     created_at_us INTEGER NOT NULL,
     updated_at_us INTEGER NOT NULL CHECK (updated_at_us >= created_at_us),
-    deleted_at_us INTEGER
+    deleted_at_us INTEGER,
+    barcode TEXT CHECK (length(barcode) IN (8, 12, 13, 14) AND barcode NOT GLOB '*[^0-9]*'),
+    weight_grams INTEGER CHECK (weight_grams BETWEEN 1 AND 1000000000),
+    popularity INTEGER NOT NULL DEFAULT 0 CHECK (popularity >= 0),
+    -- Rules and language of the search terms. It is valid while `indexed_version` equals `version`.
+    terms_version INTEGER NOT NULL DEFAULT 0,
+    indexed_version INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
 CREATE UNIQUE INDEX stanchion_catalog_products_by_sku
@@ -41,6 +47,17 @@ CREATE INDEX stanchion_catalog_products_by_price_in_category
 -- Narrow rows by number, so that many matches of the full-text index can be put in order without reading products.
 CREATE INDEX stanchion_catalog_products_sort_keys
     ON stanchion_catalog_products (number, name_key, price_currency, price_amount);
+
+CREATE INDEX stanchion_catalog_products_by_popularity
+    ON stanchion_catalog_products (status, popularity) WHERE deleted_at_us IS NULL;
+CREATE INDEX stanchion_catalog_products_by_popularity_in_category
+    ON stanchion_catalog_products (category, status, popularity) WHERE deleted_at_us IS NULL;
+
+-- Narrow rows by number, like `stanchion_catalog_products_sort_keys`.
+CREATE INDEX stanchion_catalog_products_popularity_keys ON stanchion_catalog_products (number, popularity);
+
+CREATE INDEX stanchion_catalog_products_by_terms_version
+    ON stanchion_catalog_products (CASE WHEN indexed_version = version THEN terms_version ELSE 0 END) WHERE deleted_at_us IS NULL;
 
 -- Words and tags made by the program; rowid is the product's number. The ascii tokenizer takes them as they are.
 CREATE VIRTUAL TABLE stanchion_catalog_terms USING fts5 (
@@ -65,3 +82,11 @@ CREATE TABLE stanchion_catalog_images (
 -- Few images wait, and few are left over.
 CREATE INDEX stanchion_catalog_images_unsettled
     ON stanchion_catalog_images (state, id) WHERE state IN ('pending', 'orphaned');
+
+-- Views of each product by day, counted from 1970.
+CREATE TABLE stanchion_catalog_views (
+    product_id BLOB NOT NULL CHECK (length(product_id) = 16),
+    day INTEGER NOT NULL,
+    count INTEGER NOT NULL CHECK (count > 0),
+    PRIMARY KEY (product_id, day)
+) STRICT, WITHOUT ROWID;

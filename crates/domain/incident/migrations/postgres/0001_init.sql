@@ -1,7 +1,9 @@
 -- Incidents as JSON. Only the server that detected an incident writes its row.
 CREATE TABLE stanchion_incident.incidents (
     id uuid PRIMARY KEY,
-    incident text NOT NULL
+    incident text NOT NULL,
+    -- Number of entries of the incident in the change feed: first `opened`, then `resolved`.
+    announced integer NOT NULL DEFAULT 2
 );
 
 -- The server that may start automatic mitigations.

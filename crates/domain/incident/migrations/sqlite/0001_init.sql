@@ -1,7 +1,9 @@
 -- Incidents as JSON. Only the server that detected an incident writes its row.
 CREATE TABLE stanchion_incident_incidents (
     id BLOB NOT NULL PRIMARY KEY CHECK (length(id) = 16),
-    incident TEXT NOT NULL
+    incident TEXT NOT NULL,
+    -- Number of entries of the incident in the change feed: first `opened`, then `resolved`.
+    announced INTEGER NOT NULL DEFAULT 2
 ) STRICT;
 
 -- The server that may start automatic mitigations.

@@ -63,6 +63,13 @@ CREATE TABLE stanchion_jobs.jobs (
     leased_until timestamptz,
     -- [{"number", "worker", "started_at", "ended_at", "reason", "message"}], the oldest first.
     attempts jsonb NOT NULL DEFAULT '[]',
+    -- The job waits at a position that claims may have passed. Such jobs have their own index, which has few dead entries.
+    returned boolean NOT NULL DEFAULT false,
+    -- Duration of the lease, and the latest time at which it was granted or renewed.
+    lease_us bigint,
+    renewed_at timestamptz,
+    -- Time at which the job's message was published to a broker. Only a metric uses it, so the history does not keep it.
+    published_at timestamptz,
     CHECK ((state = 'running') = (lease IS NOT NULL) AND (lease IS NULL) = (leased_until IS NULL))
 ) WITH (
     vacuum_truncate = false,
@@ -85,6 +92,8 @@ CREATE INDEX jobs_held_suspects ON stanchion_jobs.jobs (worker) WHERE alone AND 
 CREATE INDEX jobs_reserving ON stanchion_jobs.jobs (reserved_worker) WHERE reserved_worker IS NOT NULL;
 CREATE INDEX jobs_leased ON stanchion_jobs.jobs (leased_until) WHERE state = 'running';
 CREATE INDEX jobs_parked ON stanchion_jobs.jobs (kind, id) WHERE state = 'parked';
+CREATE INDEX jobs_returned ON stanchion_jobs.jobs (queue, priority, run_at, id) WHERE returned;
+CREATE INDEX jobs_retrying ON stanchion_jobs.jobs (queue, priority, run_at) WHERE state = 'waiting' AND NOT alone AND failures > 0;
 
 -- What has ended.
 CREATE TABLE stanchion_jobs.history (
@@ -118,7 +127,12 @@ CREATE TABLE stanchion_jobs.history (
     reason stanchion_jobs.reason,
     message stanchion_jobs.message,
     attempts jsonb NOT NULL
-) WITH (vacuum_truncate = false, autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 5000);
+) WITH (
+    vacuum_truncate = false,
+    autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 5000,
+    -- Inserts start a vacuum only when the table has doubled, because beside an old snapshot each vacuum reads all of it in vain.
+    autovacuum_vacuum_insert_scale_factor = 1
+);
 
 INSERT INTO stanchion_jobs.history (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
@@ -132,12 +146,21 @@ DELETE FROM stanchion_jobs.history;
 CREATE INDEX history_completed ON stanchion_jobs.history (finished_at) WHERE state = 'completed';
 CREATE INDEX history_ended ON stanchion_jobs.history (state, finished_at) WHERE state <> 'completed';
 CREATE INDEX history_by_state ON stanchion_jobs.history (state, id) WHERE state <> 'completed';
+-- The condition on the priority is always true. It reserves the index for counts, because other statements need another order.
+CREATE INDEX history_dead ON stanchion_jobs.history (queue, priority) WHERE state = 'dead' AND priority >= 0;
 
 -- Who is the only one of what. The key is the hash of the kind and of what makes the job the only one of it.
 CREATE TABLE stanchion_jobs.uniques (
     key stanchion_jobs.hash PRIMARY KEY,
     job uuid NOT NULL
-);
+) WITH (vacuum_truncate = false, fillfactor = 10);
+
+-- Like the tables of jobs, this table starts with free pages, because a plan for a table without pages scans all later rows. The low
+-- fill factor lets few rows allocate 2 MB.
+INSERT INTO stanchion_jobs.uniques (key, job)
+SELECT sha256(('room ' || n)::bytea), '00000000-0000-0000-0000-000000000000' FROM generate_series(1, 2500) AS n;
+DELETE FROM stanchion_jobs.uniques WHERE job = '00000000-0000-0000-0000-000000000000';
+ALTER TABLE stanchion_jobs.uniques RESET (fillfactor);
 
 -- Inputs on which processes died.
 CREATE TABLE stanchion_jobs.suspects (
@@ -163,4 +186,38 @@ CREATE FUNCTION stanchion_jobs.with_attempt(
         'ended_at', to_char(ended AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
         'reason', reason, 'message', coalesce(message, '')
     )
+$$;
+
+-- Start of a job's wait. A job that returns to the queue keeps its `run_at`, but has not waited while it ran.
+CREATE FUNCTION stanchion_jobs.waiting_since(run_at timestamptz, attempts jsonb) RETURNS timestamptz LANGUAGE sql STABLE AS $$
+    SELECT greatest(run_at, (attempts -> -1 ->> 'ended_at')::timestamptz)
+$$;
+
+-- Number of further leases that a worker may get; NULL if there is no limit. `suspect_limit` is the group limit of the suspect that it
+-- claims, or NULL for other jobs. Claims of one worker can run concurrently on several servers, so the locks order those that have a
+-- limit. Unlike its caller, a volatile function sees what was committed while it waited.
+CREATE FUNCTION stanchion_jobs.room(holder text, suspect_limit integer) RETURNS bigint LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    most integer;
+BEGIN
+    IF suspect_limit IS NULL THEN
+        PERFORM pg_advisory_xact_lock_shared(hashtextextended('stanchion claim ' || holder, 0));
+        IF EXISTS (SELECT FROM stanchion_jobs.jobs WHERE reserved_worker = holder AND reserved_until > statement_timestamp()) THEN
+            RETURN 0;
+        END IF;
+    ELSE
+        PERFORM pg_advisory_xact_lock(hashtextextended('stanchion claim ' || holder, 0));
+    END IF;
+    SELECT least(min(group_limit), suspect_limit) INTO most
+    FROM stanchion_jobs.jobs WHERE alone AND lease IS NOT NULL AND worker = holder;
+    IF most IS NULL THEN
+        RETURN NULL;
+    END IF;
+    PERFORM pg_advisory_xact_lock(hashtextextended('stanchion room ' || holder, 0));
+    -- Leases that expired earlier have been rescued, and their index entries are dead.
+    RETURN (
+        SELECT greatest(most - count(*), 0) FROM stanchion_jobs.jobs
+        WHERE state = 'running' AND leased_until > statement_timestamp() - interval '10 seconds' AND worker = holder
+    );
+END
 $$;

@@ -42,6 +42,11 @@ CREATE TABLE stanchion_jobs_jobs (
     leased_until_us INTEGER,
     -- [{"number", "worker", "started_at", "ended_at", "reason", "message"}], the oldest first.
     attempts TEXT NOT NULL DEFAULT '[]',
+    -- Duration of the lease, and the latest time at which it was granted or renewed.
+    lease_us INTEGER,
+    renewed_at_us INTEGER,
+    -- Time at which the job's message was published to a broker. Only a metric uses it, so the history does not keep it.
+    published_at_us INTEGER,
     CHECK ((state = 'running') = (lease IS NOT NULL) AND (lease IS NULL) = (leased_until_us IS NULL))
 ) STRICT, WITHOUT ROWID;
 
@@ -53,6 +58,8 @@ CREATE INDEX stanchion_jobs_jobs_by_worker ON stanchion_jobs_jobs (worker, alone
 CREATE INDEX stanchion_jobs_jobs_reserving ON stanchion_jobs_jobs (reserved_worker) WHERE reserved_worker IS NOT NULL;
 CREATE INDEX stanchion_jobs_jobs_leased ON stanchion_jobs_jobs (leased_until_us) WHERE state = 'running';
 CREATE INDEX stanchion_jobs_jobs_parked ON stanchion_jobs_jobs (kind, id) WHERE state = 'parked';
+CREATE INDEX stanchion_jobs_jobs_retrying ON stanchion_jobs_jobs (queue, priority, run_at_us)
+    WHERE state = 'waiting' AND alone = 0 AND failures > 0;
 
 -- What has ended.
 CREATE TABLE stanchion_jobs_history (
@@ -94,6 +101,8 @@ CREATE TABLE stanchion_jobs_history (
 CREATE INDEX stanchion_jobs_history_completed ON stanchion_jobs_history (finished_at_us) WHERE state = 'completed';
 CREATE INDEX stanchion_jobs_history_ended ON stanchion_jobs_history (state, finished_at_us) WHERE state <> 'completed';
 CREATE INDEX stanchion_jobs_history_by_state ON stanchion_jobs_history (state, id) WHERE state <> 'completed';
+-- The condition on the priority is always true. It reserves the index for counts, because other statements need another order.
+CREATE INDEX stanchion_jobs_history_dead ON stanchion_jobs_history (queue, priority) WHERE state = 'dead' AND priority >= 0;
 
 -- Who is the only one of what. The key is the hash of the kind and of what makes the job the only one of it.
 CREATE TABLE stanchion_jobs_uniques (

@@ -9,6 +9,7 @@ CREATE TABLE stanchion_limiter.limits (
     parts integer NOT NULL CHECK (parts BETWEEN 1 AND 64 AND parts <= burst),
     version bigint NOT NULL CHECK (version >= 1),
     updated_at timestamptz NOT NULL,
+    initial text NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
     CHECK ((fallback = 'share') = (servers IS NOT NULL))
 );
 
@@ -18,3 +19,27 @@ CREATE TABLE stanchion_limiter.revision (
     version bigint NOT NULL CHECK (version >= 0)
 );
 INSERT INTO stanchion_limiter.revision (id, version) VALUES (1, 0);
+
+-- Buckets that servers share. A missing row is a full bucket.
+CREATE TABLE stanchion_limiter.buckets (
+    -- Limit, colon, key.
+    id bytea PRIMARY KEY CHECK (length(id) BETWEEN 3 AND 321),
+    -- Content and leases, as `LendingBucket::to_bytes` writes them.
+    state bytea NOT NULL CHECK (length(state) >= 40),
+    -- From this moment the row may be deleted, because the bucket is full. Rounded up, so that most updates leave the index alone.
+    full_at timestamptz NOT NULL
+) WITH (fillfactor = 70);
+CREATE INDEX buckets_full_at ON stanchion_limiter.buckets (full_at);
+
+-- Servers that share limits. A server renews its row while it runs.
+CREATE TABLE stanchion_limiter.servers (
+    id uuid PRIMARY KEY,
+    seen_at timestamptz NOT NULL
+);
+
+-- Creation and latest changes of each limit, also of those in the configuration.
+CREATE TABLE stanchion_limiter.histories (
+    name text COLLATE "C" PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
+    -- Text of a `LimitHistory`.
+    history text NOT NULL
+);

@@ -9,6 +9,7 @@ CREATE TABLE stanchion_limiter_limits (
     parts INTEGER NOT NULL CHECK (parts BETWEEN 1 AND 64 AND parts <= burst),
     version INTEGER NOT NULL CHECK (version >= 1),
     updated_at_us INTEGER NOT NULL,
+    initial TEXT NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
     CHECK ((fallback = 'share') = (servers IS NOT NULL))
 ) STRICT, WITHOUT ROWID;
 
@@ -18,3 +19,27 @@ CREATE TABLE stanchion_limiter_revision (
     version INTEGER NOT NULL CHECK (version >= 0)
 ) STRICT;
 INSERT INTO stanchion_limiter_revision (id, version) VALUES (1, 0);
+
+-- Buckets that processes share. A missing row is a full bucket.
+CREATE TABLE stanchion_limiter_buckets (
+    -- Limit, colon, key.
+    id BLOB PRIMARY KEY CHECK (length(id) BETWEEN 3 AND 321),
+    -- Content and leases, as `LendingBucket::to_bytes` writes them.
+    state BLOB NOT NULL CHECK (length(state) >= 40),
+    -- From this moment the row may be deleted, because the bucket is full. Rounded up, so that most updates leave the index alone.
+    full_at_us INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_limiter_buckets_full_at ON stanchion_limiter_buckets (full_at_us);
+
+-- Processes that share limits. A process renews its row while it runs.
+CREATE TABLE stanchion_limiter_servers (
+    id BLOB PRIMARY KEY,
+    seen_at_us INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- Creation and latest changes of each limit, also of those in the configuration.
+CREATE TABLE stanchion_limiter_histories (
+    name TEXT PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
+    -- Text of a `LimitHistory`.
+    history TEXT NOT NULL
+) STRICT, WITHOUT ROWID;

@@ -1,2 +1,0 @@
-ALTER TABLE stanchion_store.feed ADD COLUMN state text;
-DROP TABLE stanchion_store.feed_consumers;

@@ -1,5 +1,0 @@
--- `terms_version` names the rules and the language of the search terms. It is valid while `indexed_version` equals `version`, because
--- servers of older releases write their own terms without these columns.
-ALTER TABLE stanchion_catalog.products
-    ADD COLUMN terms_version bigint NOT NULL DEFAULT 0,
-    ADD COLUMN indexed_version bigint NOT NULL DEFAULT 0;
