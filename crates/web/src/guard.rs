@@ -5,8 +5,8 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use stanchion_guard::{Class, Mitigations, Request, Route, Shedder, Slot, Switch};
 use stanchion_incident::Tag;
+use stanchion_kernel::calls::{self, CallKind};
 use stanchion_shop::{Cached, Source};
-use stanchion_store::calls::{self, CallKind};
 
 use crate::auth::{Caller, Identity};
 use crate::problem::{Problem, ProblemKind};

@@ -22,10 +22,10 @@ use futures_util::FutureExt as _;
 use stanchion_guard::{Class, ClientId, Slot, Switch};
 use stanchion_incident::ingest::{RouteTap, SampledRequest, Tap};
 use stanchion_incident::{Outcome, Tag};
+use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
 use stanchion_shop::CatalogCache;
-use stanchion_store::calls::{self, CallKind};
 use tracing::{Instrument as _, Span};
 
 use crate::auth::{self, Access, Authenticator, Caller, Identity, Scope};

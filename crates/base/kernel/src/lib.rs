@@ -3,10 +3,12 @@
 mod atomic_file;
 mod backoff;
 pub mod breaker;
+pub mod calls;
 mod clock;
 mod entropy;
 mod ids;
 pub mod json;
+pub mod observe;
 pub mod settings;
 pub mod temporary;
 mod timestamp;

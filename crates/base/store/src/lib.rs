@@ -3,7 +3,6 @@
 #[cfg(feature = "objects")]
 pub mod archive;
 mod batcher;
-pub mod calls;
 mod config;
 mod cursor;
 mod delay;

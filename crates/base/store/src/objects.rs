@@ -39,10 +39,10 @@ use object_store::{
 };
 use stanchion_kernel::Uuid;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
+use stanchion_kernel::calls::{self, CallKind};
 use tokio::io::AsyncReadExt as _;
 
-use crate::calls::{self, CallKind};
-use crate::{Store, StoreError, Tx, observe};
+use crate::{Store, StoreError, Tx};
 
 pub use error::ObjectsError;
 pub(crate) use error::is_full_disk;
@@ -431,7 +431,11 @@ impl Objects {
 
 fn breaker(store: &Store, timeout: Duration) -> Arc<Breaker> {
     let config = BreakerConfig::for_timeout(timeout);
-    Arc::new(observe::breaker("image_store", config, store.clock()))
+    Arc::new(stanchion_kernel::observe::breaker(
+        "image_store",
+        config,
+        store.clock(),
+    ))
 }
 
 /// Reads the next part of a file. The last one is shorter.

@@ -1,4 +1,4 @@
-//! Metrics for statements, waits, faults and dependencies.
+//! Metrics for statements, waits and faults.
 
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,8 +6,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use metrics::{Gauge, counter, gauge, histogram};
-use stanchion_kernel::breaker::{Breaker, BreakerConfig, Event, Reason, State};
-use stanchion_kernel::{Clock, Entropy};
+use stanchion_kernel::Clock;
 
 /// Records the duration of a statement or a group of statements, as `stanchion_db_statement_seconds`.
 pub fn statement(name: &'static str, took: Duration, ok: bool) {
@@ -25,76 +24,6 @@ pub(crate) fn pool_wait(lane: &'static str, took: Duration) {
 /// The gauge `stanchion_db_read_only`: 1 while new connections to PostgreSQL cannot write.
 pub(crate) fn read_only() -> Gauge {
     gauge!("stanchion_db_read_only")
-}
-
-/// State of a service that this process depends on, as `stanchion_dependency_up`. Each change is logged once.
-#[derive(Debug)]
-pub struct Dependency {
-    name: &'static str,
-    was_up: Mutex<Option<bool>>,
-}
-
-impl Dependency {
-    /// Creates a dependency with an unknown state. `name` is its label.
-    #[must_use]
-    pub const fn new(name: &'static str) -> Self {
-        Self {
-            name,
-            was_up: Mutex::new(None),
-        }
-    }
-
-    /// Records the result of a check. An error means that the service is unreachable.
-    pub fn record(&self, checked: Result<(), &dyn Display>) {
-        let is_up = checked.is_ok();
-        let mut was_up = self.was_up.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = was_up.replace(is_up);
-        if before == Some(is_up) {
-            return;
-        }
-        gauge!("stanchion_dependency_up", "dependency" => self.name)
-            .set(f64::from(u8::from(is_up)));
-        match checked {
-            Err(error) => {
-                tracing::error!(dependency = self.name, %error, "a dependency is unreachable");
-            }
-            Ok(()) if before.is_some() => {
-                tracing::info!(dependency = self.name, "a dependency is reachable again");
-            }
-            Ok(()) => {}
-        }
-    }
-}
-
-/// Creates a circuit breaker with metrics. Several breakers can have the same `dependency`, for example in a Redis Cluster.
-///
-/// * `stanchion_breakers`: number of breakers by state.
-/// * `stanchion_breaker_opened_total`: transitions to the open state by reason.
-/// * `stanchion_breaker_rejected_total`: calls that were not made.
-#[must_use]
-pub fn breaker(dependency: &'static str, config: BreakerConfig, clock: &Clock) -> Breaker {
-    let states = State::ALL.map(|state| {
-        let labels = [("dependency", dependency), ("state", state.as_str())];
-        gauge!("stanchion_breakers", &labels)
-    });
-    let opened = Reason::ALL.map(|reason| {
-        let labels = [("dependency", dependency), ("reason", reason.as_str())];
-        counter!("stanchion_breaker_opened_total", &labels)
-    });
-    let rejected = counter!("stanchion_breaker_rejected_total", "dependency" => dependency);
-    let observe = move |event| match event {
-        Event::Entered(state) => states[state as usize].increment(1),
-        Event::Left(state) => states[state as usize].decrement(1),
-        Event::Rejected => rejected.increment(1),
-        Event::Opened { from, reason } => {
-            opened[reason as usize].increment(1);
-            if from == State::Closed {
-                let reason = reason.as_str();
-                tracing::warn!(dependency, reason, "a circuit breaker has opened");
-            }
-        }
-    };
-    Breaker::new(config, clock.clone(), Entropy::system(), observe)
 }
 
 /// Set by the first error that reports damage, also of a background task.

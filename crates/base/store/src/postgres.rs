@@ -16,13 +16,13 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{PgPool, Postgres as Pg};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::BreakerConfig;
+use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use hosts::Hosts;
 use reachability::Reachability;
 use timeouts::Timeouts;
 
-use crate::calls::{self, CallKind};
 use crate::error::Unreachable;
 use crate::{StoreConfig, StoreError, observe};
 
@@ -52,7 +52,7 @@ impl Postgres {
         let listening = direct(config).as_ref().map(self::hosts).transpose()?;
         hosts.select().await?;
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
-        let breaker = observe::breaker("database", breaker, clock);
+        let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
         let timeouts = Timeouts::new(config, clock);
         let connections = connections(config, &hosts, &timeouts);
         let (pool, checks) = (connections.clone(), timeouts.clone());

@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use stanchion_kernel::Clock;
+use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::Semaphore;
 
 #[cfg(feature = "objects")]
 pub(crate) use content::restore_mark;
 pub use session::SqliteTx;
 
-use crate::calls::{self, CallKind};
 use crate::feed::Hint;
 use crate::{StoreConfig, StoreError, observe};
 use connection::{Deadline, LOCK_POLL, Role, bound_time, open};

@@ -282,7 +282,7 @@ where
             key: key.clone(),
             load,
         };
-        let load = stanchion_store::calls::inherit(running.run(permit, loading));
+        let load = stanchion_kernel::calls::inherit(running.run(permit, loading));
         tokio::spawn(load.in_current_span());
     }
 }

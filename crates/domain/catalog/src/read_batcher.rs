@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use metrics::histogram;
 use stanchion_kernel::Uuid;
+use stanchion_kernel::calls::{self, CallKind};
 use stanchion_store::Batcher;
-use stanchion_store::calls::{self, CallKind};
 
 use crate::CatalogError;
 use crate::backend::CatalogStore;

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
+use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::calls::{self, CallKind};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, Tx};
 

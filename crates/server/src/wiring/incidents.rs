@@ -10,10 +10,10 @@ use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Scraper;
 use stanchion_incident::ingest::otlp::{Encoding, Signal, encode};
 use stanchion_incident::{Batch, InvestigatorConfig, Name, SECOND, Tag, WindowConfig};
+use stanchion_kernel::observe::Dependency;
 use stanchion_kernel::settings::{Secret, ServerUrl};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_shop::Incidents;
-use stanchion_store::observe::Dependency;
 use stanchion_store::{Backend, Postgres, Store};
 
 use crate::background::Background;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use metrics::gauge;
 use metrics_exporter_prometheus::PrometheusHandle;
+use stanchion_kernel::observe::Dependency;
 use stanchion_limiter::registry::Registry;
 use stanchion_shop::Images;
 use stanchion_stock::Stock;
-use stanchion_store::observe::Dependency;
 use stanchion_store::{Backend, Store};
 use stanchion_web::auth::Authenticator;
 

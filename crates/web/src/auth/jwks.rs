@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use metrics::counter;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig, State};
+use stanchion_kernel::observe::{Dependency, breaker};
 use stanchion_kernel::settings::redact;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_store::observe::{Dependency, breaker};
 use tokio::sync::{Semaphore, watch};
 
 use super::jwk_set::{Algorithm, KeySet, VerifyingKey};

@@ -8,7 +8,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, Version};
 use axum::response::Response;
 use stanchion_incident::Outcome;
 use stanchion_incident::ingest::SampledRequest;
-use stanchion_store::calls::Calls;
+use stanchion_kernel::calls::Calls;
 use tracing::Span;
 use tracing::field::Empty;
 

@@ -8,11 +8,11 @@ use sqlx::postgres::{PgListener, PgPoolOptions, PgQueryResult, PgRow, PgStatemen
 use sqlx::{
     AssertSqlSafe, Either, Error, Execute, Executor, PgPool, Postgres as Pg, SqlStr, Transaction,
 };
+use stanchion_kernel::calls::{self, CallKind};
 
 use super::connection::{Connection, Inner};
 use super::hosts::Hosts;
 use super::reachability::Reachability;
-use crate::calls::{self, CallKind};
 use crate::error::Unreachable;
 
 /// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use sqlx::postgres::PgConnectOptions;
 use stanchion_kernel::breaker::Breaker;
+use stanchion_kernel::observe::Dependency;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
 use super::hosts::{Hosts, Selected};
 use crate::StoreError;
 use crate::error::Unreachable;
-use crate::observe::{self, Dependency};
+use crate::observe;
 
 /// Interval of the checks.
 const INTERVAL: Duration = Duration::from_secs(5);

@@ -4,11 +4,11 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, Sender, TrySendError, bounded};
 use rusqlite::Connection;
 use stanchion_kernel::Clock;
+use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::closed;
 use super::connection::{Deadline, bound_time, wait_for_locks_up_to};
-use crate::calls::{self, CallKind};
 use crate::{StoreConfig, StoreError, observe};
 
 /// A read that sends its own result.

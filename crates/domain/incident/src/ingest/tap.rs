@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::calls::{CallKind, Calls};
+use stanchion_kernel::calls::{CallKind, Calls};
 
 use crate::sketch::{BUCKETS, bucket};
 use crate::{Batch, LogLine, Micros, Name, Operation, Outcome, Span, SpanKind, Tag};

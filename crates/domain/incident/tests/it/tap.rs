@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use stanchion_incident::ingest::{SampledRequest, Scraper, Tap};
 use stanchion_incident::*;
+use stanchion_kernel::calls::{self, CallKind, Calls};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
-use stanchion_store::calls::{self, CallKind, Calls};
 
 fn request(calls: Option<Calls>) -> SampledRequest {
     SampledRequest {

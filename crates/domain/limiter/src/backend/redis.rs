@@ -15,8 +15,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::join_all;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
+use stanchion_kernel::observe::breaker;
 use stanchion_kernel::{Clock, Entropy, Timestamp};
-use stanchion_store::observe::breaker;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
 

@@ -57,7 +57,7 @@ pub(crate) async fn create_reservation(
     let lines = Lines::new(input.value.lines)
         .map_err(|error| StockError::Invalid(Invalid::Lines(error)))?;
     for sku in lines.skus() {
-        stanchion_store::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
+        stanchion_kernel::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
     }
     let ttl = input.value.ttl_seconds.map(Duration::from_secs);
     let change = async |key| {

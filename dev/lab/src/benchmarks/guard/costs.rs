@@ -30,7 +30,7 @@ const OPEN_LISTS: u32 = 24;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
     let config = BreakerConfig::for_timeout(Duration::from_secs(5));
-    let breaker = stanchion_store::observe::breaker("benchmark", config, &Clock::system());
+    let breaker = stanchion_kernel::observe::breaker("benchmark", config, &Clock::system());
     time(report, "circuit breaker: permit and result", 50.0, || {
         black_box(&breaker).acquire().expect("closed").finish(true);
     });

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use stanchion_store::observe::Dependency;
+use stanchion_kernel::observe::Dependency;
 
 use super::config::RedisConfig;
 use super::connection::Connection;

@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use stanchion_kernel::Clock;
+use crate::Clock;
 
 /// Largest number of calls, and of tags, of one request.
 const MAX_ENTRIES: usize = 32;
