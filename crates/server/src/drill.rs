@@ -8,8 +8,8 @@ use std::time::Duration;
 use axum::Router;
 use stanchion_stock::Stock;
 use stanchion_store::Store;
-use stanchion_store::keys::Keys;
 use stanchion_web::DrillFault;
+use stanchion_web::keys::Keys;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

@@ -16,9 +16,9 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderValue};
 use stanchion_guard::ClientId;
 use stanchion_kernel::Clock;
-use stanchion_store::keys::Keys;
 
 use crate::config::AuthConfig;
+use crate::keys::Keys;
 use crate::limits::ClientLimits;
 use crate::problem::{Problem, ProblemKind};
 use bearer::Bearer;

@@ -17,6 +17,7 @@ mod guard;
 mod gzip;
 mod idempotency;
 mod json;
+pub mod keys;
 mod limits;
 mod listener;
 mod metrics_router;

@@ -542,6 +542,7 @@ impl Middleware {
 mod tests {
     use super::*;
     use crate::config::AuthConfig;
+    use crate::keys::Keys;
     use axum::Router;
     use axum::handler::Handler;
     use axum::middleware::from_fn_with_state;
@@ -549,7 +550,6 @@ mod tests {
     use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
     use stanchion_limiter::backend::{Memory, MemoryConfig};
     use stanchion_shop::CatalogCacheConfig;
-    use stanchion_store::keys::Keys;
     use stanchion_store::{MIGRATIONS, Store, StoreConfig};
     use tower::ServiceExt as _;
 
@@ -561,7 +561,11 @@ mod tests {
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
         store
-            .migrate(&[MIGRATIONS, stanchion_guard::MIGRATIONS])
+            .migrate(&[
+                MIGRATIONS,
+                crate::keys::MIGRATIONS,
+                stanchion_guard::MIGRATIONS,
+            ])
             .await
             .unwrap();
         store.ready().await.unwrap();

@@ -10,7 +10,6 @@ mod error;
 pub mod feed;
 pub mod idempotency;
 mod instance;
-pub mod keys;
 mod migrate;
 #[cfg(feature = "objects")]
 pub mod objects;

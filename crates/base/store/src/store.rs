@@ -38,7 +38,7 @@ const TOUCH_SQLITE: &str = include_str!("instance/touch_sqlite.sql");
 const TOUCH_POSTGRES: &str = include_str!("instance/touch_postgres.sql");
 const IS_WRITABLE: &str = include_str!("instance/is_writable_postgres.sql");
 
-/// Schema of this crate: feed, idempotency keys, API keys, references to objects.
+/// Schema of this crate: feed, idempotency keys, references to objects.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "store",
     sqlite: &[Migration {
@@ -248,7 +248,9 @@ impl Store {
         Listener::new(&self.0.hint)
     }
 
-    pub(crate) fn entropy(&self) -> &Entropy {
+    /// Source of randomness for secrets and ids.
+    #[must_use]
+    pub fn entropy(&self) -> &Entropy {
         &self.0.entropy
     }
 

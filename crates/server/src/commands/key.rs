@@ -5,8 +5,8 @@ use anyhow::bail;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_store::keys::{KeyRecord, Keys, NewKey};
 use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
 use super::{Session, print, print_json, printable};
 use crate::wiring::database;

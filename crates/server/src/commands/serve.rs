@@ -6,8 +6,8 @@ use clap::Args;
 use stanchion_catalog::Catalog;
 use stanchion_shop::Images;
 use stanchion_stock::Stock;
-use stanchion_store::keys::Keys;
 use stanchion_web::auth::ApiKey;
+use stanchion_web::keys::Keys;
 use stanchion_web::{Drained, Draining, HttpConfig};
 use tokio_util::sync::CancellationToken;
 

@@ -10,8 +10,9 @@ use crate::config::{Config, PoolerWord};
 use crate::permissions;
 
 /// Migrations of all crates. Later ones depend on earlier ones.
-pub(crate) const MIGRATIONS: [Migrations; 8] = [
+pub(crate) const MIGRATIONS: [Migrations; 9] = [
     stanchion_store::MIGRATIONS,
+    stanchion_web::keys::MIGRATIONS,
     stanchion_catalog::MIGRATIONS,
     stanchion_stock::MIGRATIONS,
     stanchion_jobs::MIGRATIONS,

@@ -7,8 +7,8 @@ use futures_util::stream::{self, StreamExt as _};
 use stanchion_catalog::{Catalog, ProductInput, Status, View};
 use stanchion_kernel::Entropy;
 use stanchion_stock::{Adjust, Refusal, Stock, StockError};
-use stanchion_store::keys::{Keys, NewKey};
 use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::keys::{Keys, NewKey};
 
 use crate::demo;
 

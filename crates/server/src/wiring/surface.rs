@@ -11,9 +11,9 @@ use stanchion_limiter::Limiter;
 use stanchion_shop::{CatalogCache, Incidents, Sales};
 use stanchion_stock::Stock;
 use stanchion_store::Store;
-use stanchion_store::keys::Keys;
 use stanchion_web::auth::Authenticator;
 use stanchion_web::grpc::{RateLimit, RateLimitConfig, Rules};
+use stanchion_web::keys::Keys;
 use stanchion_web::{
     Certificate, Drained, Draining, DrillFault, Guard, HttpConfig, Listener, OtlpReceiver, Routers,
     Services,

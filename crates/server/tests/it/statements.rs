@@ -106,6 +106,7 @@ async fn sqlite_prepares_no_statement_again_for_other_values() {
     let store = store.await.expect("a database");
     let migrations = [
         stanchion_store::MIGRATIONS,
+        stanchion_web::keys::MIGRATIONS,
         stanchion_catalog::MIGRATIONS,
         stanchion_stock::MIGRATIONS,
         stanchion_jobs::MIGRATIONS,

@@ -7,9 +7,9 @@ use axum::http::request::Parts;
 use stanchion_catalog::{Product, Status};
 use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
-use stanchion_store::keys::KeyCreator;
 
 use super::{Scope, ScopeSet};
+use crate::keys::KeyCreator;
 use crate::problem::{Problem, ProblemKind};
 
 /// Sender of a request.

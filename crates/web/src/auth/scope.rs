@@ -76,7 +76,7 @@ impl Scope {
             Self::ChangesRead => "changes:read",
             Self::MetricsRead => "metrics:read",
             Self::TelemetryWrite => "telemetry:write",
-            Self::Ops => stanchion_store::keys::OPERATOR_SCOPE,
+            Self::Ops => crate::keys::OPERATOR_SCOPE,
         }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use reqwest::{Method, StatusCode};
 use stanchion_kernel::Uuid;
-use stanchion_store::keys::NewKey;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::{Access, ApiKey, Scope, ScopeSet};
+use stanchion_web::keys::NewKey;
 use stanchion_web::{AuthConfig, HttpConfig};
 
 use crate::world::{Fetch as _, Options, SOON, World, problem};

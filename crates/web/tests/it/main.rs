@@ -36,6 +36,7 @@ mod guard;
 mod http2;
 mod jobs;
 mod json_types;
+mod key_store;
 mod keys;
 mod limits;
 mod listener;

@@ -5,9 +5,9 @@ use std::time::Duration;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_store::keys::NewKey;
 use stanchion_testkit::hold;
 use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::keys::NewKey;
 
 use crate::raw::Raw;
 use crate::world::{Fetch as _, World, problem, product};

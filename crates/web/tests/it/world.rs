@@ -18,11 +18,11 @@ use stanchion_limiter::registry::{self, Registry};
 use stanchion_limiter::{Limit, Limiter};
 use stanchion_shop::{CatalogCache, CatalogCacheConfig, ImageSettings, Images, Incidents, Sales};
 use stanchion_stock::{Stock, StockConfig};
-use stanchion_store::keys::{Keys, NewKey};
 use stanchion_store::objects::Objects;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, TempDir};
 use stanchion_web::auth::{ApiKey, Authenticator, Scope};
+use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
     AuthConfig, Drained, Draining, Guard, HttpConfig, Listener, RouteInfo, RouteLimit, Routers,
     Services,
@@ -426,6 +426,7 @@ pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -
     store
         .migrate(&[
             stanchion_store::MIGRATIONS,
+            stanchion_web::keys::MIGRATIONS,
             stanchion_catalog::MIGRATIONS,
             stanchion_stock::MIGRATIONS,
             stanchion_jobs::MIGRATIONS,

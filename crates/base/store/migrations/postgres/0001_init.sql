@@ -43,21 +43,6 @@ CREATE TABLE stanchion_store.idempotency (
 );
 CREATE INDEX idempotency_by_expiry ON stanchion_store.idempotency (expires_at);
 
-CREATE TABLE stanchion_store.keys (
-    id uuid PRIMARY KEY,
-    name text NOT NULL CHECK (length(name) BETWEEN 1 AND 100),
-    hash bytea NOT NULL CHECK (length(hash) = 32),
-    scopes text[] NOT NULL,
-    created_at timestamptz NOT NULL DEFAULT now(),
-    expires_at timestamptz,
-    revoked_at timestamptz,
-    -- Creator: another key, or the subject of a token. Both are NULL for a key from the command line.
-    creator_key uuid REFERENCES stanchion_store.keys (id),
-    creator_subject text,
-    CHECK (creator_subject IS NULL OR creator_key IS NULL)
-);
-CREATE INDEX keys_by_creator ON stanchion_store.keys (creator_key) WHERE creator_key IS NOT NULL;
-
 -- Objects in the object store. A row is inserted before its object is written, and deleted after the object.
 CREATE TABLE stanchion_store.objects (
     key text COLLATE "C" PRIMARY KEY CHECK (length(key) BETWEEN 1 AND 200),

@@ -28,20 +28,6 @@ CREATE TABLE stanchion_store_idempotency (
 ) STRICT;
 CREATE INDEX stanchion_store_idempotency_expiry ON stanchion_store_idempotency (expires_at_us);
 
-CREATE TABLE stanchion_store_keys (
-    id BLOB PRIMARY KEY CHECK (length(id) = 16),
-    name TEXT NOT NULL CHECK (length(name) BETWEEN 1 AND 100),
-    hash BLOB NOT NULL CHECK (length(hash) = 32),
-    scopes TEXT NOT NULL,
-    created_at_us INTEGER NOT NULL,
-    expires_at_us INTEGER,
-    revoked_at_us INTEGER,
-    -- Creator: another key, or the subject of a token. Both are NULL for a key from the command line.
-    creator_key BLOB REFERENCES stanchion_store_keys (id),
-    creator_subject TEXT CHECK (creator_subject IS NULL OR creator_key IS NULL)
-) STRICT, WITHOUT ROWID;
-CREATE INDEX stanchion_store_keys_by_creator ON stanchion_store_keys (creator_key) WHERE creator_key IS NOT NULL;
-
 -- Objects in the object store. A row is inserted before its object is written, and deleted after the object.
 CREATE TABLE stanchion_store_objects (
     key TEXT PRIMARY KEY CHECK (length(key) BETWEEN 1 AND 200),

@@ -5,7 +5,6 @@ mod archive;
 mod databases;
 mod feed;
 mod idempotency;
-mod keys;
 mod migrations;
 mod objects;
 mod postgres;

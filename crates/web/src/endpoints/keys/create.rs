@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use stanchion_store::keys::{CreateKeyError, NewKey};
 use utoipa::ToSchema;
 
 use super::view::KeyView;
@@ -12,6 +11,7 @@ use crate::app::App;
 use crate::auth::{ApiKey, Caller, Scope, invalid_credentials};
 use crate::describe::ContentProblems;
 use crate::extract::Strict;
+use crate::keys::{CreateKeyError, NewKey};
 use crate::problem::{Problem, ProblemKind};
 
 const MAX_NAME: usize = 100;

@@ -1,7 +1,8 @@
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::keys::KeyRecord;
 use utoipa::ToSchema;
+
+use crate::keys::KeyRecord;
 
 /// API key without its secret.
 #[derive(Serialize, ToSchema)]

@@ -4,10 +4,9 @@ use rusqlite::{Connection, OptionalExtension as _, Row};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{Backend, Store, StoreError, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
-use crate::store::{Backend, Store};
-use crate::{StoreError, Tx, TxKind};
 
 const FIND_SQLITE: &str = include_str!("find_sqlite.sql");
 const FIND_POSTGRES: &str = include_str!("find_postgres.sql");

@@ -1,9 +1,9 @@
 WITH RECURSIVE descendant AS (
-    SELECT id FROM stanchion_store.keys WHERE creator_key = $1
+    SELECT id FROM stanchion_web.keys WHERE creator_key = $1
     UNION ALL
-    SELECT child.id FROM descendant JOIN stanchion_store.keys AS child ON child.creator_key = descendant.id
+    SELECT child.id FROM descendant JOIN stanchion_web.keys AS child ON child.creator_key = descendant.id
 )
 SELECT id, name, hash, scopes, created_at, expires_at, revoked_at, creator_key, creator_subject
-FROM descendant JOIN stanchion_store.keys USING (id)
+FROM descendant JOIN stanchion_web.keys USING (id)
 WHERE revoked_at IS NULL AND (expires_at IS NULL OR expires_at > now())
 ORDER BY id LIMIT $2

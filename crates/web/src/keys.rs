@@ -8,12 +8,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Ids, Timestamp, Uuid};
+use stanchion_store::feed::{Change, Kind, Start, append};
+use stanchion_store::{Migration, Migrations, Store, StoreError};
 use subtle::ConstantTimeEq as _;
 
-use crate::StoreError;
-use crate::feed::{Change, Kind, Start, append};
-use crate::store::Store;
 use cache::Cache;
+
+/// Schema of the API keys. It needs the schema of `stanchion-store`.
+pub const MIGRATIONS: Migrations = Migrations {
+    component: "web",
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
+};
 
 /// Topic of API keys in the change feed.
 pub const TOPIC: &str = "key";
@@ -118,7 +132,9 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// Opens the API keys in `store`, after [`Store::ready`]. The cache works only while [`Keys::follow`] runs in a task.
+    /// Opens the API keys in `store`, after [`Store::ready`] and with the schema of [`MIGRATIONS`].
+    ///
+    /// The cache works only while [`Keys::follow`] runs in a task.
     #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
         let hash_key = store.instance().derive_key(HASH_CONTEXT);

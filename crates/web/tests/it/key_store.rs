@@ -1,11 +1,28 @@
+//! API keys in the database and in the cache, without HTTP.
+
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::Store;
-use stanchion_store::keys::{CreateKeyError, CreatedKey, KeyCreator, Keys, NewKey};
-use stanchion_testkit::eventually;
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::{Database, Postgres, TempDir, eventually};
+use stanchion_web::keys::{CreateKeyError, CreatedKey, KeyCreator, Keys, NewKey};
 
-use crate::databases::{Guard, on_both};
+/// Defines a test for each case on each database.
+macro_rules! on_both {
+    ($($case:ident)+) => {
+        on_both! { #[cfg(test)] sqlite $($case)+ }
+        on_both! { #[ignore = "needs PostgreSQL"] postgres $($case)+ }
+    };
+    (#[$mark:meta] $database:ident $($case:ident)+) => {
+        mod $database {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[$mark]
+            async fn $case() {
+                super::$case(super::TestDatabase::$database().await).await;
+            })+
+        }
+    };
+}
 
 on_both! {
     a_key_is_verified_by_its_secret
@@ -20,8 +37,49 @@ on_both! {
     a_revocation_finds_keys_that_descendants_create_concurrently
 }
 
-fn keys(store: &Store) -> Keys {
-    Keys::new(store, Ids::new(Clock::system(), Entropy::system()))
+enum TestDatabase {
+    Sqlite(TempDir),
+    Postgres(Database),
+}
+
+impl TestDatabase {
+    async fn sqlite() -> Self {
+        let database = Self::Sqlite(TempDir::new().unwrap());
+        migrate(database.url()).await;
+        database
+    }
+
+    async fn postgres() -> Self {
+        Self::Postgres(Postgres::shared().await.database("keys", migrate).await)
+    }
+
+    fn url(&self) -> String {
+        match self {
+            Self::Sqlite(directory) => format!("sqlite:{}/keys.db", directory.path().display()),
+            Self::Postgres(database) => database.url().to_owned(),
+        }
+    }
+
+    /// Opens the keys with their own connections and cache, like another server.
+    async fn keys(&self) -> Keys {
+        let store = open(self.url()).await;
+        store.ready().await.unwrap();
+        Keys::new(&store, Ids::new(Clock::system(), Entropy::system()))
+    }
+}
+
+async fn open(url: String) -> Store {
+    let config = StoreConfig {
+        max_connections: 6,
+        ..StoreConfig::new(url)
+    };
+    let store = Store::open(config, Clock::system(), Entropy::system());
+    store.await.unwrap()
+}
+
+async fn migrate(url: String) {
+    let migrations = [stanchion_store::MIGRATIONS, stanchion_web::keys::MIGRATIONS];
+    open(url).await.migrate(&migrations).await.unwrap();
 }
 
 fn new(name: &str, expires_in: Option<Duration>, creator: Option<&CreatedKey>) -> NewKey {
@@ -49,8 +107,8 @@ async fn is_good(keys: &Keys, key: &CreatedKey) -> bool {
         .is_some()
 }
 
-async fn a_key_is_verified_by_its_secret(store: Store, guard: Guard) {
-    let here = keys(&store);
+async fn a_key_is_verified_by_its_secret(database: TestDatabase) {
+    let here = database.keys().await;
     let key = create(&here, "till", None).await;
     let found = here.verify(key.record.id, &key.secret).await.unwrap();
     assert_eq!(found.as_deref(), Some(&key.record));
@@ -69,16 +127,15 @@ async fn a_key_is_verified_by_its_secret(store: Store, guard: Guard) {
     );
     assert_ne!(key.record.hash, key.secret, "the secret is not stored");
     assert!(
-        is_good(&keys(&guard.open_again().await), &key).await,
+        is_good(&database.keys().await, &key).await,
         "it is good on every server"
     );
 }
 
 async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewhere(
-    store: Store,
-    guard: Guard,
+    database: TestDatabase,
 ) {
-    let (here, there) = (keys(&store), keys(&guard.open_again().await));
+    let (here, there) = (database.keys().await, database.keys().await);
     let tasks =
         [here.clone(), there.clone()].map(|keys| tokio::spawn(async move { keys.follow().await }));
     let key = create(&here, "till", None).await;
@@ -101,8 +158,8 @@ async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewher
     tasks.iter().for_each(tokio::task::JoinHandle::abort);
 }
 
-async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(store: Store, guard: Guard) {
-    let (here, there) = (keys(&store), keys(&guard.open_again().await));
+async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: TestDatabase) {
+    let (here, there) = (database.keys().await, database.keys().await);
     let key = create(&here, "till", None).await;
     assert!(is_good(&there, &key).await);
     here.revoke(key.record.id).await.unwrap();
@@ -112,8 +169,8 @@ async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(store: Store, guar
     );
 }
 
-async fn an_expired_key_is_rejected(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn an_expired_key_is_rejected(database: TestDatabase) {
+    let here = database.keys().await;
     let follower = here.clone();
     let task = tokio::spawn(async move { follower.follow().await });
     let key = create(&here, "short", Some(Duration::from_secs(1))).await;
@@ -125,8 +182,8 @@ async fn an_expired_key_is_rejected(store: Store, _guard: Guard) {
     task.abort();
 }
 
-async fn keys_are_listed_newest_first(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn keys_are_listed_newest_first(database: TestDatabase) {
+    let here = database.keys().await;
     for name in ["one", "two", "three"] {
         create(&here, name, None).await;
     }
@@ -145,8 +202,8 @@ async fn keys_are_listed_newest_first(store: Store, _guard: Guard) {
     );
 }
 
-async fn a_key_expires_no_later_than_its_creator(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn a_key_expires_no_later_than_its_creator(database: TestDatabase) {
+    let here = database.keys().await;
     let hour = Duration::from_hours(1);
     let creator = create(&here, "short", Some(hour)).await;
     let latest = creator.record.expires_at;
@@ -166,8 +223,8 @@ async fn a_key_expires_no_later_than_its_creator(store: Store, _guard: Guard) {
     assert_eq!(listed[0].created_by, creator);
 }
 
-async fn only_new_credentials_may_be_guesses(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
+    let here = database.keys().await;
     let key = create(&here, "till", None).await;
     let (id, unknown) = (key.record.id, Uuid::from_u128(5));
     assert!(here.may_be_guess(id, &key.secret));
@@ -188,8 +245,8 @@ async fn only_new_credentials_may_be_guesses(store: Store, _guard: Guard) {
     task.abort();
 }
 
-async fn an_invalid_key_creates_no_key(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn an_invalid_key_creates_no_key(database: TestDatabase) {
+    let here = database.keys().await;
     let revoked = create(&here, "revoked", None).await;
     here.revoke(revoked.record.id).await.unwrap();
     let expired = create(&here, "expired", Some(Duration::from_micros(1))).await;
@@ -200,8 +257,8 @@ async fn an_invalid_key_creates_no_key(store: Store, _guard: Guard) {
     assert_eq!(here.list(None, 10).await.unwrap().len(), 2);
 }
 
-async fn the_descendants_of_a_key_are_listed_and_revoked(store: Store, _guard: Guard) {
-    let here = keys(&store);
+async fn the_descendants_of_a_key_are_listed_and_revoked(database: TestDatabase) {
+    let here = database.keys().await;
     let root = create(&here, "root", None).await;
     let other = create(&here, "other", None).await;
     let child = create_by(&here, &root, None).await;
@@ -221,10 +278,10 @@ async fn the_descendants_of_a_key_are_listed_and_revoked(store: Store, _guard: G
     assert!(here.descendants(root.record.id).await.unwrap().is_empty());
 }
 
-async fn a_revocation_finds_keys_that_descendants_create_concurrently(store: Store, guard: Guard) {
-    let here = keys(&store);
+async fn a_revocation_finds_keys_that_descendants_create_concurrently(database: TestDatabase) {
+    let here = database.keys().await;
     let root = create(&here, "root", None).await;
-    let there = keys(&guard.open_again().await);
+    let there = database.keys().await;
     let first = create_by(&here, &root, None).await;
     // Each new key creates the next one, until the revocation has reached the newest.
     let creation = tokio::spawn(async move {

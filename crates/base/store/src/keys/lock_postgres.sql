@@ -1,1 +1,0 @@
-LOCK TABLE stanchion_store.keys IN SHARE ROW EXCLUSIVE MODE

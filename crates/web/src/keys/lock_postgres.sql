@@ -1,0 +1,1 @@
+LOCK TABLE stanchion_web.keys IN SHARE ROW EXCLUSIVE MODE

@@ -1,0 +1,11 @@
+WITH RECURSIVE family AS (
+    SELECT ?1 AS id
+    UNION ALL
+    SELECT child.id FROM family JOIN stanchion_web_keys AS child ON child.creator_key = family.id WHERE ?2
+)
+UPDATE stanchion_web_keys SET revoked_at_us = ?4
+WHERE id IN (
+    SELECT id FROM family JOIN stanchion_web_keys AS member USING (id)
+    WHERE member.revoked_at_us IS NULL ORDER BY id LIMIT ?3
+)
+RETURNING id
