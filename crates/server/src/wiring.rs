@@ -1,6 +1,5 @@
 //! Wiring: creates the parts of the server from the configuration.
 
-pub(crate) mod archive;
 pub(crate) mod buckets;
 pub(crate) mod cache;
 pub(crate) mod database;

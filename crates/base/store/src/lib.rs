@@ -1,7 +1,5 @@
 #![doc = include_str!("../README.md")]
 
-#[cfg(feature = "objects")]
-pub mod archive;
 mod batcher;
 mod config;
 mod cursor;
@@ -31,7 +29,7 @@ pub use feed::Listener;
 pub use instance::Instance;
 pub use migrate::{Migration, Migrations};
 pub use postgres::{Connection, Pool, Postgres};
-pub use sqlite::{Sqlite, SqliteTx};
+pub use sqlite::{Sqlite, SqliteTx, restore_mark};
 pub use statement::{Rendered, Statement};
 pub use store::{Backend, MIGRATIONS, Store};
 pub use tx::{Tx, TxKind};

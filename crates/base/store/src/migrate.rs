@@ -3,9 +3,6 @@
 mod apply_postgres;
 mod apply_sqlite;
 
-#[cfg(feature = "objects")]
-pub(crate) use apply_sqlite::apply_to_file;
-
 use crate::store::{Backend, Store};
 use crate::{Postgres, StoreError, postgres};
 
@@ -18,6 +15,16 @@ pub struct Migrations {
     pub sqlite: &'static [Migration],
     /// Steps for PostgreSQL.
     pub postgres: &'static [Migration],
+}
+
+impl Migrations {
+    /// Applies the missing steps to a SQLite file that no [`Store`] has opened, and returns their number. It begins no transaction.
+    ///
+    /// # Errors
+    /// Those of [`Store::migrate`].
+    pub fn apply_to_file(self, connection: &rusqlite::Connection) -> Result<usize, StoreError> {
+        apply_sqlite::apply_to_file(connection, self)
+    }
 }
 
 /// One step. It is applied once, in its own transaction.

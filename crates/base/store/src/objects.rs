@@ -20,8 +20,8 @@ mod error;
 mod inbox;
 mod key;
 mod owner;
-pub(crate) mod pause;
-pub(crate) mod place;
+mod pause;
+pub mod place;
 mod references;
 mod unfinished;
 
@@ -45,10 +45,10 @@ use tokio::io::AsyncReadExt as _;
 use crate::{Store, StoreError, Tx};
 
 pub use error::ObjectsError;
-pub(crate) use error::is_full_disk;
 pub use inbox::Inbox;
 pub use key::{NotAKey, ObjectKey};
 pub use owner::IfAlive;
+pub use pause::Pause;
 
 /// Size of the parts of an upload. S3 does not accept smaller ones.
 const PART_BYTES: usize = 5 << 20;
@@ -420,7 +420,8 @@ impl Objects {
     }
 
     /// The object store and the prefix of all keys.
-    pub(crate) fn place(&self) -> place::Place {
+    #[must_use]
+    pub fn place(&self) -> place::Place {
         (Arc::clone(&self.objects), self.prefix.clone())
     }
 

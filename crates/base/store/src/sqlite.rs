@@ -17,8 +17,7 @@ use stanchion_kernel::Clock;
 use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::Semaphore;
 
-#[cfg(feature = "objects")]
-pub(crate) use content::restore_mark;
+pub use content::restore_mark;
 pub use session::SqliteTx;
 
 use crate::feed::Hint;
@@ -162,8 +161,8 @@ impl Sqlite {
     }
 
     /// Name of the file for `ATTACH`. Use it only within [`Sqlite::timed`].
-    #[cfg(feature = "objects")]
-    pub(crate) fn name(&self) -> &Path {
+    #[must_use]
+    pub fn name(&self) -> &Path {
         &self.0.source.name
     }
 
@@ -256,7 +255,10 @@ impl Sqlite {
     }
 
     /// Runs a read or write, measures it, and checks that no other process changed the file during a read without locks.
-    pub(crate) async fn timed<T, E: From<StoreError>>(
+    ///
+    /// # Errors
+    /// The error of the operation, or a [`StoreError`] if the file has changed.
+    pub async fn timed<T, E: From<StoreError>>(
         &self,
         name: &'static str,
         run: impl Future<Output = Result<T, E>>,

@@ -64,13 +64,13 @@ impl Store {
         entropy: Entropy,
     ) -> Result<Self, StoreError> {
         Fault::register();
-        let (backend, hint) = match parse(&config.url)? {
-            Location::Sqlite(path) => {
+        let (backend, hint) = match config.sqlite_path()? {
+            Some(path) => {
                 let hint = Hint::local();
                 let sqlite = Sqlite::open(&path, &config, &clock, hint.clone())?;
                 (Backend::Sqlite(sqlite), hint)
             }
-            Location::Postgres => {
+            None => {
                 let postgres = Postgres::open(&config, &clock).await?;
                 let hint = Hint::postgres(&postgres);
                 (Backend::Postgres(postgres), hint)
@@ -259,26 +259,28 @@ impl Store {
     }
 }
 
-pub(crate) enum Location {
-    Sqlite(PathBuf),
-    Postgres,
-}
-
-pub(crate) fn parse(url: &str) -> Result<Location, StoreError> {
-    match url.split_once(':') {
-        Some(("sqlite", path)) if path.split('?').skip(1).any(|query| query.contains('=')) => {
-            Err(StoreError::Config(
-                "the URL of a SQLite file has no parameters: remove `?` and the rest".to_owned(),
-            ))
+impl StoreConfig {
+    /// Returns the path of the SQLite file in `url`; `None` for PostgreSQL.
+    ///
+    /// # Errors
+    /// [`StoreError::Config`] for an invalid URL.
+    pub fn sqlite_path(&self) -> Result<Option<PathBuf>, StoreError> {
+        match self.url.split_once(':') {
+            Some(("sqlite", path)) if path.split('?').skip(1).any(|query| query.contains('=')) => {
+                Err(StoreError::Config(
+                    "the URL of a SQLite file has no parameters: remove `?` and the rest"
+                        .to_owned(),
+                ))
+            }
+            Some(("sqlite", path)) if !path.is_empty() => {
+                let path = path.strip_prefix("//").unwrap_or(path);
+                Ok(Some(PathBuf::from(path)))
+            }
+            Some(("postgres" | "postgresql", _)) => Ok(None),
+            _ => Err(StoreError::Config(
+                "the database URL must start with `sqlite:` and a path, or with `postgres://`"
+                    .to_owned(),
+            )),
         }
-        Some(("sqlite", path)) if !path.is_empty() => {
-            let path = path.strip_prefix("//").unwrap_or(path);
-            Ok(Location::Sqlite(PathBuf::from(path)))
-        }
-        Some(("postgres" | "postgresql", _)) => Ok(Location::Postgres),
-        _ => Err(StoreError::Config(
-            "the database URL must start with `sqlite:` and a path, or with `postgres://`"
-                .to_owned(),
-        )),
     }
 }

@@ -2,11 +2,10 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
-use stanchion_store::archive::{Event, Manifest, NewArchive};
 
 use super::progress::Progress;
 use super::{Session, print, print_json};
-use crate::wiring::archive::SCHEMA;
+use crate::backup::{Event, Manifest, NewArchive, SCHEMA};
 use crate::wiring::{database, images};
 
 /// Back up the database and the images, while servers are running

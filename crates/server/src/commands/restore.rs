@@ -1,12 +1,11 @@
 use std::process::ExitCode;
 
 use clap::Args;
-use stanchion_store::archive::{Archive, Target};
 use stanchion_store::objects::{IfAlive, ObjectsError};
 
 use super::Session;
 use super::backup::Report;
-use crate::wiring::archive::SCHEMA;
+use crate::backup::{Archive, SCHEMA, Target};
 use crate::wiring::database::{self, IfMissing};
 use crate::wiring::images;
 

@@ -54,7 +54,7 @@ pub(crate) async fn open(
 
 /// Pauses everything in a backup that is being restored, so that a staging copy neither takes the messages of production nor calls its
 /// webhooks. The pause is part of the restored data, so no crash can separate the two.
-pub(super) fn pause_restored(
+pub(crate) fn pause_restored(
     backup: &Connection,
     id: Uuid,
     at: Timestamp,

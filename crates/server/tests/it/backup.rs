@@ -1,5 +1,7 @@
 //! Backups of a running server, and their restores to both databases.
 
+mod interrupted;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};

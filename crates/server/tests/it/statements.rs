@@ -15,7 +15,7 @@ const PLACEHOLDERS: [(&str, &str); 3] = [
     ("{parameters}", "?3, ?4"),
 ];
 /// Directories with statements that run once for each command.
-const RUN_ONCE: [&str; 2] = ["store/src/archive/", "store/src/migrate/"];
+const RUN_ONCE: [&str; 2] = ["/src/backup/", "store/src/migrate/"];
 
 /// All statements for SQLite, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {

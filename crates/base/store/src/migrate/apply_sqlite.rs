@@ -20,7 +20,7 @@ pub(super) async fn apply(sqlite: &Sqlite, set: Migrations) -> Result<usize, Sto
 }
 
 /// Applies all missing steps in the current transaction.
-pub(crate) fn apply_to_file(connection: &Connection, set: Migrations) -> Result<usize, StoreError> {
+pub(super) fn apply_to_file(connection: &Connection, set: Migrations) -> Result<usize, StoreError> {
     connection.execute_batch(&named(CREATE, set))?;
     let missing = pending(set, set.sqlite, &read(connection, set)?)?;
     for step in &missing {

@@ -60,6 +60,18 @@ pub enum ObjectsError {
     Store(#[from] StoreError),
 }
 
+impl ObjectsError {
+    /// Whether a full disk caused the error, in the object store or in a local file.
+    #[must_use]
+    pub fn is_full_disk(&self) -> bool {
+        match self {
+            Self::Full(_) => true,
+            Self::File(error) => is_full_disk(error),
+            _ => false,
+        }
+    }
+}
+
 impl From<object_store::Error> for ObjectsError {
     fn from(error: object_store::Error) -> Self {
         match error {
@@ -82,7 +94,7 @@ fn is_full(error: &object_store::Error) -> bool {
     false
 }
 
-pub(crate) fn is_full_disk(error: &io::Error) -> bool {
+fn is_full_disk(error: &io::Error) -> bool {
     use ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     matches!(error.kind(), FileTooLarge | QuotaExceeded | StorageFull)
 }

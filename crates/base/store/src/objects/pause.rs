@@ -20,14 +20,17 @@ const EXTEND_INTERVAL: Duration = Duration::from_mins(1);
 
 /// A period in which no server deletes objects.
 #[derive(Debug)]
-pub(crate) struct Pause {
+pub struct Pause {
     store: Store,
     id: Uuid,
 }
 
 impl Pause {
     /// Begins a pause. Objects that have references after this call are kept until its end.
-    pub(crate) async fn begin(store: &Store) -> Result<Self, StoreError> {
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn begin(store: &Store) -> Result<Self, StoreError> {
         let ids = Ids::new(store.clock().clone(), store.entropy().clone());
         let pause = Self {
             store: store.clone(),
@@ -38,7 +41,7 @@ impl Pause {
     }
 
     /// Extends the pause periodically. Returns if it has ended, because the database was unavailable for too long.
-    pub(crate) async fn keep(&self) {
+    pub async fn keep(&self) {
         loop {
             tokio::time::sleep(EXTEND_INTERVAL).await;
             match self.extend().await {
@@ -50,12 +53,18 @@ impl Pause {
     }
 
     /// Extends the pause. Returns `false` if it had ended.
-    pub(crate) async fn extend(&self) -> Result<bool, StoreError> {
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn extend(&self) -> Result<bool, StoreError> {
         Ok(self.write((EXTEND_SQLITE, EXTEND_POSTGRES)).await? > 0)
     }
 
     /// Ends the pause, and deletes those of killed processes.
-    pub(crate) async fn end(self) -> Result<(), StoreError> {
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn end(self) -> Result<(), StoreError> {
         self.write((END_SQLITE, END_POSTGRES)).await.map(drop)
     }
 

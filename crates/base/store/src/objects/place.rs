@@ -9,13 +9,14 @@ use object_store::{ObjectStore, ObjectStoreExt as _};
 use super::ObjectsError;
 
 /// An object store and the prefix of all keys.
-pub(crate) type Place = (Arc<dyn ObjectStore>, Path);
+pub type Place = (Arc<dyn ObjectStore>, Path);
 
 /// Name and value of a setting. The names are the environment variables of AWS and Azure.
-pub(super) type Setting = (String, String);
+pub type Setting = (String, String);
 
 /// Returns the directory of a `file:` URL.
-pub(crate) fn directory(url: &str) -> Option<&str> {
+#[must_use]
+pub fn directory(url: &str) -> Option<&str> {
     url.strip_prefix("file:")
 }
 
@@ -28,7 +29,10 @@ pub(super) fn check(url: &str, settings: &[Setting]) -> Result<(), ObjectsError>
 }
 
 /// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`.
-pub(crate) fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
+///
+/// # Errors
+/// [`ObjectsError::Config`] if the URL or a setting is invalid, or if the directory cannot be created.
+pub fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
     if let Some(directory) = directory(url) {
         return local(directory);
     }
@@ -53,12 +57,13 @@ pub(crate) fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsErro
 }
 
 /// Place of an object in an object store.
-pub(crate) fn at((store, prefix): &Place, key: &str) -> Place {
+#[must_use]
+pub fn at((store, prefix): &Place, key: &str) -> Place {
     (Arc::clone(store), join(prefix, key))
 }
 
 /// Whether an object store answers. If so, the error of an earlier request concerns one object only.
-pub(crate) async fn responds((store, prefix): &Place) -> bool {
+pub async fn responds((store, prefix): &Place) -> bool {
     let found = store.head(&join(prefix, "ping")).await;
     matches!(found, Ok(_) | Err(object_store::Error::NotFound { .. }))
 }
@@ -69,7 +74,10 @@ pub(super) fn join(prefix: &Path, key: &str) -> Path {
 }
 
 /// Place of a local file.
-pub(crate) fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
+///
+/// # Errors
+/// [`ObjectsError::Config`] if the path has no file name, or if its directory cannot be created.
+pub fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
     let (directory, name) = (
         path.parent(),
         path.file_name().and_then(|name| name.to_str()),
@@ -82,7 +90,10 @@ pub(crate) fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
 }
 
 /// Opens a local directory. Writes are synchronised to disk.
-pub(crate) fn local(directory: &str) -> Result<Place, ObjectsError> {
+///
+/// # Errors
+/// [`ObjectsError::Config`] if the directory cannot be created.
+pub fn local(directory: &str) -> Result<Place, ObjectsError> {
     let cannot = |error: &dyn std::error::Error| invalid(&format!("{directory}: {error}"));
     std::fs::create_dir_all(directory).map_err(|error| cannot(&error))?;
     let store = LocalFileSystem::new_with_prefix(directory).map_err(|error| cannot(&error))?;

@@ -40,7 +40,8 @@ fn check_restored(path: &Path) -> Result<(), StoreError> {
 }
 
 /// Path of the file that marks an incomplete restore to `path`.
-pub(crate) fn restore_mark(path: &Path) -> PathBuf {
+#[must_use]
+pub fn restore_mark(path: &Path) -> PathBuf {
     with_suffix(path, "-restore")
 }
 

@@ -1,7 +1,6 @@
 //! Tests of the store on both databases.
 #![expect(clippy::unwrap_used, reason = "an unexpected error fails the test")]
 
-mod archive;
 mod databases;
 mod feed;
 mod idempotency;

@@ -1,9 +1,9 @@
 //! Contents of a backup.
 
 use stanchion_catalog::search_index;
-use stanchion_store::archive::{Reference, Schema};
 
-use super::database::MIGRATIONS;
+use super::{Reference, Schema};
+use crate::wiring::database::MIGRATIONS;
 
 /// Tables of all crates. A table is part of a backup unless it is excluded here.
 pub(crate) const SCHEMA: Schema = Schema {
@@ -33,9 +33,9 @@ pub(crate) const SCHEMA: Schema = Schema {
         id: "product_id",
         target: "stanchion_catalog_products",
     }],
-    missing_objects: include_str!("archive/missing_objects.sql"),
-    damaged_objects: include_str!("archive/damaged_objects.sql"),
-    prepare: super::events::pause_restored,
+    missing_objects: include_str!("missing_objects.sql"),
+    damaged_objects: include_str!("damaged_objects.sql"),
+    prepare: crate::wiring::events::pause_restored,
     index_sqlite: search_index::build_sqlite,
     index_postgres: search_index::build_postgres,
 };

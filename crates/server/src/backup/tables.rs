@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use rusqlite::Connection;
 use sqlx::PgConnection;
+use stanchion_store::StoreError;
 
 use super::{Reference, Schema};
-use crate::StoreError;
 
 const COLUMNS_SQLITE: &str = include_str!("columns_sqlite.sql");
 const COLUMNS_POSTGRES: &str = include_str!("columns_postgres.sql");

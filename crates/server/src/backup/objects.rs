@@ -2,11 +2,11 @@
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rusqlite::Connection;
+use stanchion_store::StoreError;
+use stanchion_store::objects::place::{Place, at, responds};
 
 use super::transfer::{Digest, transfer};
 use super::{ArchiveError, Counts, Event, Schema};
-use crate::StoreError;
-use crate::objects::place::{Place, at, responds};
 
 const REFERENCED: &str = include_str!("referenced_objects.sql");
 const ADD: &str = include_str!("add_object.sql");
@@ -177,8 +177,9 @@ impl Counts {
 mod tests {
     use std::cell::Cell;
 
+    use stanchion_store::objects::{ObjectsError, place};
+
     use super::*;
-    use crate::objects::{ObjectsError, place};
 
     #[tokio::test]
     async fn an_object_is_copied_after_a_short_outage() {

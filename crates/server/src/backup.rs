@@ -16,6 +16,7 @@ mod file;
 mod objects;
 mod read_postgres;
 mod restore;
+mod schema;
 mod tables;
 mod transfer;
 mod write_postgres;
@@ -31,13 +32,13 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use stanchion_kernel::{Timestamp, Uuid, temporary};
+use stanchion_store::objects::{Objects, Pause, place};
+use stanchion_store::{Backend, Migrations, Store, StoreError};
 use tempfile::TempDir;
-
-use crate::objects::{Objects, pause::Pause, place};
-use crate::{Backend, Migrations, Store, StoreError};
 
 pub use error::ArchiveError;
 pub use restore::Target;
+pub(crate) use schema::SCHEMA;
 pub use transfer::Digest;
 
 /// Name of the SQLite file in a backup.

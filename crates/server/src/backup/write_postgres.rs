@@ -4,11 +4,11 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection};
 use stanchion_kernel::Uuid;
+use stanchion_store::{Postgres, StoreError};
 use tokio::sync::mpsc;
 
 use super::tables::{Kind, Pair, PairedColumn, list, pairs, tables};
 use super::{ArchiveError, Schema, blocking};
-use crate::{Postgres, StoreError};
 
 const MARK: &str = include_str!("mark_postgres.sql");
 const BEGIN: &str = include_str!("begin_postgres.sql");

@@ -2,9 +2,9 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use object_store::{ObjectStoreExt as _, PutPayload, WriteMultipart};
 use serde::{Deserialize, Serialize};
+use stanchion_store::objects::place::Place;
 
 use super::ArchiveError;
-use crate::objects::place::Place;
 
 /// Size and checksum of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,16 +5,14 @@ use std::path::{Path as FilePath, PathBuf};
 use object_store::ObjectStoreExt as _;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_store::objects::place;
+use stanchion_store::{Backend, Postgres, Store, StoreConfig, restore_mark};
 use tempfile::TempPath;
 
 use super::{
     Archive, ArchiveError, DATABASE, Event, FORMAT, MANIFEST, Manifest, Schema, WorkingDirectory,
     blocking, file, objects, parent, transfer::transfer, write_postgres,
 };
-use crate::objects::place;
-use crate::sqlite::restore_mark;
-use crate::store::{Location, parse};
-use crate::{Backend, MIGRATIONS, Migrations, Postgres, Store, StoreConfig};
 
 const NEW_INSTANCE: &str = include_str!("new_instance.sql");
 const REMOVE_OBJECTS: &str = include_str!("remove_objects.sql");
@@ -35,7 +33,7 @@ enum Database {
 }
 
 impl Target {
-    /// Checks that the database is empty, and opens the object store like [`Objects::open`](crate::objects::Objects::open).
+    /// Checks that the database is empty, and opens the object store like [`Objects::open`](stanchion_store::objects::Objects::open).
     ///
     /// # Errors
     /// [`ArchiveError::TargetInUse`] if the SQLite file exists or a server has used the PostgreSQL database, and errors of both.
@@ -45,9 +43,9 @@ impl Target {
         (objects, settings): (&str, &[(String, String)]),
     ) -> Result<Self, ArchiveError> {
         let ids = Ids::new(clock.clone(), entropy.clone());
-        let database = match parse(&config.url)? {
-            Location::Sqlite(path) => Database::Sqlite(unused(path)?),
-            Location::Postgres => {
+        let database = match config.sqlite_path()? {
+            Some(path) => Database::Sqlite(unused(path)?),
+            None => {
                 let store = Store::open(config, clock.clone(), entropy).await?;
                 let Backend::Postgres(postgres) = store.backend() else {
                     unreachable!("the URL is one of PostgreSQL");
@@ -75,12 +73,8 @@ impl Target {
                 std::fs::write(restore_mark(path), "")?;
             }
             Database::Postgres(store, postgres) => {
-                // The first step creates the table of the mark.
-                let first = Migrations {
-                    postgres: &MIGRATIONS.postgres[..1],
-                    ..MIGRATIONS
-                };
-                store.migrate(&[first]).await?;
+                // The mark is a row in a table of `store`.
+                store.migrate(&[stanchion_store::MIGRATIONS]).await?;
                 write_postgres::mark(postgres).await?;
                 store.migrate(schema.migrations).await?;
             }
@@ -148,7 +142,8 @@ impl Archive {
     ///
     /// # Errors
     /// [`ArchiveError::Damaged`] for the database, the errors of [`Archive::manifest`], and those of the target. Other commands then
-    /// reject the database with [`StoreError::IncompleteRestore`](crate::StoreError::IncompleteRestore), and the restore can be repeated.
+    /// reject the database with [`StoreError::IncompleteRestore`](stanchion_store::StoreError::IncompleteRestore), and the
+    /// restore can be repeated.
     pub async fn restore(
         &self,
         target: &Target,

@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 
-use crate::StoreError;
-use crate::objects::{ObjectsError, is_full_disk};
+use stanchion_store::StoreError;
+use stanchion_store::objects::ObjectsError;
 
 /// Errors of backups and restores.
 #[derive(Debug, thiserror::Error)]
@@ -52,8 +52,8 @@ impl ArchiveError {
     /// Adds the directory to the error of a full disk. `self` is the error of an operation that writes only there.
     pub(super) fn in_directory(self, directory: &Path) -> Self {
         let is_full = match &self {
-            Self::Store(StoreError::Full(_)) | Self::Objects(ObjectsError::Full(_)) => true,
-            Self::Objects(ObjectsError::File(error)) => is_full_disk(error),
+            Self::Store(StoreError::Full(_)) => true,
+            Self::Objects(error) => error.is_full_disk(),
             _ => false,
         };
         if is_full {

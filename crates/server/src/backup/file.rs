@@ -4,9 +4,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use rusqlite::Connection;
+use stanchion_store::StoreError;
 
 use super::{ArchiveError, Event, Schema};
-use crate::{StoreError, migrate};
 
 const ARCHIVED_OBJECTS: &str = include_str!("archived_objects.sql");
 
@@ -25,7 +25,7 @@ pub(super) fn open(path: &Path, schema: &Schema) -> Result<Connection, StoreErro
     database.pragma_update(None, "synchronous", "OFF")?;
     database.pragma_update(None, "foreign_keys", false)?;
     for set in schema.migrations {
-        migrate::apply_to_file(&database, *set)?;
+        set.apply_to_file(&database)?;
     }
     Ok(database)
 }

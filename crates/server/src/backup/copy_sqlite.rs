@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use rusqlite::Connection;
+use stanchion_store::StoreError;
 
 use super::{Schema, tables};
-use crate::StoreError;
 
 const ATTACH: &str = "ATTACH DATABASE ?1 AS source";
 const DELETE: &str = include_str!("delete.sql");

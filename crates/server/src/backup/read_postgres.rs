@@ -4,11 +4,11 @@ use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _, ValueRef as _};
+use stanchion_store::{Postgres, StoreError};
 use tokio::sync::mpsc;
 
 use super::tables::{Kind, Pair, PairedColumn, list, pairs, tables};
 use super::{Schema, blocking};
-use crate::{Postgres, StoreError};
 
 const SNAPSHOT: &str = include_str!("snapshot_postgres.sql");
 const READ: &str = include_str!("read_postgres.sql");

@@ -1,20 +1,42 @@
-//! Backups and restores that are interrupted. `crates/server` tests their content.
+//! Backups and restores that are interrupted. They use only the tables of `store`.
+#![expect(clippy::unwrap_used, reason = "an unexpected error fails the test")]
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::archive::{
+use stanchion::backup::{
     Archive, ArchiveError, Counts, Event, Manifest, NewArchive, Schema, Target,
 };
+use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::objects::{ObjectKey, Objects};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError};
 use stanchion_testkit::{Postgres, TempDir};
 use tokio::sync::watch;
 
-use crate::databases::{Guard, on_both};
-use crate::feed::{change, commit};
+/// Defines a test for each database. An attribute of a case applies to its test on SQLite.
+macro_rules! on_both {
+    ($($(#[$mark:meta])? $case:ident)+) => {
+        mod on_sqlite {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            $(#[$mark])?
+            async fn $case() {
+                let directory = super::TempDir::new().unwrap();
+                let url = format!("sqlite:{}/shop.db", directory.path().display());
+                super::$case(super::Shop::new(&url).await).await;
+            })+
+        }
+        mod on_postgres {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
+            async fn $case() {
+                let database = super::Postgres::shared().await.empty_database().await;
+                super::$case(super::Shop::new(database.url()).await).await;
+            })+
+        }
+    };
+}
 
 on_both! {
     an_interrupted_backup_leaves_nothing_and_can_be_repeated
@@ -53,7 +75,8 @@ struct Shop {
 
 impl Shop {
     /// Fills a database and its object store.
-    async fn new(store: Store) -> Self {
+    async fn new(url: &str) -> Self {
+        let store = use_database(url).await.unwrap();
         let directory = TempDir::new().unwrap();
         let objects = format!("file:{}", directory.path().join("media").display());
         let objects = Objects::open(&store, &objects, &[]).unwrap();
@@ -129,8 +152,7 @@ async fn until(
     }
 }
 
-async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(store: Store, _guard: Guard) {
-    let shop = Shop::new(store).await;
+async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(shop: Shop) {
     assert!(shop.back_up("monday", true).await.is_none());
     assert!(!shop.path("monday").exists());
     let manifest = shop.back_up("monday", false).await.unwrap();
@@ -142,15 +164,15 @@ async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(store: Store, 
 }
 
 /// Opens a database like a server that creates missing ones.
-async fn use_database(url: &str) -> Result<(), StoreError> {
+async fn use_database(url: &str) -> Result<Store, StoreError> {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let store = Store::open(StoreConfig::new(url), clock, entropy).await?;
     store.migrate(&[MIGRATIONS]).await?;
-    store.ready().await
+    store.ready().await?;
+    Ok(store)
 }
 
-async fn an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated(store: Store, _guard: Guard) {
-    let shop = Shop::new(store).await;
+async fn an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated(shop: Shop) {
     shop.back_up("monday", false).await.unwrap();
     let postgres = Postgres::shared().await.empty_database().await;
     let sqlite = format!("sqlite:{}", shop.path("restored.db").display());
@@ -174,8 +196,7 @@ fn make_unreadable(path: &Path) {
     std::os::unix::fs::symlink(path, path).unwrap();
 }
 
-async fn unreadable_objects_are_reported_and_the_others_are_copied(store: Store, _guard: Guard) {
-    let shop = Shop::new(store).await;
+async fn unreadable_objects_are_reported_and_the_others_are_copied(shop: Shop) {
     let (directory, source) = (shop.directory.path(), (&shop.store, &shop.objects));
     let new = |name: &str| NewArchive::open(shop.path(name).to_str().unwrap(), &[], directory);
     let mut missing = Vec::new();
@@ -208,9 +229,17 @@ fn missing_key(event: Event) -> Option<String> {
     }
 }
 
-async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(store: Store, _guard: Guard) {
-    let shop = Shop::new(store).await;
-    commit(&shop.store, vec![change("key", 1)]).await;
+async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(shop: Shop) {
+    let change = Change {
+        topic: "thing".into(),
+        key: "key".to_owned(),
+        version: 1,
+        kind: Kind::Updated,
+        state: None,
+    };
+    let mut tx = shop.store.begin().await.unwrap();
+    append(&mut tx, vec![change]).await.unwrap();
+    tx.commit().await.unwrap();
     let position = shop.store.newest_change().await.unwrap();
     assert!(shop.store.changes(&position, 1).await.unwrap().is_some());
     shop.back_up("monday", false).await.unwrap();
@@ -218,8 +247,7 @@ async fn durable_consumers_learn_of_a_restore_to_sqlite_or_postgres(store: Store
     let sqlite = format!("sqlite:{}", shop.path("restored.db").display());
     for url in [sqlite.as_str(), postgres.url()] {
         shop.restore("monday", url, false).await.unwrap();
-        let restored = crate::databases::open(StoreConfig::new(url)).await;
-        restored.ready().await.unwrap();
+        let restored = use_database(url).await.unwrap();
         assert_ne!(restored.incarnation(), shop.store.incarnation());
         assert!(restored.changes(&position, 1).await.unwrap().is_none());
     }
