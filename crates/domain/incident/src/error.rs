@@ -5,6 +5,18 @@ use std::path::PathBuf;
 #[error("invalid OTLP: {0}")]
 pub struct InvalidOtlp(pub(crate) String);
 
+/// Error for recorded telemetry that cannot be investigated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum InvalidRecording {
+    /// There are no spans, points or log lines.
+    #[error("it contains no telemetry for this period")]
+    Empty,
+    /// The onset is outside the period of the telemetry.
+    #[error("it needs telemetry before and after the onset")]
+    OnsetOutside,
+}
+
 /// Error for recorded telemetry that cannot be loaded.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot read {}: {reason}", path.display())]

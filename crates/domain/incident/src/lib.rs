@@ -19,7 +19,7 @@ mod window;
 
 pub use backend::MIGRATIONS;
 pub use detect::Detector;
-pub use error::{FileError, InvalidOtlp};
+pub use error::{FileError, InvalidOtlp, InvalidRecording};
 pub use investigator::{ActiveMitigation, Command, Investigator, InvestigatorConfig};
 pub use model::*;
 pub use runbook::{Question, investigate};

@@ -21,7 +21,7 @@ use crate::config::IncidentSection;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion investigate --report incident.html")]
 pub(crate) struct Arguments {
-    /// Files or directories: OTLP as JSON, normal.csv with anomalous.csv, or a case of PetShop or Nezha
+    /// Files or directories: OTLP as JSON, or CSV with a column `time` and one column for each metric
     #[arg(value_name = "FILE", conflicts_with_all = ["server", "id", "wait"])]
     files: Vec<PathBuf>,
     /// Start of the fault in the files, in RFC 3339 or Unix seconds. Without it, the onset is detected

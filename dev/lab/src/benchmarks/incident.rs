@@ -2,6 +2,7 @@
 
 mod accuracy;
 mod costs;
+mod datasets;
 mod drills;
 mod faults;
 mod noise;

@@ -1,15 +1,16 @@
-//! Recorded telemetry: OTLP as JSON, and the CSV layouts of public data sets.
+//! Recorded telemetry: OTLP as JSON, and CSV with one column for each metric.
 
 mod loader;
-mod nezha;
-mod tables;
+mod table;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::runbook::{Context, run};
 use crate::window::{SLOT, floor};
 use crate::{
-    Batch, Detector, FileError, Micros, Period, Question, SECOND, Slo, Window, WindowConfig,
+    Batch, Detector, FileError, InvalidRecording, Micros, Name, Period, Question, SECOND, Slo,
+    Window, WindowConfig,
 };
 use loader::Loader;
 
@@ -30,6 +31,21 @@ pub struct Sources {
     pub baseline: Vec<PathBuf>,
     /// Start of the fault, if it is known.
     pub onset: Option<Micros>,
+}
+
+/// Telemetry of one incident, as a parser returns it.
+#[derive(Clone, Debug, Default)]
+pub struct Telemetry {
+    /// Telemetry around the incident.
+    pub batch: Batch,
+    /// Additional telemetry without a fault, from any time.
+    pub baseline: Batch,
+    /// Start of the fault, if it is known.
+    pub onset: Option<Micros>,
+    /// Whether all of `batch` is from after the onset.
+    pub is_anomalous: bool,
+    /// Pairs of calling and called service, for telemetry without traces.
+    pub calls: BTreeSet<(Name, Name)>,
 }
 
 /// Loaded telemetry of one incident.
@@ -54,43 +70,62 @@ impl Recording {
         let mut main = Loader::new(sources.onset);
         sources.paths.iter().try_for_each(|path| main.read(path))?;
         let mut normal = Loader::new(None);
-        normal.symptom = main.symptom.clone();
         sources
             .baseline
             .iter()
             .chain(&main.baseline)
             .try_for_each(|path| normal.read(path))?;
-        let failure = |reason: &str| FileError {
-            path: sources.paths.first().cloned().unwrap_or_default(),
-            reason: reason.to_owned(),
+        let telemetry = Telemetry {
+            batch: main.batch,
+            baseline: normal.batch,
+            onset: main.onset,
+            is_anomalous: main.is_anomalous,
+            calls: BTreeSet::new(),
         };
-        let mut period = extent(times(&mut main.batch).map(|at| *at))
-            .ok_or_else(|| failure("it contains no telemetry for this period"))?;
+        Self::new(telemetry).map_err(|error| FileError {
+            path: sources.paths.first().cloned().unwrap_or_default(),
+            reason: error.to_string(),
+        })
+    }
+
+    /// Creates a recording from telemetry in memory, for other file formats than those of [`Recording::load`].
+    ///
+    /// # Errors
+    /// If there is no telemetry before and after the onset.
+    pub fn new(telemetry: Telemetry) -> Result<Self, InvalidRecording> {
+        let Telemetry {
+            mut batch,
+            mut baseline,
+            onset,
+            is_anomalous,
+            calls,
+        } = telemetry;
+        let mut period = extent(times(&mut batch).map(|at| *at)).ok_or(InvalidRecording::Empty)?;
         let mut candidates =
-            extent(main.batch.spans.iter().map(|span| span.start)).unwrap_or(period.clone());
-        let onset = main.onset.or(main.is_anomalous.then_some(period.start));
-        if let Some(usual) = extent(times(&mut normal.batch).map(|at| *at)) {
+            extent(batch.spans.iter().map(|span| span.start)).unwrap_or(period.clone());
+        let onset = onset.or(is_anomalous.then_some(period.start));
+        if let Some(usual) = extent(times(&mut baseline).map(|at| *at)) {
             // A later baseline is moved into the past.
             let offset = if usual.end > period.start {
                 period.start - 60 * MINUTE - usual.end
             } else {
                 0
             };
-            times(&mut normal.batch).for_each(|at| *at += offset);
+            times(&mut baseline).for_each(|at| *at += offset);
             period.start = usual.start + offset;
-            if main.is_anomalous {
+            if is_anomalous {
                 candidates.start = period.start;
             }
         }
         if onset.is_some_and(|onset| onset <= period.start || onset >= period.end) {
-            return Err(failure("it needs telemetry before and after the onset"));
+            return Err(InvalidRecording::OnsetOutside);
         }
         let mut window = Window::new(WindowConfig {
             max_bytes: MAX_BYTES,
             ..WindowConfig::default()
         });
-        window.calls = main.calls;
-        for mut batch in [normal.batch, main.batch] {
+        window.calls = calls;
+        for mut batch in [baseline, batch] {
             batch.points.sort_by_key(|point| point.at);
             window.add(batch);
         }
@@ -156,7 +191,7 @@ impl Recording {
             .endpoints
             .values()
             .flat_map(|endpoint| endpoint.slots.keys());
-        let ends: std::collections::BTreeSet<Micros> = slots
+        let ends: BTreeSet<Micros> = slots
             .map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT)
             .collect();
         let ends = ends

@@ -1,7 +1,5 @@
-use std::fmt::Write as _;
-
 use serde_json::json;
-use stanchion_incident::ingest::files::{Recording, Sources};
+use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
 use stanchion_incident::*;
 use stanchion_testkit::TempDir;
 
@@ -98,79 +96,32 @@ fn the_onset_in_otlp_lines_is_detected() {
 }
 
 #[test]
-fn nezha_tables_show_skipped_code_and_network_delays() {
-    let faults: [(fn(&mut Request), _); 2] = [
-        (|request| request.lines.truncate(1), CauseKind::SkippedCode),
-        (|request| request.network = 90, CauseKind::NetworkDelay),
-    ];
-    for (fault, kind) in faults {
-        let mut spans =
-            "TraceID,SpanID,ParentID,PodName,OperationName,StartTimeUnixNano,EndTimeUnixNano\n"
-                .to_owned();
-        let mut logs = "TimeUnixNano,PodName,TraceID,SpanID,Log\n".to_owned();
-        for batch in batches(fault) {
-            for Span {
-                trace,
-                id,
-                parent,
-                operation: Operation { service, name },
-                start,
-                duration,
-                ..
-            } in batch.spans
-            {
-                writeln!(
-                    spans,
-                    "{trace:x},{id},{parent},{service}-6f-h5,{name},{start}000,{}000",
-                    start + duration
-                )
-                .unwrap();
-            }
-            for LogLine {
-                at, trace, text, ..
-            } in batch.logs
-            {
-                writeln!(
-                    logs,
-                    r#"{at}000,shop-6f-h5,{trace:x},3,"{{""log"":""INFO s.Cart#{} {trace}""}}""#,
-                    text.len()
-                )
-                .unwrap();
-            }
-        }
-        assert_cause(
-            &explain_files(
-                &[("trace/a.csv", &spans), ("log/a.csv", &logs)],
-                Some(ONSET),
-            )
-            .unwrap(),
-            kind,
-            "shop",
-        );
-    }
-}
-
-#[test]
 fn a_callee_in_the_graph_explains_the_latency_of_its_caller() {
-    let table = |start: i64, added: i64| {
-        let rows = (start..start + 20)
-            .map(|n| format!("{},{},{}\n", n * 300, 100 + added, 50 + n % 8 + added));
-        format!(
-            "microservice,site,search\nmetric,latency,latency\nstatistic,Average,Average\nunix_timestamp,,\n{}",
-            rows.collect::<String>()
-        )
+    let latencies = |start: i64, added: i64| {
+        let points = (start..start + 20).flat_map(|n| {
+            [("site", 100), ("search", 50 + n % 8)].map(|(service, usual)| {
+                point(service, "latency", n * 300 + 150, (usual + added) as f64)
+            })
+        });
+        Batch {
+            points: points.collect(),
+            ..Batch::default()
+        }
     };
-    let (normal, fault) = (table(500, 0), table(100, 200));
-    let target = r#"{"target": {"metric": "latency", "timestamp": 30000}}"#;
-    for (calls, first) in [(1, "search"), (0, "site")] {
-        let graph = format!(",site,search\nsite,0,{calls}\nsearch,0,1\n");
-        let files = [
-            ("target.json", target),
-            ("metrics.csv", &fault),
-            ("noissue/metrics.csv", &normal),
-            ("graph.csv", &graph),
-        ];
-        assert_eq!(explain_files(&files, None).unwrap().services[0], first);
+    for (caller, first) in [("site", "search"), ("search", "site")] {
+        let recording = Recording::new(Telemetry {
+            batch: latencies(100, 200),
+            baseline: latencies(500, 0),
+            onset: Some(30_000 * SECOND),
+            is_anomalous: false,
+            calls: [caller, "search"]
+                .map(|caller| (caller.into(), "search".into()))
+                .into(),
+        });
+        let recording = recording.unwrap();
+        let question = recording.question(Detector::default());
+        let incident = investigate(&recording.window, &question, Slo::default());
+        assert_eq!(incident.services[0], first);
     }
 }
 

@@ -6,11 +6,12 @@ use std::process::Command;
 use anyhow::{Context as _, ensure};
 use serde::Serialize;
 use serde_json::Value;
-use stanchion_incident::ingest::files::{Recording, Sources};
+use stanchion_incident::ingest::files::{Recording, Telemetry};
 use stanchion_incident::{Detector, SECOND, Slo, investigate};
 use stanchion_kernel::{Clock, Timestamp};
 use tempfile::TempDir;
 
+use super::datasets;
 use crate::report::Report;
 
 const SETS: [(&str, f64, f64); 3] = [
@@ -24,7 +25,8 @@ struct Case {
     set: String,
     name: String,
     truth: String,
-    sources: Sources,
+    /// Reads the telemetry. Only one case at a time is in memory.
+    read: Box<dyn Fn() -> anyhow::Result<Telemetry>>,
 }
 
 #[derive(Serialize)]
@@ -154,7 +156,7 @@ fn accuracy(places: &[Option<usize>]) -> (f64, f64) {
 }
 
 fn rank(case: &Case) -> anyhow::Result<Vec<Ranked>> {
-    let (mut recording, clock) = (Recording::load(&case.sources)?, Clock::system());
+    let (mut recording, clock) = (Recording::new((case.read)()?)?, Clock::system());
     let onsets = [
         recording.onset,
         recording.onset.map(|onset| onset + 60 * SECOND),
@@ -218,7 +220,8 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
     let hours = json(&day.join("fault_list.json"))?;
     let case = |fault: &Value| {
         let time = format!("{}Z", fault["inject_time"].as_str()?.replace(' ', "T"));
-        let onset = Some(time.parse::<Timestamp>().ok()?.as_micros());
+        let onset = time.parse::<Timestamp>().ok()?.as_micros();
+        let unpacked = unpacked.to_owned();
         Some(Case {
             set: SETS[0].0.to_owned(),
             name: format!("{time} {}", fault["inject_type"].as_str()?),
@@ -227,11 +230,7 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
                 .rsplitn(3, '-')
                 .last()?
                 .to_owned(),
-            sources: Sources {
-                paths: vec![unpacked.join("faults")],
-                baseline: vec![unpacked.join("normal")],
-                onset,
-            },
+            read: Box::new(move || datasets::nezha::read(&unpacked, onset)),
         })
     };
     let faults = hours
@@ -247,29 +246,30 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
 }
 
 fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
-    let case = |name: String| {
+    let case = |(traffic, number): (&str, u32)| {
+        let name = format!("{traffic}_traffic/train/issue_{number}");
+        let scenario = data.join(format!("petshop/{traffic}_traffic"));
         let directory = data.join("petshop").join(&name);
-        let target = json(&directory.join("target.json"))?;
+        let file = json(&directory.join("target.json"))?;
+        let symptom = file["target"]["metric"]
+            .as_str()
+            .context("no metric")?
+            .to_owned();
+        let onset = file["target"]["timestamp"].as_f64().context("no time")?;
         Ok(Case {
-            set: format!(
-                "PetShop {}",
-                target["target"]["metric"].as_str().context("no metric")?
-            ),
+            set: format!("PetShop {symptom}"),
             name,
-            truth: target["root_cause"]["node"]
+            truth: file["root_cause"]["node"]
                 .as_str()
                 .context("no cause")?
                 .to_owned(),
-            sources: Sources {
-                paths: vec![directory],
-                ..Sources::default()
-            },
+            read: Box::new(move || datasets::petshop::read(&scenario, &directory, &symptom, onset)),
         })
     };
-    let names = ["low", "high"].into_iter().flat_map(|traffic| {
-        (0..8).map(move |number| format!("{traffic}_traffic/train/issue_{number}"))
-    });
-    names.map(case).collect()
+    let cases = ["low", "high"]
+        .into_iter()
+        .flat_map(|traffic| (0..8).map(move |number| (traffic, number)));
+    cases.map(case).collect()
 }
 
 fn json(path: &Path) -> anyhow::Result<Value> {

@@ -8,8 +8,8 @@ use futures_util::future::try_join_all;
 use stanchion_incident::ingest::otlp::{Encoding, Signal, encode};
 use stanchion_incident::ingest::{SampledRequest, Tap};
 use stanchion_incident::{Batch, Operation, Outcome, Span, SpanKind, Tag};
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_kernel::calls::Calls;
+use stanchion_kernel::{Clock, Entropy};
 
 use super::shop::Shop;
 use crate::connection::Connection;

@@ -7,9 +7,9 @@ use serde_json::Value;
 use stanchion_testkit::free_port;
 use tempfile::TempDir;
 
+use crate::benchmarks::catalog::reads::items;
 use crate::connection::{Connection, request};
 use crate::server::{Binary, Server};
-use crate::benchmarks::catalog::reads::items;
 
 pub(super) struct Shop {
     pub(super) server: Server,

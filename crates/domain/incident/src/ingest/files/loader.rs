@@ -1,39 +1,29 @@
-use std::collections::BTreeSet;
 use std::error::Error;
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
-use csv::StringRecord;
-
-use super::{nezha, tables};
+use super::table;
 use crate::ingest::otlp;
-use crate::{Batch, FileError, Micros, Name};
+use crate::{Batch, FileError, Micros};
 
 /// Largest total size of the files.
 const MAX_FILE_BYTES: u64 = 2 << 30;
-/// Largest number of spans, points and log lines from tables.
-const MAX_ITEMS: usize = 20_000_000;
 /// Number of directory levels that are read.
 const MAX_DEPTH: u32 = 2;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 pub(super) type Failure = Box<dyn Error>;
-/// Rows of a CSV file after its header.
-pub(super) type Rows<'a> = &'a mut dyn Iterator<Item = csv::Result<StringRecord>>;
 
 /// Content of the files that have been read.
 #[derive(Default)]
 pub(super) struct Loader {
     pub(super) batch: Batch,
     pub(super) onset: Option<Micros>,
-    pub(super) calls: BTreeSet<(Name, Name)>,
     /// Files without a fault that belong to the layout.
     pub(super) baseline: Vec<PathBuf>,
     /// Whether all telemetry is from after the onset.
     pub(super) is_anomalous: bool,
-    /// Metric of the alert in a PetShop case.
-    pub(super) symptom: Option<String>,
     bytes: u64,
 }
 
@@ -76,38 +66,14 @@ impl Loader {
 
     /// Lists the entries of a directory that can contain telemetry of the incident.
     fn entries(&mut self, directory: &Path, depth: u32) -> Result<Vec<PathBuf>, Failure> {
-        let (anomalous, target) = (
-            directory.join("anomalous.csv"),
-            directory.join("target.json"),
-        );
-        let has_case = self.is_anomalous || self.symptom.is_some();
-        if (depth > 0 || has_case) && (anomalous.exists() || target.exists()) {
+        let anomalous = directory.join("anomalous.csv");
+        if (depth > 0 || self.is_anomalous) && anomalous.exists() {
             return Err("it is a case of its own: name the directory of one case".into());
         }
         if anomalous.exists() {
             self.baseline.push(directory.join("normal.csv"));
             self.is_anomalous = true;
             return Ok(vec![anomalous]);
-        }
-        if target.exists() {
-            // The file also contains the true cause, which is not read.
-            let file: serde_json::Value =
-                serde_json::from_reader(BufReader::new(File::open(target)?))?;
-            self.onset = self
-                .onset
-                .or(file["target"]["timestamp"].as_f64().and_then(tables::time));
-            self.symptom = file["target"]["metric"].as_str().map(str::to_owned);
-            let shared = |name: &str| {
-                [".", "..", "../.."]
-                    .into_iter()
-                    .map(|up| directory.join(up).join(name))
-                    .find(|path| path.exists())
-            };
-            self.baseline.extend(shared("noissue/metrics.csv"));
-            return Ok(shared("graph.csv")
-                .into_iter()
-                .chain([directory.join("metrics.csv")])
-                .collect());
         }
         let mut entries = std::fs::read_dir(directory)?
             .map(|entry| Ok(entry?.path()))
@@ -135,13 +101,7 @@ impl Loader {
             Some(b'{') => otlp::read_json(&mut reader, &mut self.batch)
                 .map(|()| true)
                 .map_err(Into::into),
-            _ => self.read_table(
-                &mut csv::ReaderBuilder::new()
-                    .has_headers(false)
-                    .flexible(true)
-                    .from_reader(&mut reader)
-                    .records(),
-            ),
+            _ => table::read(&mut reader, &mut self.batch),
         };
         self.bytes = MAX_FILE_BYTES - reader.get_ref().limit();
         if self.bytes == MAX_FILE_BYTES {
@@ -155,57 +115,4 @@ impl Loader {
         }
         is_known
     }
-
-    fn read_table(&mut self, rows: Rows<'_>) -> Result<bool, Failure> {
-        let Some(Ok(mut header)) = rows.next() else {
-            return Ok(false);
-        };
-        header.trim();
-        let has = |name| header.iter().any(|column| column == name);
-        match header.get(0) {
-            _ if has("ParentID") => nezha::spans(&header, rows, self)?,
-            _ if has("Log") => nezha::logs(&header, rows, self)?,
-            _ if has("PodName") => nezha::metrics(&header, rows, self)?,
-            _ if has("time") => tables::columns(&header, rows, self)?,
-            Some("microservice") => tables::petshop(&header, rows, self)?,
-            Some("") => tables::graph(&header, rows, self)?,
-            _ => return Ok(false),
-        }
-        Ok(true)
-    }
-
-    pub(super) fn check_size(&self) -> Result<(), Failure> {
-        match self.batch.spans.len() + self.batch.points.len() + self.batch.logs.len() > MAX_ITEMS {
-            true => Err(format!("more than {MAX_ITEMS} values: select a shorter period").into()),
-            false => Ok(()),
-        }
-    }
-}
-
-/// Returns the places of columns.
-pub(super) fn places<const N: usize>(
-    header: &StringRecord,
-    names: [&str; N],
-) -> Result<[usize; N], Failure> {
-    let mut places = [0; N];
-    for (place, name) in places.iter_mut().zip(names) {
-        *place = header
-            .iter()
-            .position(|column| column == name)
-            .ok_or_else(|| format!("the column `{name}` is missing"))?;
-    }
-    Ok(places)
-}
-
-/// Returns a cell; an empty text if the row is too short.
-pub(super) fn cell(row: &StringRecord, place: usize) -> &str {
-    row.get(place).unwrap_or_default().trim()
-}
-
-/// Returns a cell as a finite number.
-pub(super) fn number(row: &StringRecord, place: usize) -> Option<f64> {
-    cell(row, place)
-        .parse()
-        .ok()
-        .filter(|value: &f64| value.is_finite())
 }
