@@ -55,7 +55,6 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Integer("weight_grams", |new| new.product.weight_grams),
     Column::Bytes("content_hash", |new| Some(&new.content_hash)),
     Column::Integer("terms_version", |new| Some(new.terms.version)),
-    Column::Integer("indexed_version", |new| Some(new.version)),
 ];
 
 /// A row of a query for products. Columns are read by name.

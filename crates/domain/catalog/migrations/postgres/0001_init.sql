@@ -24,9 +24,8 @@ CREATE TABLE stanchion_catalog.products (
     barcode text COLLATE "C" CHECK (barcode ~ '^([0-9]{8}|[0-9]{12,14})$'),
     weight_grams bigint CHECK (weight_grams BETWEEN 1 AND 1000000000),
     popularity bigint NOT NULL DEFAULT 0 CHECK (popularity >= 0),
-    -- Rules and language of the search terms. It is valid while `indexed_version` equals `version`.
-    terms_version bigint NOT NULL DEFAULT 0,
-    indexed_version bigint NOT NULL DEFAULT 0
+    -- Rules and language of the search terms.
+    terms_version bigint NOT NULL DEFAULT 0
 );
 
 CREATE UNIQUE INDEX products_by_sku ON stanchion_catalog.products (sku) WHERE deleted_at IS NULL;
@@ -46,7 +45,7 @@ CREATE INDEX products_by_popularity
 CREATE INDEX products_by_popularity_in_category
     ON stanchion_catalog.products (category, status, popularity, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_terms_version
-    ON stanchion_catalog.products ((CASE WHEN indexed_version = version THEN terms_version ELSE 0 END)) WHERE deleted_at IS NULL;
+    ON stanchion_catalog.products (terms_version) WHERE deleted_at IS NULL;
 
 CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,

@@ -24,9 +24,8 @@ CREATE TABLE stanchion_catalog_products (
     barcode TEXT CHECK (length(barcode) IN (8, 12, 13, 14) AND barcode NOT GLOB '*[^0-9]*'),
     weight_grams INTEGER CHECK (weight_grams BETWEEN 1 AND 1000000000),
     popularity INTEGER NOT NULL DEFAULT 0 CHECK (popularity >= 0),
-    -- Rules and language of the search terms. It is valid while `indexed_version` equals `version`.
-    terms_version INTEGER NOT NULL DEFAULT 0,
-    indexed_version INTEGER NOT NULL DEFAULT 0
+    -- Rules and language of the search terms.
+    terms_version INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
 CREATE UNIQUE INDEX stanchion_catalog_products_by_sku
@@ -57,7 +56,7 @@ CREATE INDEX stanchion_catalog_products_by_popularity_in_category
 CREATE INDEX stanchion_catalog_products_popularity_keys ON stanchion_catalog_products (number, popularity);
 
 CREATE INDEX stanchion_catalog_products_by_terms_version
-    ON stanchion_catalog_products (CASE WHEN indexed_version = version THEN terms_version ELSE 0 END) WHERE deleted_at_us IS NULL;
+    ON stanchion_catalog_products (terms_version) WHERE deleted_at_us IS NULL;
 
 -- Words and tags made by the program; rowid is the product's number. The ascii tokenizer takes them as they are.
 CREATE VIRTUAL TABLE stanchion_catalog_terms USING fts5 (

@@ -46,12 +46,6 @@ async fn check(subject: &Subject, run: impl AsyncFn(&str) -> String) {
         (found(english, "battery").await, run(CHANGES).await),
         before
     );
-
-    // A server of an older release changes a product and keeps the version of its terms.
-    run("UPDATE stanchion_catalog.products SET name = 'Knives', version = 2 WHERE sku = 'A' RETURNING version").await;
-    assert_eq!(english.reindex(2).await.unwrap(), 1);
-    assert_eq!(found(english, "knife").await.len(), 1);
-    assert_eq!(found(english, "battery").await.len(), 2);
 }
 
 async fn found(catalog: &Catalog, text: &str) -> Vec<Product> {

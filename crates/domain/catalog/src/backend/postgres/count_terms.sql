@@ -1,2 +1,2 @@
 SELECT count(*) FROM stanchion_catalog.products
-WHERE deleted_at IS NULL AND CASE WHEN indexed_version = version THEN terms_version ELSE 0 END BETWEEN $1 AND $2
+WHERE deleted_at IS NULL AND terms_version BETWEEN $1 AND $2

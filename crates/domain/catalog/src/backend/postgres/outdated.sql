@@ -2,7 +2,7 @@
 SELECT
     {product}
 FROM stanchion_catalog.products AS p
-WHERE deleted_at IS NULL AND CASE WHEN indexed_version = version THEN terms_version ELSE 0 END BETWEEN $1 AND $2
-ORDER BY CASE WHEN indexed_version = version THEN terms_version ELSE 0 END
+WHERE deleted_at IS NULL AND terms_version BETWEEN $1 AND $2
+ORDER BY terms_version
 LIMIT $3
 FOR NO KEY UPDATE OF p SKIP LOCKED

@@ -1,5 +1,4 @@
 UPDATE stanchion_catalog.products
-SET version = version + 1, indexed_version = indexed_version + 1,
-    updated_at = greatest(clock_timestamp(), updated_at + interval '1 microsecond')
+SET version = version + 1, updated_at = greatest(clock_timestamp(), updated_at + interval '1 microsecond')
 WHERE id = $1
 RETURNING version

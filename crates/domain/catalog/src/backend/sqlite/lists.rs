@@ -232,7 +232,10 @@ mod tests {
         }
         for sql in [search_index::COUNT, search_index::OUTDATED.sqlite(&[]).sql] {
             let plan = plan(&store, sql).await;
-            assert!(plan.contains("products_by_terms_version (<expr>"), "{plan}");
+            assert!(
+                plan.contains("products_by_terms_version (terms_version>"),
+                "{plan}"
+            );
         }
         let views = plan(&store, views::RECENT).await;
         assert!(views.contains("USING PRIMARY KEY (product_id>"), "{views}");

@@ -1,5 +1,5 @@
 SELECT
     {product}
 FROM stanchion_catalog_products AS p
-WHERE deleted_at_us IS NULL AND CASE WHEN indexed_version = version THEN terms_version ELSE 0 END BETWEEN ?1 AND ?2
+WHERE deleted_at_us IS NULL AND terms_version BETWEEN ?1 AND ?2
 LIMIT ?3
