@@ -261,7 +261,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     );
     let empty = first.iter().filter(|(_, rows)| rows.is_empty());
     let empty: Vec<&str> = empty.map(|(table, _)| table.as_str()).collect();
-    // A new table needs a row in this test, or an exclusion in `wiring/archive.rs`.
+    // A new table needs a row in this test, or an exclusion in `src/backup/schema.rs`.
     assert_eq!(empty, NOT_IN_BACKUPS);
     assert_eq!(last, first);
 
