@@ -3,7 +3,7 @@ CREATE TABLE stanchion_incident.incidents (
     id uuid PRIMARY KEY,
     incident text NOT NULL,
     -- Number of entries of the incident in the change feed: first `opened`, then `resolved`.
-    announced integer NOT NULL DEFAULT 2
+    announced integer NOT NULL
 );
 
 -- The server that may start automatic mitigations.

@@ -3,7 +3,7 @@ CREATE TABLE stanchion_incident_incidents (
     id BLOB NOT NULL PRIMARY KEY CHECK (length(id) = 16),
     incident TEXT NOT NULL,
     -- Number of entries of the incident in the change feed: first `opened`, then `resolved`.
-    announced INTEGER NOT NULL DEFAULT 2
+    announced INTEGER NOT NULL
 ) STRICT;
 
 -- The server that may start automatic mitigations.
