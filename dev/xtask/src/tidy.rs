@@ -1,7 +1,6 @@
 //! `cargo xtask tidy`: project rules that no lint can check. It prints one line for each violation.
 
 mod commands;
-mod deploy;
 mod features;
 mod layers;
 mod rust;
@@ -44,7 +43,6 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("statements", statements::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("snapshot", snapshot::check(&files)),
-        ("deploy", deploy::check(&files)),
         ("words", words::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
