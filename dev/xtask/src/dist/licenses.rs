@@ -10,7 +10,8 @@ use crate::metadata::Package;
 
 const NAMES: &[&str] = &[
     "LICENSE",
-    "LICENSE",
+    // Some packages use the British spelling.
+    "LICENCE",
     "COPYING",
     "NOTICE",
     "PATENTS",
@@ -133,6 +134,14 @@ mod tests {
         let package = package("library-sys", directory.path(), Some("MIT"));
         let list = String::from_utf8(list(&[&package]).unwrap()).unwrap();
         assert!(list.contains("Keep this notice"), "{list}");
+    }
+
+    #[test]
+    fn a_file_name_in_british_spelling_is_found() {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("LICENCE.md"), "Keep this notice").unwrap();
+        let package = package("british", directory.path(), Some("MIT"));
+        assert_eq!(texts_of(&package).unwrap(), ["Keep this notice"]);
     }
 
     #[test]
