@@ -1,4 +1,3 @@
-mod advice;
 mod central;
 pub(crate) mod envoy;
 mod faults;
@@ -81,9 +80,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
         report,
         ..
     } = bench;
-    if !(cells.is_empty() && faults.is_empty()) {
-        report.section("Recommendations", &advice::text(cells, faults));
-    }
     report.data("ways", &*cells)?;
     if !cells.is_empty() {
         let image = "![results by number of servers](limiter.svg)\n\n";

@@ -1,4 +1,3 @@
-mod advice;
 mod cells;
 mod crowd;
 mod figure;
@@ -112,7 +111,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
     report.data("cells", &*cells)?;
     if !cells.is_empty() {
         let figure = "![throughput against clients](stock.svg)\n\n";
-        report.section("Recommendations", &advice::text(cells));
         report.section("All cells", &(figure.to_owned() + &tables::text(cells)));
         std::fs::create_dir_all(&options.out)?;
         figure::draw(cells, &options.out.join("stock.svg"))?;

@@ -131,14 +131,6 @@ impl Cells {
         Some(found.per_second)
     }
 
-    /// The strategies in the situation of a cell, the fastest first.
-    pub(super) fn ranking(&self, place: Cell) -> Vec<(Strategy, f64)> {
-        let rate = |strategy| Some((strategy, self.rate(place, Method::Ours(strategy))?));
-        let mut ranking: Vec<_> = Strategy::ALL.into_iter().filter_map(rate).collect();
-        ranking.sort_by(|(_, a), (_, b)| b.total_cmp(a));
-        ranking
-    }
-
     /// The faster statement of pgbench in the situation of a cell.
     pub(super) fn best_statement(&self, place: Cell) -> Option<(Method, f64)> {
         let rate = |method| Some((method, self.rate(place, method)?));
@@ -152,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cell_has_a_name_and_a_ranking() {
+    fn a_cell_has_a_name_and_a_best_statement() {
         let place = Cell {
             database: Database::Postgresql,
             spread: Spread::Hot,
@@ -173,11 +165,6 @@ mod tests {
             };
             cells.add(Cell { method, ..place }, measured);
         }
-        let ranking = cells.ranking(place);
-        assert_eq!(
-            ranking,
-            [(Strategy::Batched, 30.0), (Strategy::Atomic, 10.0)]
-        );
         assert_eq!(cells.best_statement(place), Some((Method::Update, 12.0)));
         let json = serde_json::to_value(&cells).unwrap();
         assert_eq!(json[1]["method"], "batched");
