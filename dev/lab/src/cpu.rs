@@ -24,7 +24,7 @@ pub(crate) fn of(pid: u32) -> Used {
     read(&pid.to_string()).map_or_else(Used::default, |process| process.used)
 }
 
-/// Returns the processor seconds of a process and all its child processes, running or ended.
+/// Returns the CPU seconds of a process and all its child processes, running or ended.
 pub(crate) fn of_family(pid: u32) -> f64 {
     let used = of(pid);
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();

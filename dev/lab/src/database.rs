@@ -31,7 +31,11 @@ impl Database {
     }
 
     /// Creates an empty database, in the PostgreSQL server or in a new directory within `directory`.
-    pub(crate) async fn empty(self, postgres: &Postgres, directory: &Path) -> anyhow::Result<Empty> {
+    pub(crate) async fn empty(
+        self,
+        postgres: &Postgres,
+        directory: &Path,
+    ) -> anyhow::Result<Empty> {
         Ok(match self {
             Self::Postgresql => {
                 let database = postgres.empty_database().await;

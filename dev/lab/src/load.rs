@@ -1,4 +1,4 @@
-//! Load by clients that send the next request immediately after each answer (closed loop).
+//! Load by clients that send the next request immediately after each response (closed loop).
 
 use std::fmt::Display;
 use std::sync::atomic::{AtomicU8, Ordering};

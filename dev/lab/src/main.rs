@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod benchmarks;
 mod connection;
 mod cpu;
 mod database;
@@ -11,7 +12,6 @@ mod peers;
 mod ranks;
 mod report;
 mod server;
-mod benchmarks;
 mod summary;
 
 use clap::{Parser, Subcommand};
@@ -20,7 +20,7 @@ use clap::{Parser, Subcommand};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Measures Stanchion beside other programs, also during faults.
+/// Measures Stanchion beside other tools, also during faults.
 #[derive(Parser)]
 #[command(name = "lab", version)]
 struct Lab {

@@ -1,4 +1,4 @@
-//! Other programs: those that benchmarks compare with Stanchion, and load generators.
+//! Other tools: those that benchmarks compare with Stanchion, and load generators.
 
 pub(crate) mod bare;
 pub(crate) mod grpc;

@@ -7,7 +7,7 @@ use anyhow::{Context as _, ensure};
 use stanchion_testkit::{Process, Running};
 use tempfile::TempDir;
 
-/// The released program.
+/// The released binary.
 pub(crate) struct Binary {
     path: PathBuf,
     /// Temporary directory with an image store for each database.
@@ -168,7 +168,7 @@ impl Server {
     }
 }
 
-/// Waits until the server answers a request for `path` with status 200.
+/// Waits until the server responds to a request for `path` with status 200.
 pub(crate) async fn wait_until_up(address: &str, path: &str) -> anyhow::Result<()> {
     let up = async {
         loop {
@@ -182,7 +182,7 @@ pub(crate) async fn wait_until_up(address: &str, path: &str) -> anyhow::Result<(
     };
     tokio::time::timeout(START, up)
         .await
-        .context("the server does not answer")
+        .context("the server does not respond")
 }
 
 /// Sends a GET request on a new connection and returns the response with its headers.

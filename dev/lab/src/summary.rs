@@ -9,7 +9,7 @@ pub(crate) struct Summary {
 }
 
 impl Summary {
-    /// Summarises at least one value.
+    /// Summarizes at least one value.
     pub(crate) fn of(values: &[f64]) -> Self {
         Self {
             median: median(values),

@@ -197,7 +197,7 @@ impl Broker {
     /// If the tool fails or runs for more than two minutes.
     pub async fn tool(&self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> String {
         let process = match self.kind {
-            BrokerKind::RabbitMq => rabbitmq::process(self, "rabbitmqctl"),
+            BrokerKind::RabbitMq => rabbitmq::tool(self, "rabbitmqctl"),
             BrokerKind::ElasticMq => self.java("elasticmq"),
             BrokerKind::Kafka => self.java("kafka"),
         };

@@ -66,7 +66,7 @@ impl Network {
         delivers
     }
 
-    /// Starts a relay in front of `node` and returns its address. Answers come from the same address.
+    /// Starts a relay in front of `node` and returns its address. Responses come from the same address.
     ///
     /// # Panics
     /// If there is no free address.

@@ -11,7 +11,7 @@ const BLOCKS: u16 = 300;
 const BLOCK: u16 = 40;
 
 /// Returns a free TCP port of the loopback interface. No other test gets it while this process runs, so it is also free
-/// while its server restarts. Other programs can take it at any time.
+/// while its server restarts. Other processes can take it at any time.
 ///
 /// # Panics
 /// If all 12,000 ports are reserved.

@@ -186,7 +186,7 @@ impl Postgres {
         self.command("start").await;
     }
 
-    /// Pauses all processes of the server. Connections stay open without answers.
+    /// Pauses all processes of the server. Connections stay open without responses.
     ///
     /// # Panics
     /// If the server is not running.

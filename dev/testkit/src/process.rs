@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::eventually;
 
-// Kills the program if the test process was killed. The start time (field 22) distinguishes the program from a later
+// Kills the child if the test process was killed. The start time (field 22) distinguishes the child from a later
 // process with the same id. The name in field 2 can contain spaces, so that fields are counted after its parenthesis.
 const WATCHDOG: &str = r#"
 trap '' HUP INT TERM PIPE
@@ -23,7 +23,7 @@ read -r _
 [ -n "$before" ] && [ "$(started "$1")" = "$before" ] && kill -KILL "$1"
 "#;
 
-/// A program that can be started, with its arguments and environment.
+/// A process that is not started yet: its binary, arguments and environment.
 #[derive(Debug)]
 pub struct Process {
     command: Command,
@@ -31,7 +31,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Creates a program for the executable at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its input is empty.
+    /// Prepares a process for the binary at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its input is empty.
     ///
     /// # Panics
     /// If the temporary directory cannot be created.
@@ -43,7 +43,7 @@ impl Process {
         Self { command, directory }
     }
 
-    /// Creates a program with the same executable, environment and working directory, but without arguments.
+    /// Prepares a process with the same binary, environment and working directory, but without arguments.
     #[must_use]
     pub fn without_args(&self) -> Self {
         let variables = self.command.get_envs();
@@ -105,7 +105,7 @@ impl Process {
         self
     }
 
-    /// Starts the program and captures its output and errors in files.
+    /// Starts the process and captures its output and errors in files.
     ///
     /// # Panics
     /// If it cannot be started.
@@ -142,7 +142,7 @@ fn watch(pid: u32) -> Child {
         .expect("a POSIX shell can be started")
 }
 
-/// A running program. It is killed when this value is dropped or when the test process ends.
+/// A running process. It is killed when this value is dropped or when the test process ends.
 #[derive(Debug)]
 pub struct Running {
     pid: u32,
@@ -173,12 +173,12 @@ impl Running {
     /// Waits for a complete line of output or errors that contains `pattern`, and returns it.
     ///
     /// # Panics
-    /// If the program ends without such a line, or after the deadline. The message contains all output.
+    /// If the process ends without such a line, or after the deadline. The message contains all output.
     pub async fn wait_for_line(&self, pattern: &str, deadline: Duration) -> String {
         let clock = Clock::system();
         let start = clock.monotonic();
         loop {
-            // The status is read before the output, so that the last line of an ended program is not missed.
+            // The status is read before the output, so that the last line of an ended process is not missed.
             let ended = self.status();
             let output = [self.stdout(), self.stderr()];
             let mut lines = output.iter().flat_map(|text| whole_lines(text));
@@ -197,7 +197,7 @@ impl Running {
         }
     }
 
-    /// Waits until the program ends.
+    /// Waits until the process ends.
     ///
     /// # Panics
     /// After the deadline. The message contains the standard error output.
@@ -219,7 +219,7 @@ impl Running {
         }
     }
 
-    /// Kills the program with SIGKILL and waits until it has ended.
+    /// Kills the process with SIGKILL and waits until it has ended.
     pub fn kill9(&self) {
         let mut child = self.child();
         // Both calls succeed for a process that has ended already.
@@ -242,30 +242,30 @@ impl Running {
         self.signal(Signal::HUP);
     }
 
-    /// Pauses the program with SIGSTOP. Its connections and files stay open.
+    /// Pauses the process with SIGSTOP. Its connections and files stay open.
     ///
     /// # Panics
-    /// If the program has ended.
+    /// If the process has ended.
     pub async fn pause(&self) {
         assert!(
             self.try_pause().await,
-            "a program that ended cannot be paused"
+            "a process that ended cannot be paused"
         );
     }
 
-    /// Pauses the program with SIGSTOP. Returns `false` if the program has ended.
+    /// Pauses the process with SIGSTOP. Returns `false` if the process has ended.
     ///
     /// # Panics
-    /// If the program neither pauses nor ends within 10 s.
+    /// If the process neither pauses nor ends within 10 s.
     pub async fn try_pause(&self) -> bool {
         self.signal(Signal::STOP);
         let deadline = Duration::from_secs(10);
         let has_stopped = || async { self.is_paused() || self.has_ended() };
-        eventually("the program is paused", deadline, has_stopped).await;
+        eventually("the process is paused", deadline, has_stopped).await;
         !self.has_ended()
     }
 
-    /// Continues the program after [`Running::pause`].
+    /// Continues the process after [`Running::pause`].
     pub fn resume(&self) {
         self.signal(Signal::CONT);
     }
@@ -282,7 +282,7 @@ impl Running {
     }
 
     fn signal(&self, signal: Signal) {
-        // The lock prevents a concurrent wait, after which the system could give the process id to another program.
+        // The lock prevents a concurrent wait, after which the system could give the process id to another process.
         let mut child = self.child();
         if matches!(child.try_wait(), Ok(None)) {
             let _ended = kill_process(Pid::from_child(&child), signal);
@@ -306,7 +306,7 @@ impl Running {
 impl Drop for Running {
     fn drop(&mut self) {
         self.kill9();
-        // This line ends the watchdog. The program has ended already.
+        // This line ends the watchdog. The process has ended already.
         if let Some(mut pipe) = self.watchdog.stdin.take() {
             let _ended = pipe.write_all(b"\n");
         }

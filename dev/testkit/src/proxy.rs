@@ -94,7 +94,7 @@ impl Proxy {
     /// Ends all faults except [`Proxy::vanish`]. Connections that lost bytes are closed, because their streams are incomplete.
     ///
     /// # Panics
-    /// If another program took the port after [`Proxy::cut`].
+    /// If another process took the port after [`Proxy::cut`].
     pub fn heal(&self) {
         self.shared.change(faults::Faults::clear);
         self.command(Command::Listen);

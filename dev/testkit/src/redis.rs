@@ -70,7 +70,7 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Starts a server and waits until it answers, which takes about 50 ms. A replica may not have the primary's data yet.
+    /// Starts a server and waits until it responds, which takes about 50 ms. A replica may not have the primary's data yet.
     ///
     /// # Panics
     /// If Redis is not installed (the message contains the install command) or does not start (the message contains its log).
@@ -107,7 +107,7 @@ impl Redis {
     /// Runs one command on a new connection. Returns one line for each element of a list, and an empty text for nil.
     ///
     /// # Panics
-    /// If the command fails or has no answer within 5 s.
+    /// If the command fails or has no response within 5 s.
     pub async fn command(&self, arguments: &[&str]) -> String {
         match self.try_command(arguments).await {
             Ok(response) => response,
@@ -159,7 +159,7 @@ impl Redis {
         self.server.start_again().await;
     }
 
-    /// Pauses the server. Connections stay open without answers.
+    /// Pauses the server. Connections stay open without responses.
     ///
     /// # Panics
     /// If the server is not running.

@@ -18,7 +18,7 @@ pub struct Shop {
     pub language: &'static str,
     /// Products as in an import, oldest first.
     pub products: Vec<Value>,
-    /// Search texts with the names of their expected products.
+    /// Search queries with the names of their expected products.
     pub queries: Vec<(String, Vec<String>)>,
 }
 

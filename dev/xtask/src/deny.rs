@@ -27,8 +27,8 @@ fn install() -> anyhow::Result<std::path::PathBuf> {
     Ok(tools.join("bin/cargo-deny"))
 }
 
-fn check(program: &Path, rules: &Path, checks: &[&str]) -> Command {
-    let mut command = Command::new(program);
+fn check(binary: &Path, rules: &Path, checks: &[&str]) -> Command {
+    let mut command = Command::new(binary);
     command
         .current_dir(shell::root())
         .arg("--config")
@@ -40,7 +40,7 @@ fn check(program: &Path, rules: &Path, checks: &[&str]) -> Command {
 #[cfg(test)]
 mod tests {
     /// Tests that start cargo-deny.
-    mod programs {
+    mod tool {
         use std::fs;
 
         use super::super::*;

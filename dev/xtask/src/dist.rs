@@ -17,7 +17,7 @@ use crate::metadata::Metadata;
 use crate::shell;
 
 const PACKAGE: &str = "stanchion";
-/// Profile of the archive, and name of its directory with programs.
+/// Profile of the archive, and name of its directory with binaries.
 pub(crate) const PROFILE: &str = "dist";
 
 /// Location of the release archive for this version and this machine.
@@ -63,7 +63,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     let sbom =
         serde_json::to_vec_pretty(&sbom::document(&metadata, PACKAGE, &packages, &checksums)?)?;
     let entries = [
-        Entry::program("stanchion", &release.directory.join(PACKAGE))?,
+        Entry::binary("stanchion", &release.directory.join(PACKAGE))?,
         Entry::file("LICENSE", &shell::root().join("LICENSE"))?,
         Entry::file("README.md", &shell::root().join("README.md"))?,
         Entry::text("THIRD-PARTY.txt", licenses::list(&packages)?),

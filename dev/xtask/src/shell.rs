@@ -1,4 +1,4 @@
-//! Runs other programs: prints the command line first and checks the exit status.
+//! Runs other tools: prints the command line first and checks the exit status.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -13,7 +13,7 @@ pub(crate) fn root() -> &'static Path {
 
 /// A `cargo` command in the root directory, with the environment of a user's shell.
 ///
-/// The variables that cargo sets for this program are removed, because build scripts would run again for each change of them.
+/// The variables that cargo sets for this binary are removed, because build scripts would run again for each change of them.
 pub(crate) fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root());

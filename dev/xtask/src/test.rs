@@ -42,7 +42,7 @@ struct Suite {
     /// Run all tests: `cargo test`, and those of `--servers` and `--slow`
     #[arg(long)]
     all: bool,
-    /// Run the tests that need a server, another program or an optional feature, except for the slow ones
+    /// Run the tests that need a server, another tool or an optional feature, except for the slow ones
     #[arg(long)]
     servers: bool,
     /// Run the tests whose name starts with `slow_`

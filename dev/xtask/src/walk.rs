@@ -38,7 +38,7 @@ pub(crate) struct Options {
 /// A copy of the binary, and a working directory that contains only [`IMAGE`].
 struct Walk {
     _directory: tempfile::TempDir,
-    program: PathBuf,
+    binary: PathBuf,
     empty: PathBuf,
     path: OsString,
 }
@@ -53,7 +53,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     );
 
     let walk = Walk::prepare(options)?;
-    let server = Server::start(&walk.program, &walk.empty)?;
+    let server = Server::start(&walk.binary, &walk.empty)?;
     let webhook_port = free_address()?.replace("127.0.0.1:", "");
     for block in &blocks {
         let script = block.script.replace(README_WEBHOOK_PORT, &webhook_port);
@@ -82,7 +82,7 @@ impl Walk {
         fs::create_dir_all(image.with_file_name(""))?;
         fs::copy(shell::root().join(IMAGE), image)?;
         Ok(Self {
-            program: unpacked.join("stanchion"),
+            binary: unpacked.join("stanchion"),
             path: path_with(unpacked)?,
             empty,
             _directory: directory,
@@ -145,11 +145,11 @@ fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<Pa
 /// Checks that `cargo run`, the first command of the README, starts the same version as the archive.
 ///
 /// It uses the profile of the archive, because another one would compile all crates again.
-fn check_cargo_run(program: &Path) -> anyhow::Result<()> {
+fn check_cargo_run(binary: &Path) -> anyhow::Result<()> {
     let mut cargo = shell::cargo();
     let by_cargo =
         shell::output(cargo.args(["run", "--profile", PROFILE, "--locked", "--", "--version"]))?;
-    let by_name = shell::output(Command::new(program).arg("--version"))?;
+    let by_name = shell::output(Command::new(binary).arg("--version"))?;
     ensure!(
         by_cargo == by_name,
         "cargo run starts {by_cargo}, the archive contains {by_name}"
@@ -157,7 +157,7 @@ fn check_cargo_run(program: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds the directory of the program to `PATH`, because the example commands call `stanchion` by its name.
+/// Adds the directory of the binary to `PATH`, because the example commands call `stanchion` by its name.
 fn path_with(directory: PathBuf) -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let directories = iter::once(directory).chain(std::env::split_paths(&path));

@@ -37,7 +37,7 @@ printf '%s\n' "{\"sku\":\"DESK-$RUN\",\"name\":\"Desk lamp\",\"category\":\"ligh
 grep -q '"errors":\[{' import.txt || grep -q '"line":2' import.txt
 call "$BASE/v1/products/export" | has "DESK-$RUN"
 
-echo "== three pieces and five buyers: two buyers get 409, and expired reservations return their pieces"
+echo "== three units and five buyers: two buyers get 409, and expired reservations return their units"
 call -X POST -H "Idempotency-Key: delivery-$RUN" -d '{"delta":3,"reason":"delivery"}' "$BASE/v1/stock/LAMP-$RUN/adjustments" > /dev/null
 RESERVATION="{\"lines\":[{\"sku\":\"LAMP-$RUN\",\"quantity\":1}],\"ttl_seconds\":3}"
 reserve() { "$1" -X POST -H "Idempotency-Key: buyer-$RUN-$2" -d "$RESERVATION" "$BASE/v1/reservations"; }

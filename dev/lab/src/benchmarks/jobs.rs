@@ -128,7 +128,7 @@ impl Bench {
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut bench = Bench::start(options).await?;
-    // This part needs pgbench. It runs first, so that a missing program is reported at once.
+    // This part needs pgbench. It runs first, so that a missing tool is reported at once.
     peer::measure(&mut bench).await?;
     for database in Database::ALL {
         enqueue::measure(&mut bench, database).await?;

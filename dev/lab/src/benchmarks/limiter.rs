@@ -63,7 +63,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         faults: FaultResults::default(),
         report: Report::new("Limits, measured"),
     };
-    // This part needs a program that may be missing, so it runs first.
+    // This part needs a tool that may be missing, so it runs first.
     central::measure(&mut bench).await?;
     local::measure(&mut bench).await?;
     request::measure(&mut bench).await?;

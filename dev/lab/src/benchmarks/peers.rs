@@ -1,4 +1,4 @@
-//! Comparison with programs for the same purposes.
+//! Comparison with tools for the same purposes.
 
 mod jobs;
 mod limits;
@@ -22,7 +22,7 @@ pub(crate) struct Options {
     /// Number of products
     #[arg(long, default_value_t = 10_000)]
     products: usize,
-    /// Run only the comparisons with these programs: `pocketbase`, `river`, `graphile-worker` or `gubernator`
+    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker` or `gubernator`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the report
@@ -43,7 +43,7 @@ struct Bench {
 
 const ROUNDS: usize = 3;
 
-/// Rates of Stanchion and another program, measured alternately.
+/// Rates of Stanchion and another tool, measured alternately.
 #[derive(Serialize)]
 struct Comparison {
     what: String,
@@ -89,7 +89,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         products: options.products,
         only: options.only.clone(),
         comparisons: Vec::new(),
-        report: Report::new("Stanchion beside other programs"),
+        report: Report::new("Stanchion beside other tools"),
     };
     limits::measure(&mut bench).await?;
     products::measure(&mut bench).await?;

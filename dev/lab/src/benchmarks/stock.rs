@@ -25,7 +25,7 @@ pub(crate) struct Options {
     /// Duration of each cell, in seconds.
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Measures only the parts whose names contain one of these texts, such as `postgresql/hot/64/batched`, `sqlite`,
+    /// Measures only the parts whose names contain one of these strings, such as `postgresql/hot/64/batched`, `sqlite`,
     /// `promises` or `http`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
@@ -94,7 +94,7 @@ impl Bench {
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut bench = Bench::start(options).await?;
-    // This part needs `wrk`. It runs first, so that a missing program is reported at once.
+    // This part needs `wrk`. It runs first, so that a missing tool is reported at once.
     http::measure(&mut bench).await?;
     peer::prepare(&bench.postgres).await;
     for spread in Spread::ALL {

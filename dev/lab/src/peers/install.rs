@@ -1,16 +1,16 @@
-//! Installation of the other programs from the public registries of their languages.
+//! Installation of the other tools from the public registries of their languages.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 
-/// A Go program.
-pub(crate) struct GoProgram<'a> {
+/// A binary that is built from Go source.
+pub(crate) struct GoBinary<'a> {
     pub name: &'a str,
     /// Modules with their versions.
     pub modules: &'a [&'a str],
-    /// Source file, or the package of the program in one of the modules.
+    /// Source file, or the package of the binary in one of the modules.
     pub source: Source<'a>,
 }
 
@@ -19,8 +19,8 @@ pub(crate) enum Source<'a> {
     Package(&'a str),
 }
 
-impl GoProgram<'_> {
-    /// Compiles the program in a directory of its own and returns its path.
+impl GoBinary<'_> {
+    /// Compiles the binary in a directory of its own and returns its path.
     pub(crate) fn build(&self, directory: &Path) -> anyhow::Result<PathBuf> {
         let directory = directory.join(self.name);
         std::fs::create_dir_all(&directory)?;

@@ -90,7 +90,7 @@ fn parse(text: &str) -> Option<Rate> {
 }
 
 fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
-    let mut command = Command::new(process()?);
+    let mut command = Command::new(binary()?);
     command.args([
         "--host",
         "127.0.0.1",
@@ -103,7 +103,7 @@ fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
 }
 
 /// Finds pgbench. Debian installs it in a directory that is not in `PATH`.
-fn process() -> anyhow::Result<PathBuf> {
+fn binary() -> anyhow::Result<PathBuf> {
     let debian = Path::new("/usr/lib/postgresql");
     let versions = std::fs::read_dir(debian).into_iter().flatten().flatten();
     let beside = versions

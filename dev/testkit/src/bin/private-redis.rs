@@ -1,4 +1,4 @@
-//! Runs a private Redis server until this program is killed. Prints the process id of the server.
+//! Runs a private Redis server until this process is killed. Prints the process id of the server.
 
 use std::io::Write as _;
 

@@ -1,4 +1,4 @@
-//! Starts a program that never ends, and keeps it running until this program is killed. Prints the process id.
+//! Starts a child process that never ends, and keeps it running until this process is killed. Prints the child's process id.
 
 use std::io::Write as _;
 

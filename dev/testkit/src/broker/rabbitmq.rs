@@ -20,14 +20,14 @@ pub(super) async fn prepare(broker: &Broker) -> Running {
     let configuration = [include_str!("rabbitmq.conf"), listener].concat();
     broker.write("rabbitmq.conf", &configuration);
     broker.write("plugins", "[].\n");
-    let epmd = process(broker, "epmd").start();
+    let epmd = tool(broker, "epmd").start();
     eventually("epmd listens", DEADLINE, || listens(broker.admin_port)).await;
     epmd
 }
 
 pub(super) async fn launch(broker: &Broker) -> Running {
     // With this variable the script becomes the Erlang VM instead of its parent, so that our signals reach the VM.
-    let server = process(broker, "rabbitmq-server").env("RUNNING_UNDER_SYSTEMD", "true");
+    let server = tool(broker, "rabbitmq-server").env("RUNNING_UNDER_SYSTEMD", "true");
     let running = server.start();
     let version = running.wait_for_line("Starting RabbitMQ", DEADLINE).await;
     assert!(
@@ -38,8 +38,8 @@ pub(super) async fn launch(broker: &Broker) -> Running {
     running
 }
 
-/// Returns a program of RabbitMQ or Erlang with the environment of this broker.
-pub(super) fn process(broker: &Broker, name: &str) -> Process {
+/// Prepares a tool of RabbitMQ or Erlang with the environment of this broker.
+pub(super) fn tool(broker: &Broker, name: &str) -> Process {
     let (home, directories) = (broker.path(), directories());
     let path = env::join_paths(&directories).expect("no directory contains a colon");
     Process::new(find_in(&directories, name, INSTALL))

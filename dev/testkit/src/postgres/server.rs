@@ -34,7 +34,7 @@ impl Server {
             port: free_port(),
             tls: options.tls,
         };
-        server.must(&format!("initialise {}", options.wal_segment_mb));
+        server.must(&format!("initialize {}", options.wal_segment_mb));
         server.configure(&options.lines());
         if options.tls {
             server.install_certificate(&Certificate::for_loopback());
@@ -63,7 +63,7 @@ impl Server {
         supervisor.expect("a test that controls PostgreSQL starts its own")
     }
 
-    /// Starts the server. Another program can take the free port first, so that several ports are tried.
+    /// Starts the server. Another process can take the free port first, so that several ports are tried.
     fn start_on_a_free_port(&mut self) {
         for _ in 0..4 {
             self.configure(&format!("port = {}\n", self.port));
@@ -138,7 +138,7 @@ impl Server {
             .args(["-v", "ON_ERROR_STOP=1", "-d", database, "-c", sql])
             .args(["-p", &self.port.to_string()])
             .env("PGSSLMODE", "prefer")
-            // A paused server accepts the connection but does not answer.
+            // A paused server accepts the connection but does not respond.
             .env("PGCONNECT_TIMEOUT", "3")
             .output()
             .map_err(|error| error.to_string())?;

@@ -2,7 +2,7 @@
 #
 # usage: sh -c "$script" supervisor DIRECTORY BIN OWNER     (an empty OWNER is the current user)
 #
-# Each line of the input is a command with an optional argument. The answer is the line "ok" or "failed". When the input
+# Each line of the input is a command with an optional argument. The response is the line "ok" or "failed". When the input
 # ends, the supervisor stops this server and deletes its directory. The input also ends if the test process is killed.
 
 trap '' HUP INT TERM PIPE
@@ -14,7 +14,7 @@ as_owner() {
     if [ -n "$owner" ]; then runuser -u "$owner" -- "$@"; else "$@"; fi
 }
 
-# Checks that a process belongs to this server, because another program can have got the same process id.
+# Checks that a process belongs to this server, because another one can have got the same process id.
 is_ours() {
     [ -n "$1" ] && [ "$(readlink "/proc/$1/cwd")" = "$data" ]
 }
@@ -34,7 +34,7 @@ wait_until_gone() {
     done
 }
 
-initialise() {
+initialize() {
     as_owner "$bin/initdb" -D "$data" --wal-segsize="$1" -A trust -U postgres --no-locale -E UTF8 --no-sync
 }
 
@@ -93,20 +93,20 @@ clean_up() {
     rm -rf "$directory"
 }
 
-answer() {
+respond() {
     if "$@" >&2; then echo ok; else echo failed; fi
 }
 
 while read -r command argument; do
     case $command in
-        initialise) answer initialise "$argument" ;;
-        start) answer start ;;
-        stop) answer stop fast ;;
-        crash) answer crash ;;
-        pause) answer pause ;;
-        resume) answer resume ;;
-        bound) answer bound "$argument" ;;
-        *) answer false ;;
+        initialize) respond initialize "$argument" ;;
+        start) respond start ;;
+        stop) respond stop fast ;;
+        crash) respond crash ;;
+        pause) respond pause ;;
+        resume) respond resume ;;
+        bound) respond bound "$argument" ;;
+        *) respond false ;;
     esac
 done
 clean_up

@@ -76,7 +76,7 @@ async fn accept(listener: Option<&TcpListener>) -> Option<TcpStream> {
 }
 
 fn bind(address: SocketAddr) -> std::net::TcpListener {
-    std::net::TcpListener::bind(address).expect("no other program took the proxy's port")
+    std::net::TcpListener::bind(address).expect("no other process took the proxy's port")
 }
 
 fn register(socket: std::net::TcpListener) -> TcpListener {

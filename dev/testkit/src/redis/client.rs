@@ -4,7 +4,7 @@ use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// Time limit for a connection and for each answer. A paused server accepts connections but does not answer.
+/// Time limit for a connection and for each response. A paused server accepts connections but does not respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs one command on a new connection. Returns one line for each element of a list, and an empty text for nil.
@@ -47,11 +47,11 @@ impl Connection {
     fn respond(&mut self) -> Result<String, String> {
         let mut line = String::new();
         let read = self.0.read_line(&mut line);
-        read.map_err(|error| format!("no answer: {error}"))?;
+        read.map_err(|error| format!("no response: {error}"))?;
         let line = line.trim_end_matches(['\r', '\n']);
         let (kind, rest) = line
             .split_at_checked(1)
-            .ok_or("no answer: the server closed the connection")?;
+            .ok_or("no response: the server closed the connection")?;
         let count = || rest.parse::<i64>().map_err(|error| error.to_string());
         match kind {
             "+" | ":" => Ok(rest.to_owned()),
@@ -64,14 +64,14 @@ impl Connection {
                 let elements = (0..count()?).map(|_| self.respond());
                 Ok(elements.collect::<Result<Vec<_>, _>>()?.join("\n"))
             }
-            _ => Err(format!("invalid answer: {line:?}")),
+            _ => Err(format!("invalid response: {line:?}")),
         }
     }
 
     fn bulk(&mut self, length: usize) -> Result<String, String> {
         let mut bytes = vec![0; length + 2];
         let read = self.0.read_exact(&mut bytes);
-        read.map_err(|error| format!("incomplete answer: {error}"))?;
+        read.map_err(|error| format!("incomplete response: {error}"))?;
         Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
     }
 }

@@ -11,7 +11,7 @@ const NODES: usize = 6;
 const PRIMARIES: usize = 3;
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A private Redis Cluster of three primaries with one replica each. A node that does not answer for 2 s counts as failed.
+/// A private Redis Cluster of three primaries with one replica each. A node that does not respond for 2 s counts as failed.
 ///
 /// The nodes end like [`Redis`].
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl RedisCluster {
     /// Returns the slot of `key`, which is less than 16,384.
     ///
     /// # Panics
-    /// If no node answers.
+    /// If no node responds.
     pub async fn slot_of(&self, key: &str) -> u16 {
         let node = self.awake().next().expect("a node is awake");
         let slot = node.command(&["CLUSTER", "KEYSLOT", key]).await;
@@ -84,7 +84,7 @@ impl RedisCluster {
     /// Returns the replicas of `primary`, as known to the first running node.
     ///
     /// # Panics
-    /// If no node answers.
+    /// If no node responds.
     pub async fn replicas_of(&self, primary: &Redis) -> Vec<&Redis> {
         let view = self.view().await;
         let mut entries = view::entries(&view);
@@ -118,7 +118,7 @@ impl RedisCluster {
     /// line breaks.
     ///
     /// # Panics
-    /// If `target` has the slot already, is not a primary or does not answer.
+    /// If `target` has the slot already, is not a primary or does not respond.
     pub async fn migrate(&self, slot: u16, target: &Redis) {
         self.begin_migration(slot, target).await;
         self.end_migration(slot, target).await;

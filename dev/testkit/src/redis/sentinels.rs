@@ -17,7 +17,7 @@ pub struct SentinelsOptions {
     pub name: String,
     /// Loopback port of a proxy in front of the primary; `None` without a proxy.
     pub primary_port: Option<u16>,
-    /// Time without an answer after which a Sentinel considers a server down.
+    /// Time without a response after which a Sentinel considers a server down.
     pub down_after_ms: u32,
     /// Time limit for one attempt of a failover. The next attempt begins after twice this time.
     pub failover_timeout_ms: u32,
@@ -64,7 +64,7 @@ impl Sentinels {
     /// Starts the Sentinels and waits until each knows the others and all current replicas of `primary`, which takes about 5 s.
     ///
     /// # Panics
-    /// If Redis is not installed (the message contains the install command), if `primary` does not answer, or after 60 s.
+    /// If Redis is not installed (the message contains the install command), if `primary` does not respond, or after 60 s.
     pub async fn start(primary: &Redis, options: SentinelsOptions) -> Self {
         let replicas = following(&primary.command(&["INFO", "replication"]).await);
         let lines = options.lines(primary);

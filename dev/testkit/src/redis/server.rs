@@ -17,7 +17,7 @@ const CONFIGURATION: &str = "redis.conf";
 
 #[derive(Debug)]
 pub(super) struct Server {
-    process: PathBuf,
+    binary: PathBuf,
     port: u16,
     password: Option<String>,
     // This field is in front of the directory, so that the process ends before the directory is deleted.
@@ -26,31 +26,31 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Starts `program` with the configuration `lines`, on `port` or on a free port.
+    /// Starts `binary` with the configuration `lines`, on `port` or on a free port.
     pub(super) async fn start(
-        process: &str,
+        binary: &str,
         port: Option<u16>,
         password: Option<String>,
         lines: impl Fn() -> String,
     ) -> Self {
         let mut server = Self {
-            process: find(process, INSTALL),
+            binary: find(binary, INSTALL),
             port: 0,
             password,
             running: Mutex::new(None),
             directory: TempDir::new().expect("a temporary directory can be made"),
         };
-        // Another program can take the free port before the server starts.
+        // Another process can take the free port before the server starts.
         for _ in 0..4 {
             server.port = port.unwrap_or_else(free_port);
             server.configure(&lines());
             match server.launch().await {
                 Ok(()) => return server,
                 Err(log) if port.is_none() && log.contains("Address already in use") => {}
-                Err(log) => panic!("{process} does not start:\n{log}"),
+                Err(log) => panic!("{binary} does not start:\n{log}"),
             }
         }
-        panic!("{process} does not start: four ports were in use");
+        panic!("{binary} does not start: four ports were in use");
     }
 
     fn configure(&self, lines: &str) {
@@ -59,13 +59,13 @@ impl Server {
             .expect("the server's directory is writable");
     }
 
-    /// Starts the process and waits until it answers. The error contains its log.
+    /// Starts the process and waits until it responds. The error contains its log.
     async fn launch(&self) -> Result<(), String> {
-        let process = Process::new(&self.process).arg(CONFIGURATION);
+        let process = Process::new(&self.binary).arg(CONFIGURATION);
         let running = process.cwd(self.directory.path()).start();
-        // Another server can answer on this port. The process id identifies our server.
+        // Another server can respond on this port. The process id identifies our server.
         let ours = format!("process_id:{}", running.pid());
-        eventually("a Redis server answers", DEADLINE, || async {
+        eventually("a Redis server responds", DEADLINE, || async {
             let response = self.ask(&["INFO", "server"]).await;
             running.has_ended() || response.is_ok_and(|info| info.lines().any(|line| line == ours))
         })
@@ -129,7 +129,7 @@ impl Server {
     pub(super) async fn ask(&self, arguments: &[&str]) -> Result<String, String> {
         let (port, password) = (self.port, self.password.clone());
         let owned: Vec<String> = arguments.iter().map(|&word| word.to_owned()).collect();
-        // The client blocks, and a paused server does not answer.
+        // The client blocks, and a paused server does not respond.
         tokio::task::spawn_blocking(move || client::ask(port, password.as_deref(), &owned))
             .await
             .expect("the client does not panic")

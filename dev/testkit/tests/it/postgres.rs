@@ -104,7 +104,7 @@ async fn committed_rows_survive_a_kill_on_the_same_port() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_paused_server_keeps_connections_without_answers_until_it_continues() {
+async fn a_paused_server_keeps_connections_without_responses_until_it_continues() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let mut connection = PgConnection::connect(&postgres.url()).await.unwrap();
     postgres.pause().await;

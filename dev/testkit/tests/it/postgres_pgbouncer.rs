@@ -13,5 +13,5 @@ async fn a_pgbouncer_forwards_to_its_server() {
     let mut connection = PgConnection::connect_with(&options)
         .await
         .expect("connected");
-    connection.ping().await.expect("an answer");
+    connection.ping().await.expect("a response");
 }

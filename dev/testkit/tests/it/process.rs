@@ -33,7 +33,7 @@ async fn a_line_is_found_in_output_and_errors() {
 
 #[tokio::test]
 #[should_panic(expected = "the only line")]
-async fn a_program_that_ends_without_the_line_fails_the_test_with_its_output() {
+async fn a_process_that_ends_without_the_line_fails_the_test_with_its_output() {
     let process = shell("echo the only line").start();
     process
         .wait_for_line("another", Duration::from_secs(600))
@@ -41,7 +41,7 @@ async fn a_program_that_ends_without_the_line_fails_the_test_with_its_output() {
 }
 
 #[tokio::test]
-async fn signals_reach_the_program() {
+async fn signals_reach_the_process() {
     // A shell cannot catch a signal that its parent ignored, and background processes ignore SIGINT.
     let script = "trap 'echo asked; exit 0' TERM INT; echo ready; while :; do sleep 0.01; done";
     let polite = || Process::new("env").args(["--default-signal=INT", "sh", "-c", script]);
@@ -51,33 +51,33 @@ async fn signals_reach_the_program() {
         signal(&process);
         assert!(process.wait(DEADLINE).await.success());
         assert_eq!(process.stdout(), "ready\nasked\n");
-        // The program has ended. A second signal must not reach another process with the same id.
+        // The process has ended. A second signal must not reach another process with the same id.
         signal(&process);
     }
 }
 
 #[tokio::test]
-async fn a_paused_program_does_nothing_until_resumed() {
+async fn a_paused_process_does_nothing_until_resumed() {
     let process = shell("while :; do echo alive; sleep 0.01; done").start();
     process.wait_for_line("alive", DEADLINE).await;
     process.pause().await;
     let before = process.stdout();
     hold(
-        "a running program would write output",
+        "a running process would write output",
         Duration::from_millis(200),
     )
     .await;
     assert_eq!(process.stdout(), before);
 
     process.resume();
-    eventually("the program continues", DEADLINE, || async {
+    eventually("the process continues", DEADLINE, || async {
         process.stdout() != before
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_paused_program_ends_when_it_is_dropped() {
+async fn a_paused_process_ends_when_it_is_dropped() {
     let process = shell("exec tail -f /dev/null").start();
     let pid = process.pid();
     process.pause().await;
@@ -86,7 +86,7 @@ async fn a_paused_program_ends_when_it_is_dropped() {
 }
 
 #[tokio::test]
-async fn a_killed_program_cannot_handle_the_signal() {
+async fn a_killed_process_cannot_handle_the_signal() {
     let process =
         shell("trap 'echo asked' TERM INT; echo ready; while :; do sleep 0.01; done").start();
     process.wait_for_line("ready", DEADLINE).await;
@@ -96,7 +96,7 @@ async fn a_killed_program_cannot_handle_the_signal() {
 }
 
 #[tokio::test]
-async fn a_program_ends_when_it_is_dropped() {
+async fn a_process_ends_when_it_is_dropped() {
     let process = shell("exec tail -f /dev/null").start();
     let pid = process.pid();
     assert!(is_alive(pid));
@@ -105,11 +105,11 @@ async fn a_program_ends_when_it_is_dropped() {
 }
 
 #[tokio::test]
-async fn a_program_ends_when_the_test_process_is_killed() {
+async fn a_process_ends_when_the_test_process_is_killed() {
     let holder = Process::new(env!("CARGO_BIN_EXE_process-holder")).start();
     let line = holder.wait_for_line("holding ", DEADLINE).await;
     let pid = line.trim_start_matches("holding ").parse().unwrap();
     assert!(is_alive(pid));
     holder.kill9();
-    eventually("the program is gone", DEADLINE, || async { !is_alive(pid) }).await;
+    eventually("the process is gone", DEADLINE, || async { !is_alive(pid) }).await;
 }

@@ -106,18 +106,18 @@ async fn dropped_requests_keep_the_connection_open_and_do_not_reach_the_server()
     let silence = timeout(SILENCE, echo(&mut socket, b"lost")).await;
     assert!(
         silence.is_err(),
-        "neither an answer nor an end: {silence:?}"
+        "neither a response nor an end: {silence:?}"
     );
     assert_eq!(proxy.dropped_bytes(Direction::ToServer), 4);
     assert_eq!(proxy.delivered_bytes(Direction::ToServer), 6);
 
-    // New connections are accepted but get no answers.
+    // New connections are accepted but get no responses.
     let mut second = connect(&proxy).await;
     assert!(timeout(SILENCE, echo(&mut second, b"lost")).await.is_err());
 }
 
 #[tokio::test]
-async fn requests_with_dropped_answers_reach_the_server() {
+async fn requests_with_dropped_responses_reach_the_server() {
     let proxy = Proxy::start(echo_server().await);
     let mut socket = connect(&proxy).await;
     proxy.drop_bytes(Direction::ToClient);

@@ -62,7 +62,7 @@ async fn a_server_is_empty_after_a_kill_on_the_same_port() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn errors_differ_from_answers_and_settings_are_applied() {
+async fn errors_differ_from_responses_and_settings_are_applied() {
     let options = RedisOptions {
         settings: vec![("maxmemory".into(), "3mb".into())],
         ..RedisOptions::default()
@@ -86,7 +86,7 @@ async fn errors_differ_from_answers_and_settings_are_applied() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn a_paused_server_keeps_connections_without_answers_until_it_continues() {
+async fn a_paused_server_keeps_connections_without_responses_until_it_continues() {
     let redis = primary().await;
     let mut socket = TcpStream::connect(("127.0.0.1", redis.port())).unwrap();
     let silence = Some(Duration::from_millis(200));

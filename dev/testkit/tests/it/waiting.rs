@@ -7,7 +7,7 @@ use stanchion_testkit::{Clock, eventually, free_port, hold};
 async fn eventually_returns_as_soon_as_the_condition_holds() {
     let asked = AtomicU32::new(0);
     let deadline = Duration::from_secs(60);
-    eventually("the third answer", deadline, || async {
+    eventually("the third result", deadline, || async {
         asked.fetch_add(1, Ordering::Relaxed) == 2
     })
     .await;

@@ -31,7 +31,7 @@ impl Entry {
         Ok(Self::text(name, bytes))
     }
 
-    pub(super) fn program(name: &str, path: &Path) -> anyhow::Result<Self> {
+    pub(super) fn binary(name: &str, path: &Path) -> anyhow::Result<Self> {
         let entry = Self::file(name, path)?;
         Ok(Self {
             mode: 0o755,
@@ -66,16 +66,16 @@ mod tests {
     use super::*;
 
     fn entries() -> [Entry; 2] {
-        let mut program = Entry::text("a-program", b"run".to_vec());
-        program.mode = 0o755;
-        [Entry::text("b-text", b"read".to_vec()), program]
+        let mut binary = Entry::text("a-binary", b"run".to_vec());
+        binary.mode = 0o755;
+        [Entry::text("b-text", b"read".to_vec()), binary]
     }
 
     #[test]
     fn the_same_contents_in_any_order_are_the_same_archive() {
-        let [text, program] = entries();
+        let [text, binary] = entries();
         let one = pack("x-1", &entries()).unwrap();
-        let other = pack("x-1", &[program, text]).unwrap();
+        let other = pack("x-1", &[binary, text]).unwrap();
         assert!(one == other);
     }
 
@@ -99,7 +99,7 @@ mod tests {
         assert_eq!(
             listed,
             [
-                ("x-1/a-program".to_owned(), 0o755, MODIFIED_SECONDS),
+                ("x-1/a-binary".to_owned(), 0o755, MODIFIED_SECONDS),
                 ("x-1/b-text".to_owned(), 0o644, MODIFIED_SECONDS),
             ]
         );

@@ -9,7 +9,7 @@ const CARGO: &[&str] = &[
 ];
 const DOCUMENTS: &[&str] = &["README.md", "CONTRIBUTING.md"];
 
-/// Known command names. An empty list means that the program is not in the repository.
+/// Known command names. An empty list means that the binary is not in the repository.
 struct Known {
     tasks: Vec<String>,
     benchmarks: Vec<String>,
@@ -29,7 +29,7 @@ pub(super) fn check(files: &[File], tasks: &[String]) -> Vec<Violation> {
         .collect()
 }
 
-/// Subcommands of a program with one module for each.
+/// Subcommands of a binary with one module for each.
 fn modules(files: &[File], directory: &str) -> Vec<String> {
     files
         .iter()
@@ -63,9 +63,9 @@ fn problem(line: &str, known: &Known) -> Option<String> {
         line.split_whitespace()
             .skip_while(|word| word.contains('='))
     };
-    let program = words().next()?.rsplit('/').next()?;
+    let binary = words().next()?.rsplit('/').next()?;
     let first = words().nth(1);
-    match program {
+    match binary {
         "cargo" => {
             let subcommand = first?;
             let argument = words().nth(2);
@@ -86,10 +86,10 @@ fn after_dashes<'a>(words: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     words.skip_while(|word| *word != "--").nth(1)
 }
 
-fn unknown(program: &str, name: Option<&str>, known: &[String]) -> Option<String> {
+fn unknown(binary: &str, name: Option<&str>, known: &[String]) -> Option<String> {
     let name = name.filter(|name| !name.starts_with('-'))?;
     let is_known = known.is_empty() || known.iter().any(|command| command == name);
-    (!is_known).then(|| format!("`{program} {name}` does not exist; there are {known:?}"))
+    (!is_known).then(|| format!("`{binary} {name}` does not exist; there are {known:?}"))
 }
 
 #[cfg(test)]

@@ -46,7 +46,7 @@ pub(super) fn divide(text: &str) -> Parts {
     parts
 }
 
-/// Returns the kind and the length in bytes of the next piece of the text.
+/// Returns the kind and the length in bytes of the next token of the text.
 fn next(rest: &str, before: char) -> (Kind, usize) {
     let starts_word = !before.is_alphanumeric() && before != '_';
     if rest.starts_with("//") {

@@ -28,20 +28,20 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Starts the program and waits for its admin key and its listener.
-    pub(super) fn start(program: &Path, directory: &Path) -> anyhow::Result<Self> {
-        Self::start_on(&free_address()?, program, directory)
+    /// Starts the binary and waits for its admin key and its listener.
+    pub(super) fn start(binary: &Path, directory: &Path) -> anyhow::Result<Self> {
+        Self::start_on(&free_address()?, binary, directory)
     }
 
-    fn start_on(address: &str, program: &Path, directory: &Path) -> anyhow::Result<Self> {
-        let mut child = Command::new(program)
+    fn start_on(address: &str, binary: &Path, directory: &Path) -> anyhow::Result<Self> {
+        let mut child = Command::new(binary)
             .args(["serve", "--demo", "--listen", address])
             .current_dir(directory)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
-            .with_context(|| program.display().to_string())?;
+            .with_context(|| binary.display().to_string())?;
         let (sender, lines) = channel();
         let seen = Arc::default();
         forward(child.stdout.take(), sender.clone(), &seen);
@@ -170,7 +170,7 @@ mod tests {
     /// Starts a shell script in place of the binary. The test opens the listener itself.
     fn start(script: &str) -> anyhow::Result<(Server, TcpListener)> {
         let directory = tempfile::tempdir()?;
-        let (text, program) = (
+        let (text, binary) = (
             directory.path().join("text"),
             directory.path().join("stanchion"),
         );
@@ -178,12 +178,12 @@ mod tests {
         // `install` writes the file, because a process forked by another test could hold our file handle, and the start would fail
         // with "text file busy".
         let mut install = Command::new("install");
-        let installed = install.arg("-m755").args([&text, &program]).status()?;
+        let installed = install.arg("-m755").args([&text, &binary]).status()?;
         ensure!(installed.success(), "{installed}");
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let server = Server::start_on(
             &listener.local_addr()?.to_string(),
-            &program,
+            &binary,
             directory.path(),
         )?;
         Ok((server, listener))

@@ -4,9 +4,9 @@ use anyhow::Context as _;
 use serde::Deserialize;
 use stanchion_testkit::{Database, Postgres, PostgresOptions};
 
+use crate::benchmarks::catalog::reads::ids;
 use crate::connection::request;
 use crate::server::{Binary, Server, get_body};
-use crate::benchmarks::catalog::reads::ids;
 
 /// Servers with the demo catalog on one PostgreSQL database.
 pub(super) struct Fleet {

@@ -20,7 +20,7 @@ const ROUNDS: usize = 7;
 const TARGET: f64 = 1.3;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
-    // The released program counts its reads, too.
+    // The released binary counts its reads, too.
     let recorder = PrometheusBuilder::new().build_recorder();
     let config = CacheConfig {
         name: "benchmark",

@@ -1,4 +1,4 @@
-//! Requests per second of the released program, beside a minimal server and pgbench.
+//! Requests per second of the released binary, beside a minimal server and pgbench.
 
 use std::path::Path;
 
@@ -7,14 +7,14 @@ use stanchion_testkit::{Postgres, PostgresOptions};
 use tempfile::TempDir;
 
 use super::Options;
+use crate::benchmarks::catalog::bulk::generate;
+use crate::benchmarks::catalog::reads::{BY_ID, PAGES, Sample, ids, items, quoted};
 use crate::database::Database;
 use crate::peers::bare::Bare;
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
 use crate::report::Report;
 use crate::server::{Binary, Server, get_body};
-use crate::benchmarks::catalog::bulk::generate;
-use crate::benchmarks::catalog::reads::{BY_ID, PAGES, Sample, ids, items, quoted};
 use crate::summary::{Summary, median, ratio};
 
 /// Number of clients, enough to load two cores.

@@ -138,7 +138,7 @@ fn median(mut loads: Vec<Load>) -> Load {
 
 /// Ids of the products on a page.
 pub(crate) fn ids(page: &str) -> anyhow::Result<Vec<String>> {
-    let ids: Vec<String> = texts(&items(page)?, "/id");
+    let ids: Vec<String> = strings(&items(page)?, "/id");
     ensure!(!ids.is_empty(), "the catalog is empty");
     Ok(ids)
 }
@@ -148,7 +148,7 @@ pub(crate) fn items(page: &str) -> anyhow::Result<Vec<serde_json::Value>> {
     Ok(page["items"].as_array().context("items")?.clone())
 }
 
-fn texts(items: &[serde_json::Value], pointer: &str) -> Vec<String> {
+fn strings(items: &[serde_json::Value], pointer: &str) -> Vec<String> {
     let found = items
         .iter()
         .filter_map(|item| item.pointer(pointer)?.as_str().map(str::to_owned));
@@ -164,13 +164,13 @@ pub(crate) struct Sample {
 
 impl Sample {
     pub(crate) fn of(items: &[serde_json::Value]) -> Self {
-        let names = texts(items, "/name").join(" ");
+        let names = strings(items, "/name").join(" ");
         let words = names
             .split(|c: char| !c.is_alphabetic())
             .filter(|word| word.len() >= 4);
         Self {
-            categories: texts(items, "/category"),
-            colors: texts(items, "/attributes/color"),
+            categories: strings(items, "/category"),
+            colors: strings(items, "/attributes/color"),
             words: words.map(str::to_owned).collect(),
         }
     }

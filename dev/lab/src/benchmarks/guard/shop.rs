@@ -4,11 +4,11 @@ use anyhow::Context as _;
 use stanchion_testkit::{Postgres, PostgresOptions};
 use tempfile::TempDir;
 
+use crate::benchmarks::catalog::bulk::generate;
+use crate::benchmarks::catalog::reads::{Sample, ids, items};
 use crate::connection::{Connection, request};
 use crate::database::{Database, Empty};
 use crate::server::{Binary, Server, get_body};
-use crate::benchmarks::catalog::bulk::generate;
-use crate::benchmarks::catalog::reads::{Sample, ids, items};
 
 pub(super) struct Shop {
     pub(super) key: String,

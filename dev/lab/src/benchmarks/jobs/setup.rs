@@ -99,7 +99,7 @@ pub(super) async fn fill<J: Job<Args = u64>>(jobs: &Jobs, count: u64) -> Result<
     Ok(())
 }
 
-/// Processor seconds that were used before a measurement.
+/// CPU seconds that were used before a measurement.
 pub(super) struct Cost {
     pid: Option<u32>,
     here: f64,

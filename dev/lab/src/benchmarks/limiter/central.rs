@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde::Serialize;
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_limiter::backend::{Backend as _, RedisAddress, Redis, RedisConfig};
+use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
@@ -139,10 +139,7 @@ async fn cpu_us(server: &Server) -> anyhow::Result<f64> {
     let info = server.command(&["INFO", "cpu"]).await;
     let field = |name: &str| -> anyhow::Result<f64> {
         let line = info.lines().find_map(|line| line.strip_prefix(name));
-        Ok(line
-            .context("`INFO` has no CPU time")?
-            .trim()
-            .parse()?)
+        Ok(line.context("`INFO` has no CPU time")?.trim().parse()?)
     };
     Ok((field("used_cpu_sys:")? + field("used_cpu_user:")?) * 1e6)
 }

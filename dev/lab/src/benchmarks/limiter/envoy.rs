@@ -1,4 +1,4 @@
-//! The rate limit service for Envoy of the released program, called over gRPC.
+//! The rate limit service for Envoy of the released binary, called over gRPC.
 
 use std::sync::Arc;
 

@@ -48,14 +48,14 @@ pub(super) struct FaultResult {
     pub fault: Fault,
     /// Largest number of tokens beyond the limit in any time window.
     pub over_admitted: u64,
-    /// Answered part of the calls since the fault.
-    pub answered: f64,
+    /// Share of the calls since the fault that were allowed or denied.
+    pub decided: f64,
     /// Longest time without an admission since the fault, in seconds.
     pub outage_s: f64,
     /// Whether an admission ended it. Otherwise it was longer than the measurement.
     pub is_over: bool,
     /// Admitted part of the tokens of the rate since the fault.
-    pub utilisation: f64,
+    pub utilization: f64,
 }
 
 /// Results of all faults.
@@ -342,10 +342,10 @@ fn result(
     (at, until): (Duration, Duration),
 ) -> FaultResult {
     let since = done.entries.iter().filter(|entry| entry.sent >= at);
-    let (mut calls, mut answered, mut admitted) = (0, 0, Vec::new());
+    let (mut calls, mut decided, mut admitted) = (0, 0, Vec::new());
     for entry in since {
         calls += 1;
-        answered += u64::from(entry.outcome != Outcome::Failed);
+        decided += u64::from(entry.outcome != Outcome::Failed);
         if entry.outcome == Outcome::Admitted {
             admitted.push(entry.decided);
         }
@@ -357,10 +357,10 @@ fn result(
         protection,
         fault,
         over_admitted: done.excess,
-        answered: number(answered) / number(calls.max(1)),
+        decided: number(decided) / number(calls.max(1)),
         outage_s: outage.as_secs_f64(),
         is_over,
-        utilisation: number(admitted.len() as u64) / available,
+        utilization: number(admitted.len() as u64) / available,
     }
 }
 

@@ -35,11 +35,11 @@ struct Worker {
 /// Results of all workers.
 pub(super) struct FleetResult {
     pub counted: Counted,
-    /// Durations of the answers in nanoseconds.
+    /// Latencies of the calls in nanoseconds.
     pub took: Histogram<u64>,
-    /// Log entries in the order of the answers.
+    /// Log entries in the order of the responses.
     pub entries: Vec<Entry>,
-    /// Admissions before the end. Later answers do not count.
+    /// Admissions before the end. Later responses do not count.
     pub in_time: u64,
     /// Largest number of tokens beyond the limit in any time window.
     pub excess: u64,

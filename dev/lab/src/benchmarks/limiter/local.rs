@@ -42,7 +42,7 @@ enum Threads {
     One,
     /// Two threads with different keys.
     Separate,
-    /// Two threads with the same keys, so that each bucket moves between the processors.
+    /// Two threads with the same keys, so that each bucket moves between the CPUs.
     Shared,
 }
 

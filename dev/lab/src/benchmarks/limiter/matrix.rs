@@ -45,17 +45,17 @@ pub(super) struct Cell {
 /// Results of a cell.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Measured {
-    /// Answered checks per second.
+    /// Decided checks per second.
     pub per_second: f64,
     pub p50_us: f64,
     pub p99_us: f64,
     pub p999_us: f64,
     pub commands_per_check: f64,
     /// Admitted part of the burst and the tokens of the rate.
-    pub utilisation: f64,
-    /// Part of the answers that were denials.
+    pub utilization: f64,
+    /// Part of the decisions that were denials.
     pub denied: f64,
-    /// Calls without an answer.
+    /// Calls without a decision.
     pub failed: u64,
     /// Largest number of tokens beyond the limit in any time window.
     pub over_admitted: u64,
@@ -202,16 +202,16 @@ async fn start_epoch(plan: &Plan) -> anyhow::Result<()> {
 
 fn measured(plan: &Plan, done: &FleetResult, commands: u64) -> Measured {
     let counted = &done.counted;
-    let answered = number((counted.admitted + counted.denied).max(1));
+    let decided = number((counted.admitted + counted.denied).max(1));
     let seconds = plan.lasts.as_secs_f64();
     Measured {
-        per_second: answered / seconds,
+        per_second: decided / seconds,
         p50_us: done.micros(0.5),
         p99_us: done.micros(0.99),
         p999_us: done.micros(0.999),
-        commands_per_check: number(commands) / answered,
-        utilisation: number(done.in_time) / (number(plan.burst) + number(plan.rate) * seconds),
-        denied: number(counted.denied) / answered,
+        commands_per_check: number(commands) / decided,
+        utilization: number(done.in_time) / (number(plan.burst) + number(plan.rate) * seconds),
+        denied: number(counted.denied) / decided,
         failed: counted.failed,
         over_admitted: done.excess,
     }
@@ -237,14 +237,14 @@ fn targets(bench: &mut Bench) {
     let least = cells
         .row(Way::Leases, Load::Above)
         .into_iter()
-        .min_by(|(_, one), (_, other)| one.utilisation.total_cmp(&other.utilisation));
+        .min_by(|(_, one), (_, other)| one.utilization.total_cmp(&other.utilization));
     if let Some((servers, measured)) = least {
         report.row(
-            "leases at twice the rate, utilisation, lowest of all numbers of servers",
-            format!("{:.1} %", 100.0 * measured.utilisation),
+            "leases at twice the rate, utilization, lowest of all numbers of servers",
+            format!("{:.1} %", 100.0 * measured.utilization),
             format!("{servers} servers, burst {BURST}, rate {RATE}/s"),
             "≥ 95 %",
-            Some(measured.utilisation >= 0.95),
+            Some(measured.utilization >= 0.95),
         );
     }
     for way in Way::ALL {

@@ -64,7 +64,7 @@ pub(super) enum StoreAddress {
 pub(super) enum Protection {
     /// A promotion starts an epoch, and a primary without replicas stops writing.
     Fenced,
-    /// The replicas confirm every debit before the answer.
+    /// The replicas confirm every debit before the response.
     Acknowledged,
     /// No protection.
     Unfenced,
@@ -75,7 +75,7 @@ pub(super) enum Protection {
 /// Calls of the clients of one worker.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) enum Demand {
-    /// Clients that call again as soon as they have the answer.
+    /// Clients that call again as soon as they have the response.
     Flood { clients: usize },
     /// A constant rate of calls.
     Paced { per_second: u64 },
@@ -86,11 +86,11 @@ pub(super) enum Demand {
 pub(super) struct Counted {
     pub admitted: u64,
     pub denied: u64,
-    /// Calls without an answer.
+    /// Calls without a decision.
     pub failed: u64,
     /// First error.
     pub error: Option<String>,
-    /// Duration in nanoseconds, and number of answers with it.
+    /// Duration in nanoseconds, and number of calls with it.
     pub took: Vec<(u64, u64)>,
 }
 
@@ -102,7 +102,7 @@ pub(super) enum Outcome {
     Failed,
 }
 
-/// A logged call with the times before the request and after the answer.
+/// A logged call with the times before the request and after the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     pub outcome: Outcome,

@@ -10,10 +10,10 @@ pub(super) fn ways(cells: &Cells) -> String {
     let mut text = format!(
         "Each server is a process. All check the same key, with a limit of {RATE}/s and a burst of {BURST}. The bucket is full at \
          first. In a cluster it has {PARTS} parts. With gossip, each server has it in memory.\n\n\
-         * **Load.** For the highest load, {CLIENTS} clients call again as soon as they have the answer. The other loads are constant \
+         * **Load.** For the highest load, {CLIENTS} clients call again as soon as they have the response. The other loads are constant \
          rates.\n\
          * **Commands** are those that Redis received, including those that read its settings.\n\
-         * **Utilisation** is the admitted part of the burst and the tokens of the rate. Unspent leases at the end are missing in it.\n\
+         * **Utilization** is the admitted part of the burst and the tokens of the rate. Unspent leases at the end are missing in it.\n\
          * **Beyond** is the largest number of tokens beyond the limit in any time window.\n"
     );
     for load in Load::ALL {
@@ -29,7 +29,7 @@ pub(super) fn ways(cells: &Cells) -> String {
 }
 
 const WAYS: &str = "\
-| way | servers | checks/s | p50 µs | p99 µs | p99.9 µs | commands a check | utilisation | denied | failed | beyond |
+| way | servers | checks/s | p50 µs | p99 µs | p99.9 µs | commands a check | utilization | denied | failed | beyond |
 |---|---|---|---|---|---|---|---|---|---|---|
 ";
 
@@ -42,7 +42,7 @@ fn lines(cells: &Cells, way: Way, load: Load) -> String {
             measured.p99_us,
             measured.p999_us,
             measured.commands_per_check,
-            100.0 * measured.utilisation,
+            100.0 * measured.utilization,
             100.0 * measured.denied,
             measured.failed,
             measured.over_admitted,
@@ -57,10 +57,10 @@ pub(super) fn faults(results: &FaultResults) -> String {
          A fenced primary refuses writes without its replica. During the partition of {} s, one server reaches only the old primary. \
          Its calls fail when the old primary becomes a replica. The servers with gossip need no Redis.\n\n\
          * **Beyond** is the largest number of tokens beyond the limit in any time window.\n\
-         * **Answered** is the part of the calls since the fault that were allowed or denied.\n\
+         * **Decided** is the part of the calls since the fault that were allowed or denied.\n\
          * **Nothing admitted for** is the longest time without an admission since the fault. It includes about ten seconds after \
          which the Sentinels reconfigure an old primary.\n\
-         * **Utilisation** is the admitted part of the tokens of the rate since the fault.\n",
+         * **Utilization** is the admitted part of the tokens of the rate since the fault.\n",
         faults::RATE,
         faults::BURST,
         PARTITION.as_secs(),
@@ -74,9 +74,9 @@ pub(super) fn faults(results: &FaultResults) -> String {
                     result.way,
                     result.protection.title(),
                     result.over_admitted,
-                    100.0 * result.answered,
+                    100.0 * result.decided,
                     result.outage(),
-                    100.0 * result.utilisation,
+                    100.0 * result.utilization,
                 )
             })
             .collect();
@@ -88,6 +88,6 @@ pub(super) fn faults(results: &FaultResults) -> String {
 }
 
 const FAULTS: &str = "\
-| way | protection | beyond | answered | nothing admitted for | utilisation |
+| way | protection | beyond | decided | nothing admitted for | utilization |
 |---|---|---|---|---|---|
 ";

@@ -10,10 +10,10 @@ use anyhow::{Context as _, bail};
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::ServerCount;
-use stanchion_limiter::lease::Terms;
 use stanchion_limiter::backend::{
-    Backend, Gossip, GossipConfig, Leased, LeasedConfig, RedisAddress, Redis, RedisConfig,
+    Backend, Gossip, GossipConfig, Leased, LeasedConfig, Redis, RedisAddress, RedisConfig,
 };
+use stanchion_limiter::lease::Terms;
 
 use super::plan::{Plan, Protection, StoreAddress};
 

@@ -28,13 +28,13 @@ pub(crate) struct Options {
 const LONGEST_NS: u64 = 60_000_000_000;
 /// Interval at which the log is written. A killed worker loses the rest.
 const FLUSH: Duration = Duration::from_millis(5);
-/// Number of immediate answers after which a client lets others run.
+/// Number of immediate decisions after which a client lets others run.
 const CALLS_PER_TURN: u32 = 64;
 /// Interval between calls at a constant rate.
 const PACE: Duration = Duration::from_micros(200);
 /// Largest number of outstanding calls at a constant rate.
 const MAX_OUTSTANDING: u32 = 4_096;
-/// Time limit for the last answers.
+/// Time limit for the last responses.
 const GRACE: Duration = Duration::from_secs(2);
 
 /// Runs a plan and prints the counts.
@@ -115,7 +115,7 @@ impl Tally {
 }
 
 impl Server {
-    /// Makes a call, and returns whether it was answered immediately.
+    /// Makes a call, and returns whether it was decided immediately.
     async fn call(&self, tally: &Tally) -> bool {
         self.call_now(tally) || {
             let sent = self.clock.boot();
@@ -129,7 +129,7 @@ impl Server {
         }
     }
 
-    /// Makes a call if it can be answered immediately.
+    /// Makes a call if it can be decided immediately.
     fn call_now(&self, tally: &Tally) -> bool {
         let sent = self.clock.boot();
         let ask = Check::new(&self.limit, KEY, 1);
@@ -179,7 +179,7 @@ impl Server {
     }
 }
 
-/// Runs clients that call again as soon as they have the answer.
+/// Runs clients that call again as soon as they have the response.
 async fn flood(server: &Server, plan: &Plan, clients: usize) -> anyhow::Result<Vec<Arc<Tally>>> {
     let tallies = (0..clients).map(|_| Tally::new());
     let tallies = tallies.collect::<anyhow::Result<Vec<_>>>()?;
@@ -212,7 +212,7 @@ async fn flood(server: &Server, plan: &Plan, clients: usize) -> anyhow::Result<V
     Ok(tallies)
 }
 
-/// Makes calls at a constant rate, without waiting for earlier answers.
+/// Makes calls at a constant rate, without waiting for earlier responses.
 async fn paced(server: &Server, plan: &Plan, per_second: u64) -> anyhow::Result<Vec<Arc<Tally>>> {
     let tally = Tally::new()?;
     let permits = Arc::new(Semaphore::new(MAX_OUTSTANDING as usize));
@@ -242,7 +242,7 @@ async fn paced(server: &Server, plan: &Plan, per_second: u64) -> anyhow::Result<
         }
     });
     let mut log = asking.await??;
-    // Calls without an answer have failed.
+    // Calls without a decision have failed.
     let all = tokio::time::timeout(GRACE, permits.acquire_many(MAX_OUTSTANDING)).await;
     if all.is_err() {
         let missing = MAX_OUTSTANDING as usize - permits.available_permits();

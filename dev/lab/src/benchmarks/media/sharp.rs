@@ -59,7 +59,10 @@ impl Sharp {
 
     /// Returns the pixels of an encoded image.
     pub(super) fn pixels(&self, bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
-        let (encoded, raw) = (self.directory.join("encoded"), self.directory.join("pixels.raw"));
+        let (encoded, raw) = (
+            self.directory.join("encoded"),
+            self.directory.join("pixels.raw"),
+        );
         std::fs::write(&encoded, bytes)?;
         self.call(&[OsStr::new("pixels"), encoded.as_ref(), raw.as_ref()])?;
         Ok(std::fs::read(raw)?)

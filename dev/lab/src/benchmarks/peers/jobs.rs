@@ -6,12 +6,12 @@ use std::process::Command;
 use anyhow::{Context as _, ensure};
 
 use super::{Bench, Comparison, ROUNDS};
-use crate::peers::install::{GoProgram, Source, npm};
 use crate::benchmarks::jobs::setup::{BULK, Settings};
 use crate::benchmarks::jobs::throughput::{FEW, rate};
 use crate::benchmarks::jobs::{Bench as Jobs, Options};
+use crate::peers::install::{GoBinary, Source, npm};
 
-const RIVER: GoProgram<'_> = GoProgram {
+const RIVER: GoBinary<'_> = GoBinary {
     name: "river",
     modules: &[
         "github.com/riverqueue/river@v0.51.2",
@@ -57,13 +57,13 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 /// Runs another job queue on a new database. Returns its jobs per second.
 async fn run(jobs: &Jobs, command: &[PathBuf]) -> anyhow::Result<f64> {
     let database = jobs.postgres.empty_database().await;
-    let (process, arguments) = command.split_first().context("a command")?;
-    let output = Command::new(process)
+    let (binary, arguments) = command.split_first().context("a command")?;
+    let output = Command::new(binary)
         .args(arguments)
         .arg(database.url())
         .args([jobs.seconds.into(), FEW, BULK].map(|number: u64| number.to_string()))
         .output()
-        .with_context(|| format!("cannot start {}", process.display()))?;
+        .with_context(|| format!("cannot start {}", binary.display()))?;
     let stderr = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "{stderr}");
     let rate = String::from_utf8(output.stdout)?;

@@ -7,13 +7,13 @@ use stanchion_testkit::{Process, Running, free_port};
 use tonic::Status;
 
 use super::{Bench, Comparison, ROUNDS};
+use crate::benchmarks::limiter::envoy::{KEYS, Service};
 use crate::load::{self, Loaded, Window};
 use crate::peers::grpc::Client;
-use crate::peers::install::{GoProgram, Source};
+use crate::peers::install::{GoBinary, Source};
 use crate::server::wait_until_up;
-use crate::benchmarks::limiter::envoy::{KEYS, Service};
 
-const GUBERNATOR: GoProgram<'_> = GoProgram {
+const GUBERNATOR: GoBinary<'_> = GoBinary {
     name: "gubernator",
     modules: &["github.com/gubernator-io/gubernator/v2/cmd/gubernator@v2.13.0"],
     source: Source::Package("github.com/gubernator-io/gubernator/v2/cmd/gubernator"),
@@ -65,9 +65,9 @@ struct Gubernator {
 
 impl Gubernator {
     async fn start(bench: &Bench) -> anyhow::Result<Self> {
-        let process = GUBERNATOR.build(bench.directory.path())?;
+        let binary = GUBERNATOR.build(bench.directory.path())?;
         let [grpc, http, members] = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
-        let running = Process::new(process)
+        let running = Process::new(binary)
             .env("GUBER_GRPC_ADDRESS", &grpc)
             .env("GUBER_HTTP_ADDRESS", &http)
             .env("GUBER_ADVERTISE_ADDRESS", &grpc)

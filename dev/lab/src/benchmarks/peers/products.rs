@@ -6,13 +6,13 @@ use anyhow::ensure;
 use stanchion_testkit::{Process, Running, free_port};
 
 use super::{Bench, Comparison, ROUNDS};
-use crate::peers::install::{GoProgram, Source};
-use crate::peers::wrk::{self, Plan};
-use crate::server::{Server, get_body, wait_until_up};
 use crate::benchmarks::catalog::bulk::generate;
 use crate::benchmarks::catalog::reads::{BY_ID, ids, quoted};
+use crate::peers::install::{GoBinary, Source};
+use crate::peers::wrk::{self, Plan};
+use crate::server::{Server, get_body, wait_until_up};
 
-const POCKETBASE: GoProgram<'_> = GoProgram {
+const POCKETBASE: GoBinary<'_> = GoBinary {
     name: "pocketbase",
     modules: &["github.com/pocketbase/pocketbase@v0.36.8"],
     source: Source::File(include_str!("pocketbase.go")),
@@ -81,10 +81,10 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     if !bench.wants("pocketbase") {
         return Ok(());
     }
-    let process = POCKETBASE.build(bench.directory.path())?;
+    let binary = POCKETBASE.build(bench.directory.path())?;
     let products = bench.directory.path().join("products.ndjson");
     generate(&products, bench.products)?;
-    let (_pocketbase, theirs) = pocketbase(bench, &process, &products).await?;
+    let (_pocketbase, theirs) = pocketbase(bench, &binary, &products).await?;
     let (_stanchion, ours) = stanchion(bench, &products).await?;
     for (what, operation) in [
         ("read a product", Operation::Read),
@@ -103,12 +103,12 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 
 async fn pocketbase(
     bench: &Bench,
-    process: &Path,
+    binary: &Path,
     products: &Path,
 ) -> anyhow::Result<(Running, Api)> {
     let address = format!("127.0.0.1:{}", free_port());
     let data = bench.directory.path().join("pocketbase-data");
-    let running = Process::new(process)
+    let running = Process::new(binary)
         .args(["serve", "--http", &address, "--dir"])
         .arg(data)
         .env("PRODUCTS", products)
@@ -120,7 +120,10 @@ async fn pocketbase(
 }
 
 async fn stanchion(bench: &Bench, products: &Path) -> anyhow::Result<(Server, Api)> {
-    let url = format!("sqlite:{}", bench.directory.path().join("peers.db").display());
+    let url = format!(
+        "sqlite:{}",
+        bench.directory.path().join("peers.db").display()
+    );
     bench.binary.import(&url, products).await?;
     let server = bench.binary.serve(&url, &[]).await?;
     let scopes = "catalog:read,catalog:write";

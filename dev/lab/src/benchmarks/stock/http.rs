@@ -58,7 +58,7 @@ async fn stock_up(server: &Server, key: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Processor seconds.
+/// CPU seconds.
 struct Times {
     server: f64,
     postgres: f64,

@@ -13,7 +13,7 @@ use super::skus::Skus;
 use crate::database::{Database, Empty};
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
-/// Received pieces of each SKU, more than the benchmark can reserve.
+/// Received units of each SKU, more than the benchmark can reserve.
 const UNITS: i64 = 1_000_000_000;
 /// Number of concurrent receipts.
 const RECEIPTS: usize = 256;
@@ -75,7 +75,7 @@ impl Ledger {
         Ok(Stock::new(&store, ids, clock, entropy, config))
     }
 
-    /// Runs concurrent clients that reserve one piece each time. Like in pgbench, each has a connection.
+    /// Runs concurrent clients that reserve one unit each time. Like in pgbench, each has a connection.
     pub(super) async fn load(
         &self,
         bench: &Bench,

@@ -84,7 +84,7 @@ pub(super) async fn alone(bench: &Bench, method: Method) -> anyhow::Result<Measu
     let call = move |_| {
         let (pool, statement) = (pool.clone(), Arc::clone(&statement));
         async move {
-            // Both texts are constants of this program.
+            // Both strings are constants.
             let query = sqlx::query(sqlx::AssertSqlSafe(statement)).bind("LAB-1");
             query.execute(&pool).await.map(drop)
         }

@@ -1,6 +1,6 @@
-//! The answer to `CLUSTER NODES`: the nodes of the cluster, as known to one node.
+//! The response to `CLUSTER NODES`: the nodes of the cluster, as known to one node.
 
-/// A line of the answer: one node.
+/// A line of the response: one node.
 #[derive(Debug)]
 pub(super) struct Entry<'a> {
     pub(super) id: &'a str,

@@ -13,10 +13,10 @@ use tokio::task::JoinSet;
 use super::database::Database;
 use super::usual::{Entries, Protections, Usual};
 use super::virtual_time::VirtualTime;
-use crate::latencies::Latencies;
-use crate::ranks::Ranks;
 use crate::benchmarks::cache::history::{History, StaleReads};
 use crate::benchmarks::cache::{current_feed, lock};
+use crate::latencies::Latencies;
+use crate::ranks::Ranks;
 
 const SERVERS: usize = 4;
 const CLIENTS_PER_SERVER: usize = 64;
