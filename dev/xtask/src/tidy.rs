@@ -8,6 +8,7 @@ mod sizes;
 mod snapshot;
 mod sources;
 mod statements;
+mod terms;
 mod words;
 
 use std::io::Write as _;
@@ -43,6 +44,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("statements", statements::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("snapshot", snapshot::check(&files)),
+        ("terms", terms::check(&files)),
         ("words", words::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
