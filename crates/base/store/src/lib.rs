@@ -13,8 +13,6 @@ mod migrate;
 pub mod objects;
 pub mod observe;
 mod postgres;
-#[cfg(feature = "redis")]
-pub mod redis;
 mod sqlite;
 mod statement;
 mod store;

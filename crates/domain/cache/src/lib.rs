@@ -15,4 +15,4 @@ pub use feed_age::{FeedAge, FeedState};
 pub use follower::{Changes, Follower, NotCaughtUp};
 pub use model::{CacheConfig, Cached, Need, Source};
 pub use shared::Codec;
-pub use stanchion_store::redis::{InvalidAddress, RedisAddress};
+pub use stanchion_redis::{InvalidAddress, RedisAddress};

@@ -14,7 +14,7 @@ use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::observe::{Dependency, breaker};
-use stanchion_store::redis::{Connector, InvalidAddress, RedisAddress, Timeouts, cluster_client};
+use stanchion_redis::{Connector, InvalidAddress, RedisAddress, Timeouts, cluster_client};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;

@@ -35,7 +35,27 @@ pub(super) fn check(metadata: &Metadata) -> anyhow::Result<Vec<Violation>> {
             violations.push(Violation::new(&member.name, what));
         }
     }
+    violations.extend(sql_drivers_of_the_limiter()?);
     Ok(violations)
+}
+
+/// A service that keeps its limits in Redis must not have to compile a SQL driver.
+fn sql_drivers_of_the_limiter() -> anyhow::Result<Vec<Violation>> {
+    let selection = [
+        "--package=stanchion-limiter",
+        "--features=redis,tower",
+        "--edges=no-dev",
+    ];
+    let drivers = packages(&selection)?
+        .into_iter()
+        .filter(|package| package.contains("sql"));
+    let violation = |driver| {
+        Violation::new(
+            "stanchion-limiter",
+            format!("compiles {driver} without its feature `store`"),
+        )
+    };
+    Ok(drivers.map(violation).collect())
 }
 
 /// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests.

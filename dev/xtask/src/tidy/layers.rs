@@ -18,6 +18,7 @@ enum Layer {
 
 const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-kernel", Layer::Kernel),
+    ("stanchion-redis", Layer::Store),
     ("stanchion-store", Layer::Store),
     ("stanchion-limiter", Layer::Domain),
     ("stanchion-jobs", Layer::Domain),

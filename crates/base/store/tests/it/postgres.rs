@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind, redis};
+use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
 
 use crate::databases::{Guard, open, postgres};
@@ -143,11 +143,6 @@ async fn url_parameters_that_would_be_ignored_are_rejected() {
         let is_named = matches!(&opened, Err(StoreError::Config(text)) if text.contains(named));
         assert!(is_named, "{url}: {opened:?}");
     }
-    let url = "redis://h?ssl=true".to_owned();
-    let (connect, reply) = (Duration::ZERO, Duration::ZERO);
-    let timeouts = redis::Timeouts { connect, reply };
-    assert!(redis::Connector::new(&redis::RedisAddress::Single(url.clone()), timeouts).is_err());
-    assert!(redis::cluster_client(&[url], timeouts, 0).is_err());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

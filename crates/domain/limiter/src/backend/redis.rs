@@ -30,7 +30,7 @@ use probe::{Probe, Seen};
 
 pub use config::RedisConfig;
 pub use failover_status::{FailoverStatus, Promise};
-pub use stanchion_store::redis::RedisAddress;
+pub use stanchion_redis::RedisAddress;
 
 /// Buckets in a Redis server, with or without replicas, or in a Redis Cluster.
 ///

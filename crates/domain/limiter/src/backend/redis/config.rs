@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_store::redis::{RedisAddress, Timeouts};
+use stanchion_redis::{RedisAddress, Timeouts};
 
 use super::failover_status::with_drift;
 use crate::LimiterError;

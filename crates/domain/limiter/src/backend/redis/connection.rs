@@ -5,7 +5,7 @@ mod primary;
 
 use redis::{Pipeline, Value};
 use stanchion_kernel::Clock;
-use stanchion_store::redis::RedisAddress;
+use stanchion_redis::RedisAddress;
 
 use super::config::RedisConfig;
 use super::failover_status::Settings;

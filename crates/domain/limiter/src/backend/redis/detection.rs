@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use stanchion_store::redis::{Connector, RedisAddress};
+use stanchion_redis::{Connector, RedisAddress};
 
 use super::RedisConfig;
 

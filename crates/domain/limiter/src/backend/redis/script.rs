@@ -1,7 +1,7 @@
 //! The script, and the classification of errors.
 
 use redis::{Cmd, ErrorKind, RedisError, ServerErrorKind};
-use stanchion_store::redis::InvalidAddress;
+use stanchion_redis::InvalidAddress;
 
 use crate::LimiterError;
 

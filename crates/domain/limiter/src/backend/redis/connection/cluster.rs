@@ -9,7 +9,7 @@ use redis::cluster_routing::{
     MultipleNodeRoutingInfo, Route, RoutingInfo, SingleNodeRoutingInfo, SlotAddr,
 };
 use redis::{Cmd, ErrorKind, FromRedisValue, RedisError, RedisResult, Value};
-use stanchion_store::redis::cluster_client;
+use stanchion_redis::cluster_client;
 use tokio::sync::Mutex;
 
 use super::{Responses, ScriptRun};

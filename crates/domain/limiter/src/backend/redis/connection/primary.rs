@@ -5,7 +5,7 @@ use futures_util::future::poll_immediate;
 use redis::aio::MultiplexedConnection;
 use redis::{RedisError, RedisResult, Value};
 use stanchion_kernel::Clock;
-use stanchion_store::redis::Connector;
+use stanchion_redis::Connector;
 
 use super::{Responses, ScriptRun};
 use crate::LimiterError;

@@ -1,4 +1,4 @@
-//! Addresses of Redis, and connections to its current primary or cluster.
+#![doc = include_str!("../README.md")]
 
 use std::fmt;
 use std::time::Duration;
@@ -181,4 +181,18 @@ fn route(place: &RedisAddress) -> RedisResult<Route> {
             .set_client_to_sentinel_tls_mode(TlsMode::Secure);
     }
     Ok(Route::Sentinel(Box::new(builder.build()?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn url_parameters_are_rejected_because_the_client_would_ignore_them() {
+        let url = "redis://h?ssl=true".to_owned();
+        let (connect, reply) = (Duration::ZERO, Duration::ZERO);
+        let timeouts = Timeouts { connect, reply };
+        assert!(Connector::new(&RedisAddress::Single(url.clone()), timeouts).is_err());
+        assert!(cluster_client(&[url], timeouts, 0).is_err());
+    }
 }
