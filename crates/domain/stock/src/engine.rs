@@ -1,19 +1,17 @@
-//! The parts that all strategies share: the database, the bounds and the batch queues.
+//! The parts that all strategies share: the database, the bounds and the locked rows.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use stanchion_kernel::{Backoff, Clock, Entropy, Ids, Jitter};
 use stanchion_store::StoreError;
 
-use crate::backend::{RowLock, StickyConnection, StockStore};
+use crate::backend::{RowLock, StockStore};
 use crate::command::{Batch, Command};
 use crate::config::StockConfig;
 use crate::error::StockError;
-use crate::locked_rows::{LockedRows, watch_locks};
+use crate::locked_rows::{LOCK_WAIT, LockedRows};
 use crate::model::Outcome;
-use crate::strategy::batched::Queues;
-use crate::strategy::{Strategy, atomic, batched, optimistic, pessimistic};
 use crate::sweep::Sweep;
 
 /// The `Retry-After` of a rejected call.
@@ -25,7 +23,6 @@ pub(crate) struct Engine {
     pub(crate) ids: Ids,
     pub(crate) clock: Clock,
     pub(crate) config: StockConfig,
-    pub(crate) queues: Queues,
     pub(crate) locked: LockedRows,
     sweep: Mutex<Sweep>,
     entropy: Entropy,
@@ -46,7 +43,6 @@ impl Engine {
             jitter: Jitter::Full,
         };
         Self {
-            queues: Queues::new(&config),
             // Half of a queue, so that the commands of a released row leave room for other SKUs.
             locked: LockedRows::new((config.lane_queue / 2).max(1)),
             sweep: Mutex::default(),
@@ -56,23 +52,6 @@ impl Engine {
             config,
             entropy,
             backoff,
-        }
-    }
-
-    /// Decides a command.
-    pub(crate) async fn run(
-        self: &Arc<Self>,
-        command: Command,
-        strategy: Strategy,
-    ) -> Result<Outcome, StockError> {
-        let connection = &mut StickyConnection::default();
-        match strategy {
-            Strategy::Optimistic => optimistic::run(self, self.batch([command])).await,
-            Strategy::Pessimistic => pessimistic::run(self, self.batch([command])).await,
-            Strategy::Atomic => {
-                atomic::run(self, connection, self.batch([command]), self.until()).await
-            }
-            Strategy::Batched => batched::run(self, command).await,
         }
     }
 
@@ -122,6 +101,22 @@ impl Engine {
     pub(crate) fn keep_out(self: &Arc<Self>, locks: Vec<RowLock>) {
         if self.locked.add(locks) {
             drop(tokio::spawn(watch_locks(Arc::downgrade(self))));
+        }
+    }
+}
+
+/// Checks the locked rows of an engine until all of them are free.
+async fn watch_locks(engine: Weak<Engine>) {
+    loop {
+        tokio::time::sleep(LOCK_WAIT).await;
+        let Some(engine) = engine.upgrade() else {
+            return;
+        };
+        let checked = engine.locked.skus();
+        // After an error the rows count as locked until the next check.
+        let locks = engine.backend.locked_by_others(checked.clone()).await;
+        if locks.is_ok_and(|locks| engine.locked.update(&checked, locks)) {
+            return;
         }
     }
 }

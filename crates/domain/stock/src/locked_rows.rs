@@ -3,14 +3,13 @@
 //! Their commands wait outside of the batch queues, so that a locked row delays no other SKU.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
 use crate::backend::RowLock;
 use crate::command::Command;
-use crate::engine::Engine;
 use crate::observe;
 
 /// Longest wait of a batch for a row lock, and the interval at which locked rows are checked.
@@ -43,7 +42,7 @@ impl LockedRows {
         }
     }
 
-    /// Adds rows. Returns whether there were none before, so that [`watch_locks`] has to be started.
+    /// Adds rows. Returns whether there were none before, so that their checks have to be started.
     pub(crate) fn add(&self, locks: Vec<RowLock>) -> bool {
         let mut rows = self.rows();
         let starts = rows.is_empty() && !locks.is_empty();
@@ -59,7 +58,7 @@ impl LockedRows {
 
     /// Removes those of the `checked` SKUs, which are sorted, whose row is free or was locked by another transaction since.
     /// Returns whether no SKU is left.
-    fn update(&self, checked: &[String], locks: Vec<RowLock>) -> bool {
+    pub(crate) fn update(&self, checked: &[String], locks: Vec<RowLock>) -> bool {
         let locks = locks.into_iter().map(|lock| (lock.sku, lock.holder));
         let holders: BTreeMap<String, Option<i64>> = locks.collect();
         let mut rows = self.rows();
@@ -117,22 +116,6 @@ impl LockedRows {
 
     fn rows(&self) -> MutexGuard<'_, BTreeMap<String, Locked>> {
         self.rows.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Checks the locked rows of an engine until all of them are free.
-pub(crate) async fn watch_locks(engine: Weak<Engine>) {
-    loop {
-        tokio::time::sleep(LOCK_WAIT).await;
-        let Some(engine) = engine.upgrade() else {
-            return;
-        };
-        let checked = engine.locked.skus();
-        // After an error the rows count as locked until the next check.
-        let locks = engine.backend.locked_by_others(checked.clone()).await;
-        if locks.is_ok_and(|locks| engine.locked.update(&checked, locks)) {
-            return;
-        }
     }
 }
 

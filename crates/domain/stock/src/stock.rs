@@ -11,7 +11,7 @@ mod upkeep;
 
 use crate::backend::postgres::PostgresLedger;
 use crate::backend::sqlite::SqliteLedger;
-use crate::backend::{StockStore, corrupt};
+use crate::backend::{StickyConnection, StockStore, corrupt};
 use crate::command::{Action, Command, End};
 use crate::config::StockConfig;
 use crate::engine::{Engine, only};
@@ -19,7 +19,8 @@ use crate::error::StockError;
 use crate::model::{Lines, Outcome, Refusal, Reservation, StockRow};
 use crate::observe;
 use crate::request::{Adjust, Reserve, SetLowStock, check_key};
-use crate::strategy::Strategy;
+use crate::strategy::batched::{self, Queues};
+use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
 /// The tables of this crate. They need the tables of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -48,6 +49,7 @@ pub const MIGRATIONS: Migrations = Migrations {
 #[derive(Clone, Debug)]
 pub struct Stock {
     engine: Arc<Engine>,
+    queues: Arc<Queues>,
     strategy: Strategy,
 }
 
@@ -84,15 +86,22 @@ impl Stock {
         config: StockConfig,
     ) -> Self {
         let strategy = config.strategy;
+        let queues = Arc::new(Queues::new(&config));
         let engine = Arc::new(Engine::new(backend, ids, clock, entropy, config));
-        Self { engine, strategy }
+        Self {
+            engine,
+            queues,
+            strategy,
+        }
     }
 
     /// The same stock with another strategy.
     #[must_use]
     pub fn with_strategy(&self, strategy: Strategy) -> Self {
-        let engine = Arc::clone(&self.engine);
-        Self { engine, strategy }
+        Self {
+            strategy,
+            ..self.clone()
+        }
     }
 
     /// The database, for decorators.
@@ -234,7 +243,7 @@ impl Stock {
     /// Number of commands that wait for the next batch in the queue of a SKU.
     #[must_use]
     pub fn waiting(&self, sku: &str) -> usize {
-        self.engine.queues.depth(sku)
+        self.queues.depth(sku)
     }
 
     async fn settle(
@@ -275,7 +284,20 @@ impl Stock {
         }
         let command = Command { action, key };
         let _wait = calls::begin(CallKind::Queue, "stock decision");
-        self.engine.run(command, self.strategy).await
+        self.run_strategy(command).await
+    }
+
+    async fn run_strategy(&self, command: Command) -> Result<Outcome, StockError> {
+        let engine = &self.engine;
+        match self.strategy {
+            Strategy::Optimistic => optimistic::run(engine, engine.batch([command])).await,
+            Strategy::Pessimistic => pessimistic::run(engine, engine.batch([command])).await,
+            Strategy::Atomic => {
+                let connection = &mut StickyConnection::default();
+                atomic::run(engine, connection, engine.batch([command]), engine.until()).await
+            }
+            Strategy::Batched => batched::run(engine, &self.queues, command).await,
+        }
     }
 }
 

@@ -87,7 +87,11 @@ impl Queues {
 }
 
 /// Decides a command in the queue of its lowest SKU.
-pub(crate) async fn run(engine: &Arc<Engine>, mut command: Command) -> Result<Outcome, StockError> {
+pub(crate) async fn run(
+    engine: &Arc<Engine>,
+    queues: &Arc<Queues>,
+    mut command: Command,
+) -> Result<Outcome, StockError> {
     let until = engine.until();
     loop {
         let patience = until.saturating_sub(engine.clock.monotonic());
@@ -95,13 +99,13 @@ pub(crate) async fn run(engine: &Arc<Engine>, mut command: Command) -> Result<Ou
             return Err(engine.busy());
         }
         let (response, answered) = oneshot::channel();
-        let at = engine.queues.of(command.first_sku());
+        let at = queues.of(command.first_sku());
         let lines = command.skus().len();
         let pending = Pending { command, response };
-        let offer = engine.queues.lock(at).offer(pending, lines, until);
+        let offer = queues.lock(at).offer(pending, lines, until);
         match offer {
-            Offer::Start => drop(tokio::spawn(work(Worker::new(engine, at)))),
-            Offer::Wait => engine.queues.arrival(at).notify_one(),
+            Offer::Start => drop(tokio::spawn(work(Worker::new(engine, queues, at)))),
+            Offer::Wait => queues.arrival(at).notify_one(),
             Offer::Full(_) => return Err(engine.busy()),
         }
         match answered.await {
@@ -121,7 +125,7 @@ async fn work(mut worker: Worker) {
         tokio::select! {
             biased;
             () = batch::decide(&worker.engine, &mut worker.connection, batch) => {}
-            () = reject_late(&worker.engine, worker.at) => {}
+            () = reject_late(&worker.engine, &worker.queues, worker.at) => {}
         }
         worker.admit_callers().await;
         worker.linger().await;
@@ -130,10 +134,10 @@ async fn work(mut worker: Worker) {
 
 /// Answers the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a
 /// batch for many seconds.
-async fn reject_late(engine: &Engine, at: usize) {
+async fn reject_late(engine: &Engine, queues: &Queues, at: usize) {
     loop {
         tokio::time::sleep(LATE_CHECK).await;
-        let late = engine.queues.lock(at).take_late(engine.clock.monotonic());
+        let late = queues.lock(at).take_late(engine.clock.monotonic());
         for pending in late {
             pending.respond(Err(engine.busy()));
         }
@@ -143,15 +147,17 @@ async fn reject_late(engine: &Engine, at: usize) {
 /// The only worker of a busy queue. Dropping it early, by a panic or with the runtime, makes the queue idle again.
 struct Worker {
     engine: Arc<Engine>,
+    queues: Arc<Queues>,
     at: usize,
     connection: StickyConnection,
     is_done: bool,
 }
 
 impl Worker {
-    fn new(engine: &Arc<Engine>, at: usize) -> Self {
+    fn new(engine: &Arc<Engine>, queues: &Arc<Queues>, at: usize) -> Self {
         Self {
             engine: Arc::clone(engine),
+            queues: Arc::clone(queues),
             at,
             connection: StickyConnection::default(),
             is_done: false,
@@ -162,7 +168,7 @@ impl Worker {
     fn next(&mut self) -> Option<Vec<Pending>> {
         let now = self.engine.clock.monotonic();
         let (next, depth) = {
-            let mut queue = self.engine.queues.lock(self.at);
+            let mut queue = self.queues.lock(self.at);
             (queue.next(now), queue.depth())
         };
         observe::queue_depth(self.at, depth);
@@ -195,21 +201,21 @@ impl Worker {
         tokio::pin!(over);
         while self.connection.is_kept() && self.depth() == 0 {
             tokio::select! {
-                () = self.engine.queues.arrival(self.at).notified() => {}
+                () = self.queues.arrival(self.at).notified() => {}
                 () = &mut over => return,
             }
         }
     }
 
     fn depth(&self) -> usize {
-        self.engine.queues.lock(self.at).depth()
+        self.queues.lock(self.at).depth()
     }
 }
 
 impl Drop for Worker {
     fn drop(&mut self) {
         if !self.is_done {
-            drop(self.engine.queues.lock(self.at).abandon());
+            drop(self.queues.lock(self.at).abandon());
         }
     }
 }

@@ -5,8 +5,8 @@ use crate::backend::plans;
 use crate::backend::sqlite::SqliteLedger;
 use crate::command::Action;
 
-/// An engine with one queue, and the directory of its database.
-async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
+/// An engine, a single queue, and the directory of the database.
+async fn engine() -> (Arc<Engine>, Arc<Queues>, tempfile::TempDir) {
     let (store, sqlite, directory) = plans::sqlite().await;
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let ids = Ids::new(clock.clone(), entropy.clone());
@@ -15,11 +15,12 @@ async fn engine() -> (Arc<Engine>, tempfile::TempDir) {
         ..StockConfig::default()
     };
     let backend = Arc::new(SqliteLedger::new(store, sqlite, config.deadline));
+    let queues = Arc::new(Queues::new(&config));
     let engine = Engine::new(backend, ids, clock, entropy, config);
-    (Arc::new(engine), directory)
+    (Arc::new(engine), queues, directory)
 }
 
-fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Response>) {
+fn offer(queues: &Queues) -> (Offer<Pending>, oneshot::Receiver<Response>) {
     let (response, answered) = oneshot::channel();
     let action = Action::SetLowStock {
         sku: "A".to_owned(),
@@ -27,36 +28,36 @@ fn offer(engine: &Engine) -> (Offer<Pending>, oneshot::Receiver<Response>) {
     };
     let command = Command { action, key: None };
     let pending = Pending { command, response };
-    let offer = engine.queues.lock(0).offer(pending, 1, Duration::MAX);
+    let offer = queues.lock(0).offer(pending, 1, Duration::MAX);
     (offer, answered)
 }
 
 #[tokio::test]
 async fn a_finished_worker_leaves_the_commands_of_the_next_worker_alone() {
-    let (engine, _directory) = engine().await;
-    let (first, _answered) = offer(&engine);
+    let (engine, queues, _directory) = engine().await;
+    let (first, _answered) = offer(&queues);
     assert!(matches!(first, Offer::Start));
-    let mut worker = Worker::new(&engine, 0);
+    let mut worker = Worker::new(&engine, &queues, 0);
     assert_eq!(worker.next().unwrap().len(), 1);
     assert!(worker.next().is_none());
-    let (second, mut answered) = offer(&engine);
+    let (second, mut answered) = offer(&queues);
     assert!(matches!(second, Offer::Start));
     drop(worker);
-    assert_eq!(engine.queues.lock(0).depth(), 1);
+    assert_eq!(queues.lock(0).depth(), 1);
     let nothing = answered.try_recv();
     assert!(matches!(nothing, Err(oneshot::error::TryRecvError::Empty)));
 }
 
 #[tokio::test]
 async fn waiting_callers_get_an_error_if_the_worker_ends_early() {
-    let (engine, _directory) = engine().await;
-    let (first, _answered) = offer(&engine);
+    let (engine, queues, _directory) = engine().await;
+    let (first, _answered) = offer(&queues);
     assert!(matches!(first, Offer::Start));
-    let mut worker = Worker::new(&engine, 0);
+    let mut worker = Worker::new(&engine, &queues, 0);
     let batch = worker.next();
-    let (second, answered) = offer(&engine);
+    let (second, answered) = offer(&queues);
     assert!(matches!(second, Offer::Wait));
     drop((worker, batch));
     assert!(answered.await.is_err());
-    assert!(matches!(offer(&engine).0, Offer::Start));
+    assert!(matches!(offer(&queues).0, Offer::Start));
 }
