@@ -89,7 +89,7 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     let mut blocks = vec![Block::Heading(2, "Runbook".to_owned())];
     for (number, result) in (1..).zip(&incident.steps) {
         blocks.extend([
-            Block::Heading(3, format!("{number}. {:?}", result.step)),
+            Block::Heading(3, format!("{number}. {}", result.step.title())),
             Block::Paragraph(result.finding.clone()),
         ]);
         blocks.push(Block::List(

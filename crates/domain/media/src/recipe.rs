@@ -214,9 +214,21 @@ impl Recipe {
             }
             Encoding::Webp => format!("q={}", self.webp_quality),
         };
+        // These names are part of stored keys, so they must survive a renaming of the variants.
+        let codec = match self.jpeg_codec {
+            JpegCodec::Rust => "Rust",
+            JpegCodec::Turbojpeg => "Turbojpeg",
+        };
+        let light = match self.light {
+            Light::Gamma => "Gamma",
+            Light::Linear => "Linear",
+        };
+        let wider: Vec<String> = wider.iter().map(u32::to_string).collect();
         format!(
-            "{encoder} codec={:?} w={} {settings} light={:?} wider={wider:?} headroom={}",
-            self.jpeg_codec, rendition.width, self.light, self.headroom_percent,
+            "{encoder} codec={codec} w={} {settings} light={light} wider=[{}] headroom={}",
+            rendition.width,
+            wider.join(", "),
+            self.headroom_percent,
         )
     }
 

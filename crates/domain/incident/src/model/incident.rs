@@ -123,6 +123,22 @@ pub enum RunbookStep {
     Logs,
 }
 
+impl RunbookStep {
+    /// Returns the heading of the step in a report.
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Scope => "Scope",
+            Self::Saturation => "Saturation",
+            Self::Database => "Database",
+            Self::Cache => "Cache",
+            Self::Queues => "Queues",
+            Self::Dependencies => "Dependencies",
+            Self::Traces => "Traces",
+            Self::Logs => "Logs",
+        }
+    }
+}
+
 /// Result of a step.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
 pub struct RunbookResult {
