@@ -1,10 +1,11 @@
 //! Rate limits of routes: selects the limits and buckets of a request.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderValue, Response, Uri};
+use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::tower::{POLICY, STATE};
 use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
 
@@ -13,8 +14,6 @@ use crate::problem::Problem;
 
 /// Number of list items for one token.
 const ITEMS_PER_TOKEN: u64 = 50;
-/// Default number of leading bits of an IPv6 address that identify a client.
-pub(crate) const IPV6_PREFIX: u8 = 64;
 
 /// Rate limit for one or more routes.
 #[derive(Clone, Debug)]
@@ -251,21 +250,6 @@ fn field(value: String) -> Option<HeaderValue> {
     HeaderValue::try_from(value).ok()
 }
 
-/// IPv4 address, or network of an IPv6 address. One client usually controls such a network.
-pub(crate) fn network(client: IpAddr, ipv6_prefix: u8) -> String {
-    match client.to_canonical() {
-        IpAddr::V4(address) => address.to_string(),
-        IpAddr::V6(address) => {
-            let host = u128::MAX.unbounded_shr(ipv6_prefix.into());
-            let network = Ipv6Addr::from_bits(address.to_bits() & !host);
-            match network.segments() {
-                [a, b, c, d, 0, 0, 0, 0] => format!("{a:x}:{b:x}:{c:x}:{d:x}::/{ipv6_prefix}"),
-                _ => format!("{network}/{ipv6_prefix}"),
-            }
-        }
-    }
-}
-
 /// Replaces a key that is too long by its hash. The subject of a token can be longer than a key.
 fn shortened(key: String) -> String {
     if key.len() <= MAX_KEY {
@@ -277,22 +261,6 @@ fn shortened(key: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_ipv6_network_has_one_bucket() {
-        let key = |text: &str| network(text.parse().unwrap(), IPV6_PREFIX);
-        assert_eq!(key("2001:db8:1:2::1"), key("2001:db8:1:2:ffff::9"));
-        assert_ne!(key("2001:db8:1:2::1"), key("2001:db8:1:3::1"));
-        assert_eq!(key("203.0.113.7"), "203.0.113.7");
-    }
-
-    #[test]
-    fn a_network_has_the_bits_of_its_prefix() {
-        let key = |prefix| network("2001:db8:1:2ff::9".parse().unwrap(), prefix);
-        assert_eq!(key(56), "2001:db8:1:200::/56");
-        assert_eq!(key(64), "2001:db8:1:2ff::/64");
-        assert_eq!(key(128), "2001:db8:1:2ff::9/128");
-    }
 
     #[test]
     fn a_long_page_costs_more() {

@@ -2,6 +2,8 @@
 
 pub mod backend;
 pub mod bucket;
+mod builder;
+pub mod client;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod error;
@@ -23,6 +25,7 @@ mod server_count;
 pub mod tower;
 
 pub use bucket::MAX_FILL;
+pub use builder::LimiterBuilder;
 pub use error::LimiterError;
 pub use limiter::Limiter;
 pub use model::{
@@ -31,3 +34,6 @@ pub use model::{
 pub use origin::{Initial, LimitHistory, Origin, Start};
 pub use owned_check::{OwnedCheck, Verdict, policy_field};
 pub use server_count::ServerCount;
+pub use stanchion_kernel::{Clock, Timestamp};
+#[cfg(feature = "store")]
+pub use stanchion_store::{Store, StoreConfig, StoreError};

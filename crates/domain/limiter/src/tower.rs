@@ -5,15 +5,12 @@
 //! use axum::Router;
 //! use axum::extract::Request;
 //! use axum::routing::get;
-//! use stanchion_kernel::Clock;
-//! use stanchion_limiter::backend::{Memory, MemoryConfig};
 //! use stanchion_limiter::tower::LimitLayer;
-//! use stanchion_limiter::{Limit, Limiter, Question, Rate};
+//! use stanchion_limiter::{Limit, Limiter, OwnedCheck, Rate};
 //! use std::sync::Arc;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let buckets = Memory::new(MemoryConfig::default(), Clock::system());
-//! let limiter = Limiter::new(Arc::new(buckets));
+//! let limiter = Limiter::builder().in_memory();
 //! let per_tenant = Arc::new(Limit::new("tenant", Rate::per_second(100), 200)?);
 //! let in_all = Arc::new(Limit::new("all", Rate::per_second(5_000), 5_000)?);
 //!
@@ -22,8 +19,8 @@
 //! struct Tenant(Arc<str>);
 //! let extract = move |request: &Request| {
 //!     let tenant = request.extensions().get::<Tenant>();
-//!     let tenant = tenant.map(|Tenant(name)| Question::new(&per_tenant, Arc::clone(name)));
-//!     tenant.into_iter().chain([Question::new(&in_all, "all")]).collect()
+//!     let tenant = tenant.map(|Tenant(name)| OwnedCheck::new(&per_tenant, Arc::clone(name)));
+//!     tenant.into_iter().chain([OwnedCheck::new(&in_all, "all")]).collect()
 //! };
 //! let app: Router = Router::new()
 //!     .route("/", get(async || "hello"))
@@ -32,8 +29,11 @@
 //! # }
 //! ```
 //!
+//! [`PerClient`] is the [`Extract`] for a limit by client address.
+//!
 //! With tonic, use `Server::builder().layer(…)`. A denied gRPC call gets the status `RESOURCE_EXHAUSTED` (8).
 
+mod per_client;
 mod refusal;
 
 use std::pin::Pin;
@@ -45,6 +45,8 @@ use http::{Request, Response};
 use tower::{Layer, Service};
 
 use crate::{Limiter, LimiterError, OwnedCheck, Verdict};
+
+pub use per_client::PerClient;
 
 /// `RateLimit-Policy`: the limits of a resource.
 pub const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");

@@ -6,10 +6,10 @@ use std::fmt::Write as _;
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
+use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::{LimitName, MAX_KEY};
 
 use super::messages::rate_limit_descriptor::Entry;
-use crate::limits::{IPV6_PREFIX, network};
 
 /// Maximum number of rules.
 pub const MAX_RULES: usize = 1024;

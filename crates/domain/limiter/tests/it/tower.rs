@@ -11,8 +11,8 @@ use axum::response::Response;
 use axum::routing::get;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{Memory, MemoryConfig, WithFallback};
-use stanchion_limiter::tower::{LimitLayer, POLICY, Refusal, STATE};
-use stanchion_limiter::{Fallback, Limit, Limiter, OwnedCheck, Rate, ServerCount};
+use stanchion_limiter::tower::{LimitLayer, POLICY, PerClient, Refusal, STATE};
+use stanchion_limiter::{Fallback, Initial, Limit, Limiter, OwnedCheck, Rate, ServerCount};
 use tower::ServiceExt as _;
 
 use crate::fields::members;
@@ -141,4 +141,30 @@ async fn a_too_long_key_is_an_error_of_the_client() {
     let (app, _hand) = app(Fallback::Allow, 100);
     let response = call(&app, &[("caller", &"a".repeat(257))]).await;
     assert_eq!(response.status(), StatusCode::BAD_REQUEST);
+}
+
+#[tokio::test]
+async fn each_address_or_ipv6_network_has_its_own_bucket() {
+    let limit = Limit::new("client", Rate::new(1, Duration::from_hours(1)), 1).expect("a limit");
+    let address = |request: &Request| request.headers().get("peer")?.to_str().ok()?.parse().ok();
+    let per_client =
+        PerClient::new(limit.with_initial(Initial::Full), address).with_ipv6_prefix(56);
+    let layer = LimitLayer::new(Limiter::builder().in_memory(), per_client);
+    let app = Router::new().route("/", get(async || "hello")).layer(layer);
+    for (peer, status) in [
+        ("203.0.113.7", 200),
+        ("203.0.113.8", 200),
+        ("::ffff:203.0.113.7", 429),
+        ("2001:db8:1:200::1", 200),
+        ("2001:db8:1:2ff::2", 429),
+        ("2001:db8:1:300::1", 200),
+        ("no address", 200),
+        ("none either", 429),
+    ] {
+        assert_eq!(
+            call(&app, &[("peer", peer)]).await.status(),
+            status,
+            "{peer}"
+        );
+    }
 }

@@ -42,6 +42,13 @@ pub struct RedisConfig {
     pub assumed_overlap: Duration,
 }
 
+/// Default configuration for the single server at a URL.
+impl<Url: Into<String>> From<Url> for RedisConfig {
+    fn from(url: Url) -> Self {
+        Self::new(RedisAddress::Single(url.into()))
+    }
+}
+
 impl RedisConfig {
     /// Default configuration: an epoch after every promotion and restart, and no confirmations.
     #[must_use]
