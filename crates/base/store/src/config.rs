@@ -56,3 +56,10 @@ impl StoreConfig {
         }
     }
 }
+
+/// Default settings for the database at a URL.
+impl<Url: Into<String>> From<Url> for StoreConfig {
+    fn from(url: Url) -> Self {
+        Self::new(url)
+    }
+}

@@ -30,4 +30,4 @@ pub use postgres::{Connection, Pool, Postgres};
 pub use sqlite::{Sqlite, SqliteTx, restore_mark};
 pub use statement::{Rendered, Statement};
 pub use store::{Backend, MIGRATIONS, Store};
-pub use tx::{Tx, TxKind};
+pub use tx::{Transaction, Tx, TxKind};

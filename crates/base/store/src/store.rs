@@ -88,6 +88,30 @@ impl Store {
         })))
     }
 
+    /// Opens a database like [`Store::open`], with the clock and the randomness of the system. `database` is a URL or a
+    /// [`StoreConfig`].
+    ///
+    /// # Errors
+    /// As for [`Store::open`].
+    pub async fn connect(database: impl Into<StoreConfig>) -> Result<Self, StoreError> {
+        Self::open(database.into(), Clock::system(), Entropy::system()).await
+    }
+
+    /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations are applied if `migrate` is set,
+    /// and are an error otherwise.
+    ///
+    /// # Errors
+    /// As for [`Store::migrate`] and [`Store::check_schema`].
+    pub async fn prepare(&self, tables: Migrations, migrate: bool) -> Result<(), StoreError> {
+        let schema = [MIGRATIONS, tables];
+        if migrate {
+            self.migrate(&schema).await?;
+        } else {
+            self.check_schema(&schema).await?;
+        }
+        self.ready().await
+    }
+
     /// Reads the identity of the database. Call it once before use, with the schema of [`MIGRATIONS`].
     ///
     /// A read-only database is ready, too, if it has been used before. It has no [incarnation](Store::incarnation).

@@ -1,4 +1,4 @@
-use sqlx::Postgres as Pg;
+use sqlx::{PgConnection, Postgres as Pg};
 use stanchion_kernel::Clock;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -70,4 +70,52 @@ impl Tx {
             TxKind::Postgres(tx) => Ok(tx.rollback().await?),
         }
     }
+}
+
+/// An open transaction that the caller commits: a [`Tx`], or a [`sqlx::Transaction`] from the application's own pool.
+///
+/// A `sqlx` transaction must be on the same database as the store. It keeps the timeouts and the isolation level of its own
+/// connection. Its commit sends no notification, so workers and consumers of the change feed notice it at their next poll.
+pub trait Transaction: Send {
+    /// Returns the connection of a transaction on PostgreSQL.
+    ///
+    /// # Errors
+    /// [`StoreError::Config`] if the transaction is on SQLite.
+    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError>;
+
+    /// Returns a transaction on SQLite, and the clock for its timestamps.
+    ///
+    /// # Errors
+    /// [`StoreError::Config`] if the transaction is on PostgreSQL.
+    fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError>;
+}
+
+impl Transaction for Tx {
+    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError> {
+        match &mut self.kind {
+            TxKind::Postgres(tx) => Ok(tx),
+            TxKind::Sqlite(..) => Err(other_database()),
+        }
+    }
+
+    fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError> {
+        match &mut self.kind {
+            TxKind::Sqlite(tx, clock) => Ok((tx, clock)),
+            TxKind::Postgres(_) => Err(other_database()),
+        }
+    }
+}
+
+impl Transaction for sqlx::Transaction<'_, Pg> {
+    fn postgres(&mut self) -> Result<&mut PgConnection, StoreError> {
+        Ok(self)
+    }
+
+    fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError> {
+        Err(other_database())
+    }
+}
+
+fn other_database() -> StoreError {
+    StoreError::Config("the transaction belongs to another kind of database".to_owned())
 }

@@ -12,7 +12,6 @@ mod queue;
 mod requeue;
 mod sqlite;
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,12 +21,9 @@ use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreE
 pub(crate) use ending::is_rejection;
 pub use job_store::{
     Cancelled, Filter, JobStore, Page, Requeue, Requeued, RescueRules, RescueScope, Rescued,
-    Retention, RunningAttempt, Sample, Selection, SkipReason, Throughput,
+    Retention, RunningAttempt, Sample, Selection, SkipReason, TOPIC, Throughput,
 };
 pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict};
-
-/// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of the last attempt.
-pub const TOPIC: &str = "job";
 
 /// Tables of this crate. They require those of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -74,13 +70,4 @@ async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStor
     };
     let own = Store::open(config, store.clock().clone(), Entropy::system()).await?;
     Ok(open(&own))
-}
-
-/// Returns the error for a transaction of the other database.
-fn foreign_transaction() -> StoreError {
-    StoreError::Config("the transaction belongs to another kind of database".to_owned())
-}
-
-fn corrupt(problem: impl fmt::Display) -> StoreError {
-    StoreError::Corrupt(problem.to_string())
 }

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use stanchion_store::Tx;
+use stanchion_store::Transaction;
 
 use crate::backend::{JobStore, Verdict};
 use crate::error::JobsError;
@@ -94,7 +94,7 @@ impl Context {
     ///
     /// # Errors
     /// [`JobsError::Lost`]: roll the transaction back. Errors of the database.
-    pub async fn hold(&self, tx: &mut Tx) -> Result<(), JobsError> {
+    pub async fn hold(&self, tx: &mut dyn Transaction) -> Result<(), JobsError> {
         self.check(self.0.job_store.hold(tx, self.fence()).await?)
     }
 
@@ -102,7 +102,7 @@ impl Context {
     ///
     /// # Errors
     /// As for [`Context::hold`].
-    pub async fn complete(&self, tx: &mut Tx) -> Result<(), JobsError> {
+    pub async fn complete(&self, tx: &mut dyn Transaction) -> Result<(), JobsError> {
         let completed = Settlement {
             fence: self.fence(),
             outcome: Outcome::Completed,

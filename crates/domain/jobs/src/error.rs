@@ -1,3 +1,5 @@
+use std::fmt;
+
 use stanchion_store::StoreError;
 
 use crate::model::{JobId, MAX_ARGS_BYTES, MAX_NAME, MAX_WORKER};
@@ -79,4 +81,9 @@ pub enum Invalid {
     /// Invalid trace context.
     #[error("not a W3C traceparent of version 00")]
     Traceparent,
+}
+
+/// Returns the error for a stored value that cannot be read.
+pub(crate) fn corrupt(problem: impl fmt::Display) -> StoreError {
+    StoreError::Corrupt(problem.to_string())
 }

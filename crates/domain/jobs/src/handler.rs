@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::context::Context;
 use crate::error::Invalid;
 use crate::failure::Failure;
-use crate::model::{Args, Kind};
+use crate::model::{Args, Kind, QueueName};
 use crate::work::{Job, Weight};
 
 /// Handler for the jobs of a kind. Implemented by every `Fn(J::Args, Context) -> impl Future`.
@@ -53,6 +53,7 @@ pub struct Handlers {
 struct Registered {
     start: Arc<Start>,
     weight: Weight,
+    queue: &'static str,
 }
 
 impl Handlers {
@@ -77,6 +78,7 @@ impl Handlers {
         let registered = Registered {
             start: Arc::new(start),
             weight: J::weight(),
+            queue: J::queue(),
         };
         self.by_kind.insert(Kind::new(J::KIND)?, registered);
         Ok(self)
@@ -85,6 +87,12 @@ impl Handlers {
     /// Returns the kinds that have a handler.
     pub fn kinds(&self) -> impl Iterator<Item = &Kind> {
         self.by_kind.keys()
+    }
+
+    /// Returns the queues of all kinds, each once.
+    pub(crate) fn queues(&self) -> Result<Vec<QueueName>, Invalid> {
+        let names: BTreeSet<_> = self.by_kind.values().map(|kind| kind.queue).collect();
+        names.into_iter().map(QueueName::new).collect()
     }
 
     pub(crate) fn weights(&self) -> impl Iterator<Item = Weight> {

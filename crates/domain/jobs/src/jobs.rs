@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
-use stanchion_store::Tx;
+use stanchion_store::Transaction;
 
 use crate::backend::{JobStore, Requeue, Requeued, Selection};
 use crate::error::{Invalid, JobsError};
@@ -54,7 +54,7 @@ impl Jobs {
     /// As for [`Jobs::job`] and [`Jobs::enqueue_all`].
     pub async fn enqueue<J: Job>(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         args: &J::Args,
     ) -> Result<Enqueued, JobsError> {
         let job = self.job::<J>(args)?;
@@ -63,14 +63,14 @@ impl Jobs {
         Ok(enqueued.first().copied().unwrap_or(Enqueued::New(id)))
     }
 
-    /// Enqueues up to [`MAX_BULK`] jobs, all or none, and returns the results in the same order. With a transaction, the jobs
+    /// Enqueues up to [`MAX_BULK`] jobs, all or none, and returns the results in the same order. With a [`Transaction`], the jobs
     /// exist once it commits.
     ///
     /// # Errors
-    /// [`JobsError::Invalid`]; errors of the database.
+    /// [`JobsError::Invalid`], which leaves the transaction unchanged; [`JobsError::Store`], after which it must be rolled back.
     pub async fn enqueue_all(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, JobsError> {
         if jobs.len() > MAX_BULK {

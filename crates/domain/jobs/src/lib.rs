@@ -2,6 +2,7 @@
 
 pub mod autoscale;
 pub mod backend;
+mod builder;
 mod claims;
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -28,6 +29,7 @@ mod work;
 mod worker;
 
 pub use backend::{JobStore, MIGRATIONS, TOPIC, open};
+pub use builder::JobsBuilder;
 pub use context::Context;
 pub use error::{Invalid, JobsError};
 pub use failure::Failure;
@@ -41,6 +43,9 @@ pub use model::{
 };
 pub use paused::PausedQueues;
 pub use schedule::Schedule;
+pub use stanchion_kernel::{Timestamp, Uuid};
+pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};
 pub use states::{Event, State};
+pub use tokio_util::sync::CancellationToken;
 pub use work::{Job, Weight};
 pub use worker::{LinkTrace, Maintenance, Runner, WorkerConfig};

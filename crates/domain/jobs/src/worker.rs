@@ -46,10 +46,7 @@ impl Runner {
         clock: Clock,
         entropy: Entropy,
     ) -> Result<Self, Invalid> {
-        if config.queues.is_empty() && handlers.kinds().next().is_some() {
-            return Err(Invalid::NoQueue);
-        }
-        Ok(Self {
+        Self {
             job_store,
             handlers,
             schedules: Vec::new(),
@@ -57,7 +54,24 @@ impl Runner {
             ids: Ids::new(clock.clone(), entropy.clone()),
             clock,
             entropy,
-        })
+        }
+        .checked()
+    }
+
+    /// Changes the settings, for example `runner.configure(|config| config.concurrency = 10)`.
+    ///
+    /// # Errors
+    /// As for [`Runner::new`].
+    pub fn configure(mut self, change: impl FnOnce(&mut WorkerConfig)) -> Result<Self, Invalid> {
+        change(&mut self.config);
+        self.checked()
+    }
+
+    fn checked(self) -> Result<Self, Invalid> {
+        if self.config.queues.is_empty() && self.handlers.kinds().next().is_some() {
+            return Err(Invalid::NoQueue);
+        }
+        Ok(self)
     }
 
     /// Adds schedules. Several workers may have the same ones.

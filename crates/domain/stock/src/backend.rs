@@ -11,7 +11,7 @@ use std::fmt;
 
 use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{StoreError, Transaction};
 
 use crate::audit::{Breach, Finding};
 use crate::command::Batch;
@@ -39,7 +39,11 @@ pub trait StockStore: Send + Sync + fmt::Debug {
 
     /// Locks the rows of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
     /// transaction, or in one of its own.
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError>;
+    async fn decide(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError>;
 
     /// Decides a batch in a transaction of its own. The connection may be kept for the next batch.
     async fn decide_next(
@@ -80,7 +84,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Reads a reservation, in the caller's transaction if there is one.
     async fn reservation(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError>;
 
@@ -90,13 +94,21 @@ pub trait StockStore: Send + Sync + fmt::Debug {
 
     /// Prevents other clients from adding the missing row of a SKU until the caller's transaction ends. Returns `false` if the row
     /// exists. The default is for databases with one writer.
-    async fn lock_missing(&self, _tx: &mut Tx, _sku: &str) -> Result<bool, StoreError> {
+    async fn lock_missing(
+        &self,
+        _tx: &mut dyn Transaction,
+        _sku: &str,
+    ) -> Result<bool, StoreError> {
         Ok(true)
     }
 
     /// Finds the time at which the last held reservation with this SKU expires, in the caller's transaction. If there are more than
     /// 10,000 later reservations, it returns a later time. The default is for databases without shared transactions.
-    async fn held_until(&self, _tx: &mut Tx, _sku: &str) -> Result<Option<Timestamp>, StoreError> {
+    async fn held_until(
+        &self,
+        _tx: &mut dyn Transaction,
+        _sku: &str,
+    ) -> Result<Option<Timestamp>, StoreError> {
         Ok(None)
     }
 
@@ -126,10 +138,6 @@ pub struct RowLock {
     /// A number that identifies the transaction, if it is known. The row then counts as locked until this transaction ends,
     /// and otherwise for a moment.
     pub holder: Option<i64>,
-}
-
-fn foreign_transaction() -> StoreError {
-    StoreError::Config("the transaction belongs to another kind of database".to_owned())
 }
 
 /// A row or a reservation is not in the state that the plan expects.

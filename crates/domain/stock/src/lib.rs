@@ -3,6 +3,7 @@
 mod audit;
 pub mod backend;
 pub mod batch_queue;
+mod builder;
 pub mod command;
 mod config;
 #[cfg(feature = "conformance")]
@@ -19,6 +20,7 @@ mod strategy;
 mod sweep;
 
 pub use audit::{Breach, Finding};
+pub use builder::StockBuilder;
 pub use config::StockConfig;
 pub use decide::{RESERVATION_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
@@ -27,5 +29,8 @@ pub use model::{
     MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
 };
 pub use request::{Adjust, MAX_REASON, Reserve, SetLowStock};
+pub use stanchion_kernel::{Timestamp, Uuid};
+pub use stanchion_store::idempotency::IdempotencyKey;
+pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};
 pub use stock::{MIGRATIONS, Stock};
 pub use strategy::Strategy;

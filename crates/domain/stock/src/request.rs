@@ -50,6 +50,16 @@ pub struct SetLowStock {
 }
 
 impl Reserve {
+    /// Creates a request with the default lifetime and no idempotency key.
+    #[must_use]
+    pub fn new(lines: Lines) -> Self {
+        Self {
+            lines,
+            ttl: None,
+            key: None,
+        }
+    }
+
     /// The lifetime of the reservation, within the configured bounds.
     pub(crate) fn checked_ttl(&self, config: &StockConfig) -> Result<Duration, Invalid> {
         let ttl = self.ttl.unwrap_or(config.default_ttl);
@@ -63,6 +73,16 @@ impl Reserve {
 }
 
 impl Adjust {
+    /// Creates an unconditional change without a reason or an idempotency key.
+    #[must_use]
+    pub fn new(sku: impl Into<String>, delta: i64) -> Self {
+        Self {
+            sku: sku.into(),
+            delta,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
         if self.delta == 0 || self.delta.unsigned_abs() > MAX_ON_HAND.unsigned_abs() {

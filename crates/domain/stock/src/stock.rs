@@ -3,7 +3,7 @@ use std::sync::Arc;
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::{Backend, Migration, Migrations, Store, Tx};
+use stanchion_store::{Backend, Migration, Migrations, Store, Transaction};
 
 mod replay;
 mod transfer;
@@ -42,7 +42,7 @@ pub const MIGRATIONS: Migrations = Migrations {
 /// Every change is answered after its commit, happens once per idempotency key, raises the versions of its rows and appends
 /// its movements. If the caller stops waiting, its command may still be decided.
 ///
-/// Each change can also run in the caller's transaction `tx`, and is then committed or rolled back together with the
+/// Each change can also run in the caller's [`Transaction`] `tx`, and is then committed or rolled back together with the
 /// caller's own writes. It locks its rows until the transaction ends, so the transaction should be short, and touch SKUs in
 /// order. The transaction stays usable after a refusal. After [`StoreError::Conflict`](stanchion_store::StoreError::Conflict)
 /// it has to be repeated from its beginning.
@@ -124,7 +124,7 @@ impl Stock {
     pub async fn reserve(
         &self,
         reserve: Reserve,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
         let ttl = reserve.checked_ttl(&self.engine.config)?;
         let action = Action::Reserve {
@@ -146,7 +146,7 @@ impl Stock {
         id: Uuid,
         lines: Option<Lines>,
         key: Option<IdempotencyKey>,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
         self.settle(id, End::Commit(lines), key, tx).await
     }
@@ -159,7 +159,7 @@ impl Stock {
         &self,
         id: Uuid,
         key: Option<IdempotencyKey>,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
         self.settle(id, End::Release, key, tx).await
     }
@@ -172,7 +172,7 @@ impl Stock {
     pub async fn adjust(
         &self,
         adjust: Adjust,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<StockRow, StockError> {
         adjust.check()?;
         let action = Action::Adjust {
@@ -192,7 +192,7 @@ impl Stock {
     pub async fn set_low_stock(
         &self,
         set: SetLowStock,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<StockRow, StockError> {
         set.check()?;
         let SetLowStock {
@@ -251,14 +251,13 @@ impl Stock {
         id: Uuid,
         end: End,
         key: Option<IdempotencyKey>,
-        mut tx: Option<&mut Tx>,
+        mut tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
         check_key(key.as_ref())?;
-        let found = self
-            .engine
-            .backend
-            .reservation(tx.as_deref_mut(), id)
-            .await?;
+        let found = match &mut tx {
+            Some(tx) => self.engine.backend.reservation(Some(&mut **tx), id).await?,
+            None => self.engine.backend.reservation(None, id).await?,
+        };
         let found = found.ok_or_else(|| refused(Refusal::NoReservation { id }))?;
         let reserved = found.reserved_lines().map_err(corrupt)?;
         let action = Action::Settle { id, reserved, end };
@@ -269,7 +268,7 @@ impl Stock {
         &self,
         action: Action,
         mut key: Option<IdempotencyKey>,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
     ) -> Result<Outcome, StockError> {
         check_key(key.as_ref())?;
         if let Some(tx) = tx {

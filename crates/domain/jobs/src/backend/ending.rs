@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use stanchion_store::StoreError;
 
-use super::{Verdict, corrupt};
+use super::Verdict;
 use crate::ending::QUARANTINE_ADVICE;
+use crate::error::corrupt;
 use crate::model::{Fence, Outcome, Reason, Settlement, UniqueScope, message};
 use crate::rescue::Rescue;
 use crate::states::State;

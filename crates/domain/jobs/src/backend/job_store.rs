@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Listener, StoreError, Tx};
+use stanchion_store::{Listener, StoreError, Transaction};
 
 use super::queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Verdict};
 use crate::error::JobsError;
@@ -13,6 +13,9 @@ use crate::model::{
     QueueName, Reason, Settlement, Worker,
 };
 use crate::states::State;
+
+/// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of the last attempt.
+pub const TOPIC: &str = "job";
 
 /// Lead of a stored time that [`JobStore::rewind`] tolerates.
 pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
@@ -79,19 +82,22 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError>;
 
     /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
-    async fn enqueue_in(&self, tx: &mut Tx, jobs: Vec<NewJob>)
-    -> Result<Vec<Enqueued>, StoreError>;
+    async fn enqueue_in(
+        &self,
+        tx: &mut dyn Transaction,
+        jobs: Vec<NewJob>,
+    ) -> Result<Vec<Enqueued>, StoreError>;
 
     /// Ends attempts as [`JobStore::settle`] does, in the caller's transaction, so that effects and completion are atomic.
     async fn settle_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError>;
 
     /// Checks a fence and locks its job until the caller's transaction ends. No other call can rescue, cancel or settle the
     /// job in the meantime. Call it before the first effect, and roll back on [`Verdict::Lost`].
-    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError>;
+    async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError>;
 
     /// Marks claimed jobs as started. If a worker process dies, only the inputs of its started jobs become suspected.
     /// Returns one verdict for each fence, in the same order.

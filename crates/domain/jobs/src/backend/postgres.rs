@@ -1,4 +1,5 @@
 mod claim;
+mod convert;
 mod depth;
 mod enqueue;
 mod prune;
@@ -15,21 +16,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
     Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
     Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Throughput,
-    Verdict, foreign_transaction,
+    Verdict,
 };
 use crate::error::JobsError;
 use crate::model::{
     Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, RunAt, Settlement,
     Worker,
 };
+use convert::committed;
 use scan_ranges::{End, Index, Position, ScanRanges};
 
 const FIRE: &str = include_str!("postgres/fire.sql");
@@ -91,26 +92,6 @@ impl PostgresJobs {
             self.store.hint();
         }
     }
-}
-
-fn connection(tx: &mut Tx) -> Result<&mut PgConnection, StoreError> {
-    match tx.kind() {
-        TxKind::Postgres(tx) => Ok(tx),
-        TxKind::Sqlite(..) => Err(foreign_transaction()),
-    }
-}
-
-/// Converts the error of a statement that is its own transaction.
-fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreError> {
-    result.map_err(StoreError::of_commit)
-}
-
-fn level(priority: Priority) -> i16 {
-    priority.level().into()
-}
-
-fn micros(duration: Duration) -> i64 {
-    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }
 
 /// Start of a scan of a single index.
@@ -187,22 +168,22 @@ impl JobStore for PostgresJobs {
 
     async fn enqueue_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        enqueue::enqueue(connection(tx)?, &jobs).await
+        enqueue::enqueue(tx.postgres()?, &jobs).await
     }
 
     async fn settle_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
-        settle::settle(connection(tx)?, settlements).await
+        settle::settle(tx.postgres()?, settlements).await
     }
 
-    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError> {
-        claim::hold(connection(tx)?, fence).await
+    async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError> {
+        claim::hold(tx.postgres()?, fence).await
     }
 
     async fn start(&self, fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError> {

@@ -2,8 +2,9 @@ use std::collections::HashMap;
 
 use stanchion_store::StoreError;
 
-use super::{Requeue, Requeued, SkipReason, corrupt};
+use super::{Requeue, Requeued, SkipReason};
 use crate::error::Invalid;
+use crate::error::corrupt;
 use crate::model::{Args, InputHash, JobId, Kind};
 
 /// A dead letter in the database.

@@ -14,13 +14,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_store::{Listener, Sqlite, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
     Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
     Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Throughput,
-    Verdict, foreign_transaction,
+    Verdict,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -60,19 +60,15 @@ impl SqliteJobs {
     }
 
     /// Runs statements in the caller's transaction.
-    async fn write_in<T, F>(&self, tx: &mut Tx, write: F) -> Result<T, StoreError>
+    async fn write_in<T, F>(&self, tx: &mut dyn Transaction, write: F) -> Result<T, StoreError>
     where
         T: Send + 'static,
         F: FnOnce(&Connection, Timestamp) -> Result<T, StoreError> + Send + 'static,
     {
-        match tx.kind() {
-            TxKind::Sqlite(tx, clock) => {
-                let clock = clock.clone();
-                tx.run(move |connection: &Connection| write(connection, clock.now()))
-                    .await
-            }
-            TxKind::Postgres(_) => Err(foreign_transaction()),
-        }
+        let (tx, clock) = tx.sqlite()?;
+        let clock = clock.clone();
+        tx.run(move |connection: &Connection| write(connection, clock.now()))
+            .await
     }
 
     /// Notifies workers if there may be jobs to claim.
@@ -136,7 +132,7 @@ impl JobStore for SqliteJobs {
 
     async fn enqueue_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
         self.write_in(tx, move |connection, now| {
@@ -147,7 +143,7 @@ impl JobStore for SqliteJobs {
 
     async fn settle_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
         self.write_in(tx, move |connection, now| {
@@ -190,7 +186,7 @@ impl JobStore for SqliteJobs {
         .await
     }
 
-    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError> {
+    async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError> {
         self.write_in(tx, move |connection, _| claim::hold(connection, fence))
             .await
     }

@@ -18,6 +18,7 @@ mod broken;
 mod databases;
 mod faults;
 mod fleet;
+mod own_transaction;
 mod postgres;
 mod postgres_snapshot;
 mod processes;

@@ -7,9 +7,9 @@ mod write;
 use async_trait::async_trait;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Postgres, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Postgres, Store, StoreError, Transaction};
 
-use super::{DueSearch, RowLock, StickyConnection, StockStore, finding, foreign_transaction};
+use super::{DueSearch, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::decide::{Plan, View, decide};
@@ -23,8 +23,6 @@ const AUDIT: &str = include_str!("postgres/audit.sql");
 
 /// Number of retries of a command in the caller's transaction, each under a savepoint of its own.
 const ATTEMPTS_WITHIN: u32 = 3;
-
-type Transaction<'c> = sqlx::Transaction<'c, sqlx::Postgres>;
 
 /// The ledger on a PostgreSQL database.
 #[derive(Debug)]
@@ -66,19 +64,16 @@ impl PostgresLedger {
     }
 
     /// Commits, and wakes the consumers of the change feed if it has grown.
-    async fn commit(&self, tx: Transaction<'_>, announced: bool) -> Result<(), StoreError> {
+    async fn commit(
+        &self,
+        tx: sqlx::Transaction<'_, sqlx::Postgres>,
+        announced: bool,
+    ) -> Result<(), StoreError> {
         self.postgres.commit(tx).await?;
         if announced {
             self.store.hint();
         }
         Ok(())
-    }
-}
-
-fn connection(tx: &mut Tx) -> Result<&mut PgConnection, StoreError> {
-    match tx.kind() {
-        TxKind::Postgres(tx) => Ok(tx),
-        TxKind::Sqlite(..) => Err(foreign_transaction()),
     }
 }
 
@@ -131,9 +126,13 @@ impl StockStore for PostgresLedger {
         self.postgres.timed_commit("stock_apply", apply).await
     }
 
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+    async fn decide(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
         match tx {
-            Some(tx) => decide_within(connection(tx)?, &batch).await,
+            Some(tx) => decide_within(tx.postgres()?, &batch).await,
             None => {
                 self.decide_next(&mut StickyConnection::default(), batch)
                     .await
@@ -197,11 +196,11 @@ impl StockStore for PostgresLedger {
 
     async fn reservation(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
         let (_, found) = match tx {
-            Some(tx) => read::reservations(connection(tx)?, vec![id]).await?,
+            Some(tx) => read::reservations(tx.postgres()?, vec![id]).await?,
             None => {
                 let mut connection = self.postgres.acquire().await?;
                 let found = read::reservations(&mut connection, vec![id]);
@@ -217,8 +216,8 @@ impl StockStore for PostgresLedger {
         self.postgres.timed("stock_due", due).await
     }
 
-    async fn lock_missing(&self, tx: &mut Tx, sku: &str) -> Result<bool, StoreError> {
-        let connection = connection(tx)?;
+    async fn lock_missing(&self, tx: &mut dyn Transaction, sku: &str) -> Result<bool, StoreError> {
+        let connection = tx.postgres()?;
         let added = sqlx::query(ADD_EMPTY).bind(sku);
         if added.execute(&mut *connection).await?.rows_affected() == 0 {
             return Ok(false);
@@ -228,8 +227,12 @@ impl StockStore for PostgresLedger {
         Ok(true)
     }
 
-    async fn held_until(&self, tx: &mut Tx, sku: &str) -> Result<Option<Timestamp>, StoreError> {
-        read::held_until(connection(tx)?, sku).await
+    async fn held_until(
+        &self,
+        tx: &mut dyn Transaction,
+        sku: &str,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        read::held_until(tx.postgres()?, sku).await
     }
 
     async fn prune_requests(&self) -> Result<u64, StoreError> {

@@ -10,9 +10,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Timestamp, Uuid};
-use stanchion_store::{Sqlite, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Sqlite, Store, StoreError, Transaction};
 
-use super::{DueSearch, RowLock, StockStore, finding, foreign_transaction};
+use super::{DueSearch, RowLock, StockStore, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::decide::{Plan, View, decide};
@@ -104,18 +104,20 @@ impl StockStore for SqliteLedger {
         .await
     }
 
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+    async fn decide(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
         let decide = move |connection: &Connection, now| decide_on(connection, now, &batch);
-        match tx.map(Tx::kind) {
-            None => self.write("stock_decide", decide).await,
-            Some(TxKind::Sqlite(tx, clock)) => {
-                let clock = clock.clone();
-                let step = move |connection: &Connection| decide(connection, clock.now());
-                let (outcomes, _) = tx.run(step).await?;
-                Ok(outcomes)
-            }
-            Some(TxKind::Postgres(_)) => Err(foreign_transaction()),
-        }
+        let Some(tx) = tx else {
+            return self.write("stock_decide", decide).await;
+        };
+        let (tx, clock) = tx.sqlite()?;
+        let clock = clock.clone();
+        let step = move |connection: &Connection| decide(connection, clock.now());
+        let (outcomes, _) = tx.run(step).await?;
+        Ok(outcomes)
     }
 
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
@@ -141,14 +143,13 @@ impl StockStore for SqliteLedger {
 
     async fn reservation(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
         let read = move |connection: &Connection| read::reservation(connection, id);
-        match tx.map(Tx::kind) {
+        match tx {
             None => self.sqlite.read("stock_reservation", read).await,
-            Some(TxKind::Sqlite(tx, _)) => tx.run(read).await,
-            Some(TxKind::Postgres(_)) => Err(foreign_transaction()),
+            Some(tx) => tx.sqlite()?.0.run(read).await,
         }
     }
 
@@ -158,10 +159,12 @@ impl StockStore for SqliteLedger {
         self.sqlite.read("stock_due", read).await
     }
 
-    async fn held_until(&self, tx: &mut Tx, sku: &str) -> Result<Option<Timestamp>, StoreError> {
-        let TxKind::Sqlite(tx, _) = tx.kind() else {
-            return Err(foreign_transaction());
-        };
+    async fn held_until(
+        &self,
+        tx: &mut dyn Transaction,
+        sku: &str,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let (tx, _) = tx.sqlite()?;
         let sku = sku.to_owned();
         tx.run(move |connection: &Connection| read::held_until(connection, &sku))
             .await

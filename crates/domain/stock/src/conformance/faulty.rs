@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Uuid;
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{StoreError, Transaction};
 use tokio::sync::Semaphore;
 
 use crate::Finding;
@@ -134,7 +134,11 @@ impl StockStore for Faulty {
         self.after(self.inner.apply(plan).await)
     }
 
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+    async fn decide(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
         self.before(batch.skus()).await?;
         self.after(self.inner.decide(tx, batch).await)
     }
@@ -170,7 +174,7 @@ impl StockStore for Faulty {
 
     async fn reservation(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
         self.inner.reservation(tx, id).await

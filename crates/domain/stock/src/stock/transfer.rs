@@ -1,4 +1,4 @@
-use stanchion_store::Tx;
+use stanchion_store::Transaction;
 
 use super::{Stock, row};
 use crate::backend::corrupt;
@@ -22,7 +22,7 @@ impl Stock {
         &self,
         from: &str,
         to: Option<&str>,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
     ) -> Result<(), StockError> {
         let mut skus: Vec<&str> = [from].into_iter().chain(to).collect();
         skus.sort_unstable();
@@ -53,7 +53,7 @@ impl Stock {
     }
 
     /// Locks and reads the row of a SKU without reserved pieces. A missing row has version 0, and cannot be added by others.
-    async fn lock_free(&self, sku: &str, tx: &mut Tx) -> Result<StockRow, StockError> {
+    async fn lock_free(&self, sku: &str, tx: &mut dyn Transaction) -> Result<StockRow, StockError> {
         let mut current = self.lock_row(sku, tx).await?;
         if current.version == 0 && !self.engine.backend.lock_missing(tx, sku).await? {
             current = self.lock_row(sku, tx).await?;
@@ -65,7 +65,7 @@ impl Stock {
         Ok(current)
     }
 
-    async fn lock_row(&self, sku: &str, tx: &mut Tx) -> Result<StockRow, StockError> {
+    async fn lock_row(&self, sku: &str, tx: &mut dyn Transaction) -> Result<StockRow, StockError> {
         // The refusal contains the row, which was locked for the decision.
         let refused = Action::Adjust {
             sku: sku.to_owned(),
@@ -85,7 +85,7 @@ impl Stock {
         sku: &str,
         delta: i64,
         reason: String,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
     ) -> Result<(), StockError> {
         let action = Action::Adjust {
             sku: sku.to_owned(),
@@ -100,7 +100,7 @@ impl Stock {
         &self,
         sku: &str,
         threshold: i64,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
     ) -> Result<(), StockError> {
         let sku = sku.to_owned();
         let action = Action::SetLowStock { sku, threshold };

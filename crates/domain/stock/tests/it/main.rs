@@ -10,6 +10,7 @@ mod conformance;
 mod databases;
 mod expiries;
 mod lost_messages;
+mod own_transaction;
 mod postgres_locks;
 mod properties;
 mod queues;

@@ -133,7 +133,11 @@ pub(crate) async fn enqueue_job(
     let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
     let job = new_job(&app, &caller, trace.as_deref(), Ok(input.value))?;
     idempotency::once(&app, key, async |tx| {
-        respond(&app.jobs.enqueue_all(tx, vec![job]).await?)
+        respond(
+            &app.jobs
+                .enqueue_all(tx.map(|tx| tx as _), vec![job])
+                .await?,
+        )
     })
     .await
 }

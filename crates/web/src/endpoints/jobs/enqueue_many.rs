@@ -81,7 +81,11 @@ pub(crate) async fn enqueue_jobs(
         problems.push(job.map(|job| valid.push(job)).err());
     }
     idempotency::once(&app, key, async |tx| {
-        let mut enqueued = app.jobs.enqueue_all(tx, valid).await?.into_iter();
+        let mut enqueued = app
+            .jobs
+            .enqueue_all(tx.map(|tx| tx as _), valid)
+            .await?
+            .into_iter();
         let result = |problem: Option<Problem>| match problem {
             None => enqueued.next().map(|job| ResultView::Enqueued(job.into())),
             Some(problem) => Some(ResultView::Invalid {

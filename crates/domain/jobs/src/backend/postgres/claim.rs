@@ -7,11 +7,12 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use time::OffsetDateTime;
 
+use super::convert::{committed, level, micros};
 use super::row::{self, Columns};
 use super::scan_ranges::{End, Index, OVERLAP, Position, QueuePriority, SkippedRange};
-use super::{committed, level, micros};
 use crate::backend::ending::verdicts;
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, corrupt};
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict};
+use crate::error::corrupt;
 use crate::model::{Claimed, Fence, JobId, QueueName};
 
 pub(super) const CLAIM: &str = include_str!("claim.sql");

@@ -5,8 +5,9 @@ use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Statement, StoreError};
 
-use super::micros;
-use crate::backend::{corrupt, jitter};
+use super::convert::micros;
+use crate::backend::jitter;
+use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt};
 
 pub(super) static ENQUEUE: LazyLock<Statement> =

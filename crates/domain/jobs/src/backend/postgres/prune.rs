@@ -3,8 +3,9 @@ use std::sync::LazyLock;
 use sqlx::PgConnection;
 use stanchion_store::{Statement, StoreError};
 
-use super::{committed, micros};
-use crate::backend::{Retention, corrupt};
+use super::convert::{committed, micros};
+use crate::backend::Retention;
+use crate::error::corrupt;
 use crate::states::State;
 
 pub(super) static PRUNE: LazyLock<Statement> =

@@ -9,7 +9,8 @@ use stanchion_store::{Rendered, Statement, StoreError};
 use super::claim::columns;
 use super::row::{self, Columns};
 use crate::backend::page::{Search, paged};
-use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput, corrupt};
+use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput};
+use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Reason, Worker};
 use crate::states::State;
 

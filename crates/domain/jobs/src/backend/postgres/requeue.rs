@@ -9,7 +9,8 @@ use super::row::Columns;
 use crate::backend::ending::kept_scope;
 use crate::backend::page::Search;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
-use crate::backend::{Filter, Requeue, Requeued, Selection, corrupt};
+use crate::backend::{Filter, Requeue, Requeued, Selection};
+use crate::error::corrupt;
 use crate::model::{JobId, Reason};
 use crate::states::State;
 

@@ -4,9 +4,9 @@ use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 
-use super::{committed, level};
-use crate::backend::corrupt;
+use super::convert::{committed, level};
 use crate::backend::job_store::MAX_LEAD;
+use crate::error::corrupt;
 use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");

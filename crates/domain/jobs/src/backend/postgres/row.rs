@@ -6,7 +6,8 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 use time::OffsetDateTime;
 
-use crate::backend::{corrupt, jitter};
+use crate::backend::jitter;
+use crate::error::corrupt;
 use crate::model::{
     Args, Backoff, Claimed, Fence, InputHash, JobId, JobRow, Kind, LeaseId, Policy, Priority,
     Progress, QueueName, Reason, Traceparent,

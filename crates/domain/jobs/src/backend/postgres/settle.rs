@@ -9,10 +9,11 @@ use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
 
 use super::claim::{columns, renew};
+use super::convert::{committed, micros};
 use super::row::{self, Columns};
-use super::{committed, micros};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, corrupt};
+use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict};
+use crate::error::corrupt;
 use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::State;

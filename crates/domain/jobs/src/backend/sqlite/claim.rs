@@ -5,7 +5,8 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
 use super::row::{Columns, micros};
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, corrupt};
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict};
+use crate::error::corrupt;
 use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
 
 pub(super) const READY: &str = include_str!("ready.sql");

@@ -10,7 +10,8 @@ use super::row::{Columns, micros};
 use crate::backend::ending::kept_scope;
 use crate::backend::page::Search;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
-use crate::backend::{Requeue, Requeued, Retention, Selection, corrupt};
+use crate::backend::{Requeue, Requeued, Retention, Selection};
+use crate::error::corrupt;
 use crate::model::JobId;
 use crate::states::State;
 

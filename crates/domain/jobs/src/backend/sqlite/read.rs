@@ -9,7 +9,8 @@ use super::claim::columns;
 use super::row::{self, Columns};
 use crate::backend::depth::{Count, merge};
 use crate::backend::page::{Search, paged};
-use crate::backend::{Filter, Page, QueueDepth, RunningAttempt, Sample, Throughput, corrupt};
+use crate::backend::{Filter, Page, QueueDepth, RunningAttempt, Sample, Throughput};
+use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
 use crate::states::State;
 

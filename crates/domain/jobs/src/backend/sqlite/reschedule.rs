@@ -4,8 +4,8 @@ use rusqlite::Connection;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
 
-use crate::backend::corrupt;
 use crate::backend::job_store::MAX_LEAD;
+use crate::error::corrupt;
 use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");

@@ -5,7 +5,8 @@ use rusqlite::types::FromSql;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
-use crate::backend::{corrupt, jitter};
+use crate::backend::jitter;
+use crate::error::corrupt;
 use crate::model::{
     Args, Backoff, Fence, InputHash, JobId, JobRow, Kind, LeaseId, Policy, Priority, Progress,
     QueueName, Reason, Traceparent,

@@ -8,9 +8,8 @@ use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 use super::claim::{FREE_KEY, columns, renew};
 use super::row::{Columns, micros, state};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::{
-    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict, corrupt,
-};
+use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict};
+use crate::error::corrupt;
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::{Event, State};

@@ -15,7 +15,7 @@ use stanchion_jobs::{
     Reason, Settlement, State, Worker,
 };
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Listener, Store, StoreError, Tx};
+use stanchion_store::{Listener, Store, StoreError, Transaction};
 
 use crate::worker::faults::Faults;
 
@@ -224,7 +224,7 @@ impl JobStore for Broken {
 
     async fn enqueue_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
         let jobs = self.without_keys(jobs);
@@ -236,7 +236,7 @@ impl JobStore for Broken {
 
     async fn settle_in(
         &self,
-        tx: &mut Tx,
+        tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
         let dies = |settlement: &Settlement| matches!(settlement.outcome, Outcome::Dead { .. });
@@ -253,7 +253,7 @@ impl JobStore for Broken {
         self.inner.settle_in(tx, settlements).await
     }
 
-    async fn hold(&self, tx: &mut Tx, fence: Fence) -> Result<Verdict, StoreError> {
+    async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError> {
         match self.wrong {
             Wrong::HoldsNothing => Ok(Verdict::Held),
             Wrong::HoldsWithoutLock => {

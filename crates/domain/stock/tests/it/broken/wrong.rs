@@ -9,7 +9,7 @@ use stanchion_stock::command::{Action, Batch, Command};
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{Finding, Lines, MovementKind, Outcome, Reservation, State, StockRow, TOPIC};
 use stanchion_store::feed::{Change, Kind};
-use stanchion_store::{Store, StoreError, Tx, TxKind};
+use stanchion_store::{Store, StoreError, Transaction, TxKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wrong {
@@ -257,7 +257,7 @@ impl StockStore for Broken {
         self.inner.apply(plan).await
     }
 
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Outcomes {
+    async fn decide(&self, tx: Option<&mut dyn Transaction>, batch: Batch) -> Outcomes {
         let is_first = batch
             .commands
             .iter()
@@ -319,7 +319,7 @@ impl StockStore for Broken {
 
     async fn reservation(
         &self,
-        tx: Option<&mut Tx>,
+        tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
         self.inner.reservation(tx, id).await

@@ -1,0 +1,114 @@
+//! Jobs in a transaction from the application's own sqlx pool.
+
+use std::time::Duration;
+
+use sqlx::PgPool;
+use stanchion_jobs::{
+    CancellationToken, Context, Enqueued, Failure, Handlers, Job, JobId, Jobs, JobsError, State,
+    UniqueScope,
+};
+use stanchion_testkit::{Database, eventually};
+
+use crate::databases;
+
+/// Grants a credit to a user, who has at most one such job.
+struct Credit;
+
+impl Job for Credit {
+    const KIND: &'static str = "credit";
+    type Args = i32;
+
+    fn queue() -> &'static str {
+        "credits"
+    }
+
+    fn unique(user: &i32) -> Option<(Vec<u8>, UniqueScope)> {
+        Some((user.to_be_bytes().to_vec(), UniqueScope::Unfinished))
+    }
+}
+
+/// An empty queue, and the pool of an application with a table of users.
+async fn application() -> (Jobs, PgPool, Database) {
+    let (_, database) = databases::postgres().await;
+    let jobs = Jobs::builder().connect(database.url()).await.unwrap();
+    let pool = PgPool::connect(database.url()).await.unwrap();
+    let create = sqlx::query("CREATE TABLE users (id integer, credit integer DEFAULT 0)");
+    create.execute(&pool).await.unwrap();
+    (jobs, pool, database)
+}
+
+async fn sign_up(jobs: &Jobs, tx: &mut sqlx::PgTransaction<'_>, user: i32) -> Enqueued {
+    let enqueued = jobs.enqueue::<Credit>(Some(tx), &user).await.unwrap();
+    let insert = sqlx::query("INSERT INTO users (id) VALUES ($1)").bind(user);
+    insert.execute(&mut **tx).await.unwrap();
+    enqueued
+}
+
+async fn credits(pool: &PgPool) -> Vec<i32> {
+    let credits = sqlx::query_scalar("SELECT credit FROM users").fetch_all(pool);
+    credits.await.unwrap()
+}
+
+async fn is_missing(jobs: &Jobs, id: JobId) -> bool {
+    matches!(jobs.get(id).await, Err(JobsError::NoJob(_)))
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_worker_runs_the_job_after_the_commit_and_its_effect_happens_once() {
+    let (jobs, pool, _database) = application().await;
+    let own = pool.clone();
+    let handlers = Handlers::new().with::<Credit>(move |user: i32, context: Context| {
+        let pool = own.clone();
+        async move {
+            let mut tx = pool.begin().await?;
+            context.hold(&mut tx).await?;
+            let grant = sqlx::query("UPDATE users SET credit = credit + 5 WHERE id = $1");
+            grant.bind(user).execute(&mut *tx).await?;
+            context.complete(&mut tx).await?;
+            if context.attempt() == 1 {
+                tx.rollback().await?;
+                return Err(Failure::Snooze(Duration::ZERO));
+            }
+            Ok(tx.commit().await?)
+        }
+    });
+    let stop = CancellationToken::new();
+    let runner = jobs.runner(handlers.unwrap()).unwrap();
+    let runner = runner.configure(|config| config.poll = Duration::from_millis(20));
+    let worker = tokio::spawn(runner.unwrap().run(stop.clone()));
+
+    let mut tx = pool.begin().await.unwrap();
+    let id = sign_up(&jobs, &mut tx, 7).await.id();
+    assert!(is_missing(&jobs, id).await);
+    tx.commit().await.unwrap();
+    let is_completed = || async { jobs.get(id).await.unwrap().state == State::Completed };
+    eventually("the job completes", Duration::from_secs(60), is_completed).await;
+    assert_eq!(credits(&pool).await, [5]);
+    stop.cancel();
+    worker.await.unwrap().unwrap();
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_rollback_of_the_application_undoes_the_job_and_frees_its_key() {
+    let (jobs, pool, _database) = application().await;
+    let mut tx = pool.begin().await.unwrap();
+    let id = sign_up(&jobs, &mut tx, 7).await.id();
+    tx.rollback().await.unwrap();
+    assert!(is_missing(&jobs, id).await);
+    assert!(credits(&pool).await.is_empty());
+    let again = jobs.enqueue::<Credit>(None, &7).await.unwrap();
+    assert!(matches!(again, Enqueued::New(_)));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_duplicate_leaves_the_transaction_usable() {
+    let (jobs, pool, _database) = application().await;
+    let of = jobs.enqueue::<Credit>(None, &7).await.unwrap().id();
+    let mut tx = pool.begin().await.unwrap();
+    assert_eq!(sign_up(&jobs, &mut tx, 7).await, Enqueued::Duplicate { of });
+    tx.commit().await.unwrap();
+    assert_eq!(credits(&pool).await, [0]);
+}
