@@ -10,7 +10,7 @@ use stanchion_stock::backend::{DueSearch, RowLock, StickyConnection, StockStore}
 use stanchion_stock::command::Batch;
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{Finding, Outcome, Reservation, StockRow};
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{StoreError, Transaction};
 use tokio_util::sync::CancellationToken;
 
 use crate::stock::Wrong;
@@ -262,7 +262,11 @@ impl StockStore for SimStore {
         self.alive(self.write(plan)).await
     }
 
-    async fn decide(&self, tx: Option<&mut Tx>, batch: Batch) -> Result<Vec<Outcome>, StoreError> {
+    async fn decide(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        batch: Batch,
+    ) -> Result<Vec<Outcome>, StoreError> {
         if tx.is_some() {
             return Err(StoreError::Config(
                 "the simulation has no shared transactions".to_owned(),
@@ -304,7 +308,7 @@ impl StockStore for SimStore {
 
     async fn reservation(
         &self,
-        _tx: Option<&mut Tx>,
+        _tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
         let read = async {
