@@ -44,7 +44,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     tmpfs: [/tmp]
-    # More than `jobs.memory_mb`, because the server also renders images.
+    # More than `jobs.memory_mb`, because the server also renders product images.
     mem_limit: 2g
     # Threads count as processes.
     pids_limit: 1024

@@ -1,4 +1,4 @@
-# Two servers and one worker on PostgreSQL and S3. Replace the image, the bucket and the region, and create the secret first:
+# Two servers and one worker on PostgreSQL and S3. Replace the container image, the bucket and the region, and create the secret first:
 #
 #   kubectl create secret generic stanchion --from-literal=STANCHION_DATABASE__URL=postgres://… \
 #     --from-literal=AWS_ACCESS_KEY_ID=… --from-literal=AWS_SECRET_ACCESS_KEY=…

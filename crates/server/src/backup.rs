@@ -47,7 +47,7 @@ const MANIFEST: &str = "manifest.json";
 /// Version of the format.
 const FORMAT: u32 = 1;
 
-/// Tables of a program, and their differences between SQLite and PostgreSQL.
+/// Tables of an application, and their differences between SQLite and PostgreSQL.
 #[derive(Clone, Copy, Debug)]
 pub struct Schema {
     /// Migrations of all crates.

@@ -1,4 +1,4 @@
-//! Drills with the whole program. They have a test program of their own, because other tests would disturb their latencies.
+//! Drills with the whole server. They have a test binary of their own, because other tests would disturb their latencies.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ impl Demo {
             ])
             // The server rejects the demo images, because their rendering would disturb the baseline.
             .env("STANCHION_MEDIA__MAX_PIXELS", "1")
-            // The program is not optimized, and shares the machine.
+            // The binary is not optimized, and shares the machine.
             .envs([
                 ("STANCHION_INCIDENT__MIN_SHIFT_MS", "100"),
                 ("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0"),
@@ -123,7 +123,7 @@ async fn slow_three_faults_are_found_mitigated_and_reported() {
             .verify(&backlog.find("queue-backlog").await, "automatic")
             .await;
     };
-    // This fault loads the processors, so that it starts after the others.
+    // This fault loads the CPUs, so that it starts after the others.
     let limited = async {
         is_found.await.expect("a sender");
         greedy

@@ -21,7 +21,7 @@ use crate::problem::{Problem, ProblemKind};
 pub(crate) struct BodyLimits {
     /// Maximum size in bytes.
     pub(crate) max_bytes: usize,
-    /// Maximum time between two pieces of data.
+    /// Maximum time between two chunks of data.
     pub(crate) read_timeout: Duration,
 }
 
@@ -128,7 +128,7 @@ impl Drainable {
     }
 }
 
-/// Reads the next piece of a body; `None` at its end.
+/// Reads the next chunk of a body; `None` at its end.
 ///
 /// # Errors
 /// `request-timeout` after the read timeout, `bad-request` for an incomplete body, or the problem of a [`BodyError`].

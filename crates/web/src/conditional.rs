@@ -28,7 +28,7 @@ pub struct ETag(String);
 pub enum Tags {
     /// `*`, which matches any version.
     Any,
-    /// Texts between the quotes of the tags.
+    /// Strings between the quotes of the tags.
     List(Vec<String>),
 }
 

@@ -27,7 +27,7 @@ const COMPRESS_ABOVE: u64 = 1024;
 pub(crate) struct Threads(Arc<Semaphore>);
 
 impl Threads {
-    /// Uses at most half of the processors.
+    /// Uses at most half of the CPUs.
     pub(crate) fn new() -> Self {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Self(Arc::new(Semaphore::new((processors / 2).max(1))))
@@ -61,7 +61,7 @@ impl Threads {
         )
     }
 
-    /// Compresses the pieces of a body as they arrive.
+    /// Compresses the chunks of a body as they arrive.
     fn compress_chunks(&self, body: Body) -> impl Stream<Item = Result<Bytes, BoxError>> + use<> {
         let (threads, chunks) = (self.clone(), body.into_data_stream());
         stream::try_unfold(Some((chunks, encoder())), move |state| {
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn pieces_are_compressed_on_the_threads_for_it() {
+    async fn chunks_are_compressed_on_the_threads_for_it() {
         let threads = Threads::new();
         let chunks = ["first ", "second"].map(Ok::<_, io::Error>);
         let body = Body::from_stream(stream::iter(chunks));

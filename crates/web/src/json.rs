@@ -1,4 +1,4 @@
-//! Strict JSON parser: rejects duplicate and unknown members, and reports errors with a JSON Pointer.
+//! Strict JSON parser: rejects duplicate and unknown fields, and reports errors with a JSON Pointer.
 
 mod unique;
 
@@ -10,7 +10,7 @@ use crate::problem::{Problem, ProblemKind};
 /// Parses a document.
 ///
 /// # Errors
-/// `invalid-json` for invalid syntax, more than 127 levels of nesting or duplicate members; `validation` with a JSON Pointer
+/// `invalid-json` for invalid syntax, more than 127 levels of nesting or duplicate fields; `validation` with a JSON Pointer
 /// for a document that does not match `T`.
 pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     unique::check(body)?;
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_contain_the_json_pointer_of_the_member() {
+    fn errors_contain_the_json_pointer_of_the_field() {
         for (body, pointer) in [
             (
                 r#"{"name":"a","boxes":[{"weight":1},{"weight":"x"}]}"#,
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_members_are_rejected_at_any_depth() {
+    fn duplicate_fields_are_rejected_at_any_depth() {
         for (body, pointer) in [
             (r#"{"name":"a","name":"b"}"#, "/name"),
             (

@@ -30,7 +30,7 @@ pub use tls::Certificate;
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// Marks a request on a connection above the maximum number. Only health checks and mitigations are answered on it.
+/// Marks a request on a connection above the maximum number. Only health checks and mitigations are served on it.
 #[derive(Clone, Copy)]
 pub(crate) struct OnlyProbes;
 

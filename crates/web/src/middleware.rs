@@ -254,7 +254,7 @@ pub(crate) async fn handle(
     scope.finish(response)
 }
 
-/// Middleware for CORS preflights, which are answered before they reach a route. Other requests pass.
+/// Middleware for CORS preflights, which are handled before they reach a route. Other requests pass.
 pub(crate) async fn handle_preflight(
     middleware: State<Middleware>,
     request: Request,

@@ -77,7 +77,7 @@ impl Problem {
         self
     }
 
-    /// Adds a member for programs.
+    /// Adds a field for clients.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.0.fields.insert(name.to_owned(), value.into());
@@ -90,7 +90,7 @@ impl Problem {
         Self::new(ProblemKind::Validation).errors([(pointer.into(), why.to_string())])
     }
 
-    /// Adds the invalid fields as the member `errors`.
+    /// Adds the invalid fields as `errors`.
     #[must_use]
     pub fn errors(self, errors: impl IntoIterator<Item = (String, String)>) -> Self {
         let errors: Vec<Value> = errors
@@ -133,7 +133,7 @@ impl Problem {
         self.0.detail.as_deref()
     }
 
-    /// Serialises the body. Without a request id, it has no `instance`.
+    /// Serializes the body. Without a request id, it has no `instance`.
     #[must_use]
     pub fn to_json(&self, request_id: &str) -> Vec<u8> {
         let wire = Wire {

@@ -234,7 +234,7 @@ mod tests {
     type Chunk = Result<Bytes, Infallible>;
 
     fn chunks(count: usize) -> impl Stream<Item = Chunk> {
-        stream::iter(0..count).map(|_| Ok(Bytes::from_static(b"piece")))
+        stream::iter(0..count).map(|_| Ok(Bytes::from_static(b"chunk")))
     }
 
     /// Response body with a timeout, and a reference to its guard.
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_client_can_read_a_large_piece() {
+    async fn a_slow_client_can_read_a_large_chunk() {
         let large = Bytes::from(vec![7; 10 * PART_BYTES + 1]);
         let (mut body, _kept) = watched(stream::iter([Ok(large.clone())]), true);
         let mut read = Vec::new();

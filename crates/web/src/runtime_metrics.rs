@@ -44,7 +44,7 @@ impl RuntimeMetrics {
         gauge!("stanchion_runtime_worker_busy_ratio").set(self.busy_ratio(busy, workers));
     }
 
-    /// Utilisation of the runtime threads since the last call, from 0 to 1.
+    /// Utilization of the runtime threads since the last call, from 0 to 1.
     fn busy_ratio(&self, busy: Duration, workers: usize) -> f64 {
         let now = Sample {
             at: self.clock.monotonic(),

@@ -1,4 +1,4 @@
-//! Number of workers that the load of a queue requires, for autoscalers outside of this program.
+//! Number of workers that the load of a queue requires, for autoscalers outside of this server.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -12,7 +12,7 @@
 //   types = ["product.*"]
 //   secrets = ["whsec_…"]
 //
-// A webhook must be answered within 15 seconds, and a copy of the catalog can take longer. So the handler only records the event's
+// The handler must respond within 15 seconds, and a copy of the catalog can take longer. So it only records the event's
 // subject in the collection `pending`, which survives a crash. One loop then reads the current state from Stanchion and writes it.
 //
 // Each read starts after the previous write has ended. A late or repeated event therefore cannot bring back an old version or a deleted

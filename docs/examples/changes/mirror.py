@@ -28,7 +28,7 @@ class Mirror:
         self.cursor = None
 
     def get(self, path):
-        # Another server can answer a request for a changed product, and its cache can be older than the change.
+        # Another server can serve a request for a changed product, and its cache can be older than the change.
         headers = {"Authorization": f"Bearer {self.key}", "Cache-Control": "no-cache"}
         request = urllib.request.Request(self.url + path, headers=headers)
         return urllib.request.urlopen(request, timeout=TIMEOUT_S)

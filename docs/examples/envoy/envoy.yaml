@@ -33,7 +33,7 @@ static_resources:
                       domain: shop
                       # Envoy's own default is 20 ms, less than a pause of either process can take.
                       timeout: 1s
-                      # What becomes of requests while no answer comes: true refuses them, false admits them.
+                      # What happens to requests while the service does not respond: true refuses them, false admits them.
                       failure_mode_deny: true
                       rate_limit_service:
                         transport_api_version: V3
@@ -61,7 +61,7 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config:
             http2_protocol_options: {}
-      # A server that is about to stop says so here, and gets no more questions.
+      # A server that is about to stop says so here, and gets no more checks.
       health_checks:
         - timeout: 1s
           interval: 5s

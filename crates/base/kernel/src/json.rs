@@ -12,7 +12,7 @@ use serde_path_to_error::{Path, Segment};
 
 use strict::Strict;
 
-/// Message for a missing member.
+/// Message for a missing field.
 pub const REQUIRED: &str = "is required";
 
 /// Error of a JSON document that was sent by a client.
@@ -55,7 +55,7 @@ pub fn from_slice<T: DeserializeOwned>(text: &[u8]) -> Result<T, JsonError> {
         })
 }
 
-/// Removes members from a document, if it is an object.
+/// Removes fields from a document, if it is an object.
 #[must_use]
 pub fn without(mut document: Value, names: &[&str]) -> Value {
     if let Some(fields) = document.as_object_mut() {
@@ -120,7 +120,7 @@ impl JsonError {
     }
 }
 
-/// Appends the name of a member to a JSON Pointer.
+/// Appends the name of a field to a JSON Pointer.
 pub fn push_field(pointer: &mut String, name: &str) {
     pointer.push('/');
     for character in name.chars() {
@@ -251,7 +251,7 @@ mod tests {
     ];
 
     #[test]
-    fn errors_name_members_and_json_types() {
+    fn errors_name_fields_and_json_types() {
         for &(text, pointer, message) in INVALID {
             let expected = JsonError::Value {
                 pointer: pointer.to_owned(),

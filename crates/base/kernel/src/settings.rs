@@ -83,7 +83,7 @@ impl fmt::Display for Kind {
                 return write!(f, "a list of URLs that start with {}", schemes.join(" or "));
             }
             Self::Choices(words) => return write!(f, "a list of the words {}", words.join(", ")),
-            Self::Secret => "a text of at least 32 characters",
+            Self::Secret => "a string of at least 32 characters",
             Self::Secrets => "a list of strings of at least 32 characters",
             Self::Strings => "a list of strings",
             Self::Boolean => "true or false",
@@ -99,7 +99,7 @@ impl fmt::Display for Kind {
     }
 }
 
-/// A text that is hidden in logs, errors and printed configurations.
+/// A string that is hidden in logs, errors and printed configurations.
 #[derive(Clone, Deserialize, PartialEq, Eq)]
 #[serde(transparent)]
 pub struct Secret(String);
@@ -108,7 +108,7 @@ impl Secret {
     /// Text that is printed instead of a secret.
     pub const HIDDEN: &str = "***";
 
-    /// Wraps a text.
+    /// Wraps a string.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())

@@ -7,12 +7,12 @@ use time::format_description::well_known::Rfc3339;
 
 /// A time in UTC with a precision of microseconds.
 ///
-/// The text has the format of RFC 3339 with six fractional digits and `Z`, so that texts sort like times. Times outside of the
+/// The string has the format of RFC 3339 with six fractional digits and `Z`, so that strings sort like times. Times outside of the
 /// years 0000 to 9999 are written as the nearest valid time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
-/// Error for a text that is not a date and time of RFC 3339.
+/// Error for a string that is not a date and time of RFC 3339.
 #[derive(Debug, thiserror::Error)]
 #[error("not an RFC 3339 date and time")]
 pub struct ParseTimestampError;

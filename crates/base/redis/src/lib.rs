@@ -64,7 +64,7 @@ impl From<RedisError> for InvalidAddress {
 pub struct Timeouts {
     /// Timeout for connecting.
     pub connect: Duration,
-    /// Timeout for an answer.
+    /// Timeout for a response.
     pub reply: Duration,
 }
 

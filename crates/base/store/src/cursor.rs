@@ -1,4 +1,4 @@
-//! Cursors for lists. A cursor contains the position where a page ended and a keyed hash, so that the program accepts only its own
+//! Cursors for lists. A cursor contains the position where a page ended and a keyed hash, so that the server accepts only its own
 //! cursors, and only for the query that they were created for.
 
 use base64::Engine as _;

@@ -22,8 +22,8 @@ pub enum StoreError {
         .0.display()
     )]
     Missing(PathBuf),
-    /// The SQLite file at this absolute path has tables, but none of this program.
-    #[error("{} is the database of another program: correct `database.url`", .0.display())]
+    /// The SQLite file at this absolute path has tables, but none of this application.
+    #[error("{} is the database of another application: correct `database.url`", .0.display())]
     Foreign(PathBuf),
     /// A restore to this database is running or was interrupted. The text is an alternative to its repetition.
     #[error("the restore to this database is incomplete: repeat `stanchion restore`, or {0}")]
@@ -50,9 +50,9 @@ pub enum StoreError {
     /// effect under the same locks.
     #[error("the connection was lost during a commit; its outcome is unknown: {0}")]
     CommitUnknown(String),
-    /// The schema is too old for this program.
+    /// The schema is too old for this binary.
     #[error(
-        "the schema of `{component}` is at version {found}, this program needs {needed}: run `stanchion migrate`"
+        "the schema of `{component}` is at version {found}, this binary needs {needed}: run `stanchion migrate`"
     )]
     SchemaTooOld {
         /// Crate of the tables.
@@ -62,9 +62,9 @@ pub enum StoreError {
         /// Required version.
         needed: i64,
     },
-    /// An applied migration is different from the one in this program.
+    /// An applied migration is different from the one in this binary.
     #[error(
-        "migration {version} of `{component}` in the database is different from the one in this program"
+        "migration {version} of `{component}` in the database is different from the one in this binary"
     )]
     MigrationChanged {
         /// Crate of the tables.
@@ -78,7 +78,7 @@ pub enum StoreError {
     /// This process may not write a file of the SQLite database.
     #[error("{0}")]
     NotWritable(String),
-    /// The database contains a value that this program cannot read.
+    /// The database contains a value that this binary cannot read.
     #[error("unexpected data in the database: {0}")]
     Corrupt(String),
     /// Any other error of the database.

@@ -44,7 +44,7 @@ pub struct StoredResponse {
 /// Result of a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Claim {
-    /// The key is new. Execute the request, then call [`IdempotencyKey::answer`] in the same transaction.
+    /// The key is new. Execute the request, then call [`IdempotencyKey::respond`] in the same transaction.
     Fresh,
     /// The request is a retry. Return this response and change nothing.
     Answered(StoredResponse),

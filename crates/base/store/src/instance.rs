@@ -28,7 +28,7 @@ impl std::fmt::Debug for Instance {
 impl Instance {
     /// Derives a key for one purpose from the configured secret, or from the secret in the database.
     ///
-    /// `context` contains program, date and purpose, as BLAKE3 requires for key derivation.
+    /// `context` contains application, date and purpose, as BLAKE3 requires for key derivation.
     #[must_use]
     pub fn derive_key(&self, context: &str) -> [u8; 32] {
         blake3::derive_key(context, &self.secret)

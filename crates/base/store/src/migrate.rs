@@ -53,11 +53,11 @@ struct Applied {
 impl Store {
     /// Applies all missing steps in order and returns their number.
     ///
-    /// Several processes can migrate at the same time. Unknown steps of a newer program are ignored, because each step is
-    /// compatible with older programs.
+    /// Several processes can migrate at the same time. Unknown steps of a newer version are ignored, because each step is
+    /// compatible with older versions.
     ///
     /// # Errors
-    /// [`StoreError::MigrationChanged`] if an applied step is different in this program, or another error of the database.
+    /// [`StoreError::MigrationChanged`] if an applied step is different in this binary, or another error of the database.
     pub async fn migrate(&self, sets: &[Migrations]) -> Result<usize, StoreError> {
         let mut applied = 0;
         // A pooler can have short timeouts.

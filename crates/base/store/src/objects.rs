@@ -367,7 +367,7 @@ impl Objects {
         Ok(removed.map_err(std::io::Error::other).flatten()?)
     }
 
-    /// Checks that the object store answers, or that the directory exists.
+    /// Checks that the object store responds, or that the directory exists.
     ///
     /// # Errors
     /// [`ObjectsError::Unavailable`] or [`ObjectsError::File`].

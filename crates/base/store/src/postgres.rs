@@ -180,7 +180,7 @@ impl Postgres {
     /// Commits a transaction.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not answer. After any other error nothing is
+    /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not respond. After any other error nothing is
     /// stored.
     pub async fn commit(&self, transaction: sqlx::Transaction<'_, Pg>) -> Result<(), StoreError> {
         let _call = calls::begin(CallKind::Statement, "commit");
@@ -194,7 +194,7 @@ impl Postgres {
     /// Runs a statement and records its duration under `name`.
     ///
     /// # Errors
-    /// Errors of `run`, or of a lost connection if the server does not answer within its own timeouts.
+    /// Errors of `run`, or of a lost connection if the server does not respond within its own timeouts.
     pub fn timed<T, E: From<sqlx::Error>>(
         &self,
         name: &'static str,
@@ -207,7 +207,7 @@ impl Postgres {
     /// `timed_commit` or [`Store::begin`](crate::Store::begin).
     ///
     /// # Errors
-    /// Errors of `run`, [`StoreError::CommitUnknown`] if the server does not answer, or [`StoreError::Busy`] if too many writes
+    /// Errors of `run`, [`StoreError::CommitUnknown`] if the server does not respond, or [`StoreError::Busy`] if too many writes
     /// wait.
     pub fn timed_commit<T, E: From<StoreError>>(
         &self,

@@ -120,7 +120,7 @@ impl Store {
     /// Errors of the database.
     pub async fn ready(&self) -> Result<(), StoreError> {
         let instance = self.read_instance().await?;
-        // A standby has no position in the change feed, and a program that only reads the tables needs none.
+        // A standby has no position in the change feed, and a process that only reads the tables needs none.
         if self.is_writable().await? {
             position_at(self, Start::Now).await?;
         }
@@ -212,7 +212,7 @@ impl Store {
         }
     }
 
-    /// Checks that the database answers.
+    /// Checks that the database responds.
     ///
     /// # Errors
     /// Errors of the database.

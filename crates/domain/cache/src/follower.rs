@@ -33,7 +33,7 @@ struct Inner {
     answered: watch::Sender<Answered>,
 }
 
-/// Calls of [`Follower::catch_up`] that have an answer: those with a number up to these.
+/// Calls of [`Follower::catch_up`] that have a result: those with a number up to these.
 #[derive(Clone, Copy, Debug, Default)]
 struct Answered {
     tried: u64,

@@ -39,7 +39,7 @@ pub struct RedisConfig {
     pub prefix: String,
     /// Description of the values. Servers with another one do not use them.
     pub format: String,
-    /// Timeout for an answer. Redis is not used for a second afterwards.
+    /// Timeout for a response. Redis is not used for a second afterwards.
     pub reply_within: Duration,
 }
 
@@ -215,7 +215,7 @@ impl Route {
         Ok(Self { servers, probe })
     }
 
-    /// Connects, and reads a key, because a server can accept connections without answering.
+    /// Connects, and reads a key, because a server can accept connections without responding.
     async fn connect(&mut self) -> RedisResult<Connection> {
         let connect = async {
             let mut connection = match &mut self.servers {
@@ -229,7 +229,7 @@ impl Route {
             RedisResult::Ok(connection)
         };
         let connected = timeout(CONNECT_WITHIN, connect).await;
-        connected.unwrap_or_else(|_| Err((ErrorKind::Io, "no answer in time").into()))
+        connected.unwrap_or_else(|_| Err((ErrorKind::Io, "no response in time").into()))
     }
 }
 

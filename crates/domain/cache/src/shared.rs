@@ -27,7 +27,7 @@ const HEADER: usize = CHECK + 8;
 
 /// Encoding of the keys and values of a cache.
 pub struct Codec<K, V> {
-    /// Writes a key. Different keys have different texts.
+    /// Writes a key. Different keys yield different strings.
     pub key: fn(&K) -> String,
     /// Writes a value.
     pub write: fn(&V) -> Vec<u8>,
@@ -37,7 +37,7 @@ pub struct Codec<K, V> {
 
 /// Values of one cache in Redis.
 ///
-/// Keys and values contain keyed hashes, so that values of another database, of another program and of another cache are not used.
+/// Keys and values contain keyed hashes, so that values of another database, of another application and of another cache are not used.
 pub(crate) struct Shared<K, V> {
     redis: Redis,
     codec: Codec<K, V>,
@@ -62,7 +62,7 @@ pub(crate) enum Miss {
     Missing,
     /// The value may not contain all known changes.
     Outdated,
-    /// The value is damaged, or another program has written it.
+    /// The value is damaged, or another application has written it.
     Invalid,
     /// Redis cannot be reached, or reports an error.
     Unavailable,

@@ -116,7 +116,7 @@ pub trait CatalogStore: IndexStore + ImageRecords + ViewStore + Send + Sync + fm
 
     /// Reads the product with each SKU, without images, in the order of `skus`; `None` if there is no such product.
     ///
-    /// Returns answers for the first SKUs only, at least one, if the products together are larger than `max_bytes`.
+    /// Returns results for the first SKUs only, at least one, if the products together are larger than `max_bytes`.
     async fn products_by_sku(
         &self,
         skus: &[&str],
@@ -245,7 +245,7 @@ pub trait ImageRecords {
     ) -> Result<Vec<Uuid>, CatalogError>;
 
     /// Adds an image after the other images of its product. If the product has an image with the same bytes already,
-    /// nothing changes, and the answer contains that one.
+    /// nothing changes, and the result contains that one.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`] if there is no such product.

@@ -8,13 +8,13 @@ use crate::{Catalog, CatalogError};
 /// Largest number of products that are read at once.
 const PAGE: u32 = 500;
 
-/// Serialises a line.
+/// Serializes a line.
 type Line = fn(&Product) -> serde_json::Result<Vec<u8>>;
 
 impl Catalog {
     /// Exports all products with the given statuses as NDJSON, by SKU, in chunks of whole lines.
     ///
-    /// A line has every member of a product that can be imported; members without a value are `null`. An import that
+    /// A line has every field of a product that can be imported; fields without a value are `null`. An import that
     /// [replaces](crate::ImportOptions::replace) products restores them exactly. Each chunk shows one state of the database.
     /// Changes during the export may be missing.
     pub fn export(

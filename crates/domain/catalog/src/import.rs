@@ -29,7 +29,7 @@ const MANY_CHANGES: u64 = 1_000;
 /// Options of an import.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportOptions {
-    /// Whether each line is the complete product. Otherwise a line changes only the members that it contains.
+    /// Whether each line is the complete product. Otherwise a line changes only the fields that it contains.
     pub replace: bool,
     /// Whether several lines can have the same SKU. The last one wins.
     pub allow_duplicates: bool,

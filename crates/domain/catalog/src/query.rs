@@ -85,7 +85,7 @@ pub struct ListQuery {
     pub category: Option<String>,
     /// Accepted statuses; empty for all.
     pub statuses: Vec<Status>,
-    /// Required attributes by name. A value can be a text, or the text form of a number or of `true` and `false`.
+    /// Required attributes by name. A value can be a string, or the text form of a number or of `true` and `false`.
     pub attributes: BTreeMap<String, String>,
     /// Sort order. The default is relevance for a search, and the newest products first for other lists.
     pub sort: Option<Sort>,
@@ -216,7 +216,7 @@ impl ListQuery {
             cursor: _,
         } = self;
         let filters = serde_json::to_vec(&(search, category, statuses, attributes, sort));
-        let mut filters = filters.expect("texts and names can be written as JSON");
+        let mut filters = filters.expect("strings and names can be written as JSON");
         if sort == Sort::Relevance {
             // A tier has another meaning with other rules.
             filters.extend(RULES.to_le_bytes());

@@ -1,4 +1,4 @@
-//! Combines concurrent reads by id into one query. A query starts after all requests that it answers, so that an answer is never
+//! Combines concurrent reads by id into one query. A query starts after all requests that it serves, so that a result is never
 //! older than its request.
 
 use std::collections::HashMap;
@@ -13,7 +13,7 @@ use crate::CatalogError;
 use crate::backend::CatalogStore;
 use crate::model::Product;
 
-/// Largest number of requests that one query answers.
+/// Largest number of requests that one query serves.
 const MAX_BATCH: usize = 100;
 
 /// Reads products by id for concurrent callers.

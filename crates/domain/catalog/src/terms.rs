@@ -1,6 +1,6 @@
 //! Words and tags for the full-text index.
 //!
-//! The text analysers of SQLite and PostgreSQL differ in word boundaries, accents and stemming. This module splits texts
+//! The text analyzers of SQLite and PostgreSQL differ in word boundaries, accents and stemming. This module splits text
 //! into words instead, so that a search gives the same result on both databases.
 //!
 //! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
@@ -237,7 +237,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_numbers_and_booleans_have_different_tags() {
+    fn strings_numbers_and_booleans_have_different_tags() {
         let tags: BTreeSet<String> = [
             Scalar::Text("1".into()),
             Scalar::Integer(1),

@@ -189,7 +189,7 @@ pub(crate) async fn servers(store: &Store) -> Result<Vec<(String, Applied)>, Sto
 }
 
 pub(crate) fn to_json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("all keys are texts")
+    serde_json::to_string(value).expect("all keys are strings")
 }
 
 fn rows<T>(

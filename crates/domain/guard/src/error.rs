@@ -4,12 +4,12 @@ use crate::Name;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum GuardError {
-    /// A member of the change is invalid.
+    /// A field of the change is invalid.
     #[error("`{field}` {why}")]
     Invalid {
-        /// Name of the member.
+        /// Name of the field.
         field: &'static str,
-        /// Rule that the member breaks.
+        /// Rule that the field breaks.
         why: String,
     },
     /// Another mitigation sets the same switch or scope to another value.
@@ -23,7 +23,7 @@ pub enum GuardError {
     Full(&'static str),
 }
 
-/// Error for a text that is not a valid name, switch or scope. The message lists the valid ones.
+/// Error for a string that is not a valid name, switch or scope. The message lists the valid ones.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("must be {0}")]
 pub struct UnknownName(pub(crate) String);

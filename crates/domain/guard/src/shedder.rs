@@ -148,7 +148,7 @@ impl Shedder {
     }
 
     /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue, because a cache may
-    /// answer them. Takes no lock while the class is not overloaded.
+    /// serve them. Takes no lock while the class is not overloaded.
     ///
     /// # Errors
     /// If the request is rejected.

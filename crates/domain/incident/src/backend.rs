@@ -33,7 +33,7 @@ pub const TOPIC: &str = "incident";
 /// Errors of the database.
 pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> {
     let id = incident.id;
-    let json = serde_json::to_string(incident).expect("all keys are texts");
+    let json = serde_json::to_string(incident).expect("all keys are strings");
     let due = 1 + i32::from(incident.status.is_final());
     let news = move |announced: Option<i32>| -> Vec<Change> {
         let all = [(1, Kind::Created, "opened"), (2, Kind::Updated, "resolved")];

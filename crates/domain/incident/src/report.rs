@@ -1,4 +1,4 @@
-//! Reports of an incident. All formats escape the texts from telemetry.
+//! Reports of an incident. All formats escape the strings from telemetry.
 
 mod charts;
 mod html;

@@ -51,7 +51,7 @@ pub fn open(store: &Store) -> Arc<dyn JobStore> {
     }
 }
 
-/// Shortest statement timeout of a reopened ledger.
+/// Shortest statement timeout of a reopened job store.
 const SHORTEST_CALL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Implements [`JobStore::reopen`] for both databases.

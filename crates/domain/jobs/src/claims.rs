@@ -24,7 +24,7 @@ pub(crate) struct Claims<'a> {
     pub(crate) shares: &'a Mutex<Shares>,
     /// Queues of `shares` that are not paused.
     pub(crate) queues: &'a [QueueName],
-    pub(crate) ageing: Duration,
+    pub(crate) aging: Duration,
     pub(crate) rules: RescueRules,
 }
 
@@ -42,7 +42,7 @@ impl Claims<'_> {
         let (job_store, queues) = (self.job_store, || self.queues.to_vec());
         let mut has_taken = false;
         for _ in 0..MAX_SUSPECTS {
-            if most == 0 || !job_store.has_suspected(queues(), self.ageing).await? {
+            if most == 0 || !job_store.has_suspected(queues(), self.aging).await? {
                 return Ok(has_taken);
             }
             match job_store.claim_suspected(queues(), holder()).await? {

@@ -239,19 +239,19 @@ impl Subject {
             .backend
             .claim_suspected(vec![queue("main")], holder)
             .await;
-        claimed.expect("an answer")
+        claimed.expect("a result")
     }
 
     /// Marks a claimed job as started.
     async fn start(&self, claimed: &Claimed) {
         let verdicts = self.backend.start(vec![claimed.fence]).await;
-        assert_eq!(verdicts.expect("an answer"), [Verdict::Held]);
+        assert_eq!(verdicts.expect("a result"), [Verdict::Held]);
     }
 
     async fn settle(&self, fence: Fence, outcome: Outcome) -> Verdict {
         let settlement = Settlement { fence, outcome };
         let verdicts = self.backend.settle(vec![settlement]).await;
-        verdicts.expect("an answer")[0]
+        verdicts.expect("a result")[0]
     }
 
     /// Settles a job with a valid fence.
@@ -261,11 +261,11 @@ impl Subject {
 
     async fn rescue(&self) -> Vec<Rescued> {
         let rescued = self.backend.rescue(RescueRules::default(), 100).await;
-        rescued.expect("an answer")
+        rescued.expect("a result")
     }
 
     async fn job(&self, id: JobId) -> JobRow {
-        let job = self.backend.job(id).await.expect("an answer");
+        let job = self.backend.job(id).await.expect("a result");
         job.expect("a job")
     }
 

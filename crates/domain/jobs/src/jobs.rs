@@ -28,7 +28,7 @@ impl Jobs {
         Self { job_store, ids }
     }
 
-    /// Returns the ledger that stores the jobs.
+    /// Returns the job store.
     #[must_use]
     pub fn job_store(&self) -> &Arc<dyn JobStore> {
         &self.job_store

@@ -51,7 +51,7 @@ pub struct RemoteConfig {
     /// Maximum number of waiting requests.
     pub max_waiting: usize,
     /// Time after which a waiting job counts as one priority more urgent.
-    pub ageing: Duration,
+    pub aging: Duration,
     /// Time for which parked jobs wait for a suitable worker. Afterwards other workers get them.
     pub patience: Duration,
     /// Rules for inputs on which processes died.
@@ -67,7 +67,7 @@ impl Default for RemoteConfig {
             poll: Duration::from_secs(1),
             longest_wait: Duration::from_secs(10),
             max_waiting: 256,
-            ageing: Duration::from_mins(1),
+            aging: Duration::from_mins(1),
             patience: Duration::from_mins(1),
             rules: RescueRules::default(),
             paused: PausedQueues::default(),
@@ -281,7 +281,7 @@ impl RemoteWorkers {
             clock: &self.0.clock,
             shares: &state.shares,
             queues: &config.paused.others(std::slice::from_ref(&request.queue)),
-            ageing: config.ageing,
+            aging: config.aging,
             rules: config.rules,
         };
         let (most, mut claimed) = (request.most.min(MAX_CLAIM), Vec::new());

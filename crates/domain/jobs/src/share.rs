@@ -2,7 +2,7 @@
 //!
 //! Queues take turns evenly. Within a queue, each priority with waiting jobs gets at least its share ([`SHARES_PERMILLE`]) of the
 //! claimed jobs. The rest ([`FREE_PERMILLE`]) goes to the most urgent priority. For this choice, a priority counts as one level
-//! more urgent for each ageing period that its oldest job has waited. Ageing therefore never reduces a share.
+//! more urgent for each aging period that its oldest job has waited. Aging therefore never reduces a share.
 //!
 //! The algorithm is stride scheduling. The `pass` of a priority grows by the inverse of its weight with each claimed job, and the
 //! priority with the lowest pass is next. A priority that returned fewer jobs than requested counts as empty, and is only probed
@@ -25,7 +25,7 @@ pub const FREE_PERMILLE: u64 = 200;
 #[derive(Clone, Debug)]
 pub struct Shares {
     queues: Vec<QueueShares>,
-    ageing: Duration,
+    aging: Duration,
 }
 
 /// Quotas of a claim.
@@ -40,12 +40,12 @@ pub struct Request {
 }
 
 impl Shares {
-    /// Creates the shares of some queues. [`Duration::MAX`] disables ageing; the minimum is one millisecond.
+    /// Creates the shares of some queues. [`Duration::MAX`] disables aging; the minimum is one millisecond.
     #[must_use]
-    pub fn new(queues: &[QueueName], ageing: Duration) -> Self {
+    pub fn new(queues: &[QueueName], aging: Duration) -> Self {
         Self {
             queues: queues.iter().cloned().map(QueueShares::new).collect(),
-            ageing: ageing.max(Duration::from_millis(1)),
+            aging: aging.max(Duration::from_millis(1)),
         }
     }
 
@@ -53,7 +53,7 @@ impl Shares {
     #[must_use]
     pub fn request(&self, most: u32, now: Duration) -> Request {
         let queues = self.queues.iter();
-        let favoured: Vec<_> = queues.map(|one| one.favoured(now, self.ageing)).collect();
+        let favoured: Vec<_> = queues.map(|one| one.favoured(now, self.aging)).collect();
         let mut quotas = self.turns(most, &favoured);
         let is_idle = quotas.is_empty();
         let count = u32::try_from(self.queues.len()).unwrap_or(u32::MAX).max(1);

@@ -49,10 +49,10 @@ pub use with_local::WithLocal;
 /// promise less, and [`Decision::bound`] states the difference.
 #[async_trait]
 pub trait Backend: Send + Sync + fmt::Debug {
-    /// Takes the costs of all questions, or none. Decisions are in the order of the questions.
+    /// Takes the costs of all checks, or none. Decisions are in the order of the checks.
     ///
     /// # Errors
-    /// [`LimiterError::DuplicateBucket`] when two questions name the same bucket; errors of the backend.
+    /// [`LimiterError::DuplicateBucket`] when two checks name the same bucket; errors of the backend.
     async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError>;
 
     /// Takes a postpaid cost, below zero if necessary. The call is allowed if the bucket had a whole token before.
@@ -67,28 +67,28 @@ pub trait Backend: Send + Sync + fmt::Debug {
         ))
     }
 
-    /// Returns the cost of a question to its bucket, up to the burst.
+    /// Returns the cost of a check to its bucket, up to the burst.
     ///
-    /// The bucket may have refilled since the question. A time window that includes the refund and not the question can
+    /// The bucket may have refilled since the check. A time window that includes the refund and not the check can
     /// therefore admit the cost in addition to its limit.
     ///
     /// # Errors
     /// Errors of the backend.
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError>;
 
-    /// Checks a single question like [`Backend::check`] if this needs no waiting. Otherwise returns `None` and takes nothing.
+    /// Runs a single check like [`Backend::check`] if this needs no waiting. Otherwise returns `None` and takes nothing.
     fn check_now(&self, _ask: &Check<'_>) -> Option<Result<Decision, LimiterError>> {
         None
     }
 }
 
-/// Largest number of questions in one call.
-pub const MAX_ASKS: usize = 16;
+/// Largest number of checks in one call.
+pub const MAX_CHECKS: usize = 16;
 
-/// Rejects a call with too many questions, or with two questions about one bucket.
+/// Rejects a call with too many checks, or with two checks of one bucket.
 fn all_differ(checks: &[Check<'_>]) -> Result<(), LimiterError> {
-    if checks.len() > MAX_ASKS {
-        return Err(LimiterError::TooManyQuestions);
+    if checks.len() > MAX_CHECKS {
+        return Err(LimiterError::TooManyChecks);
     }
     let is_same = |one: &Check<'_>, other: &Check<'_>| {
         one.key() == other.key() && one.limit().name() == other.limit().name()

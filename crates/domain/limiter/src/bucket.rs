@@ -1,6 +1,6 @@
 //! The token bucket, in integers. Pure: `now` is an argument.
 //!
-//! A token consists of units, and each microsecond adds an integer of them. For a rate of `n` tokens in `p` microseconds,
+//! A token consists of units, and each microsecond adds an integral number of them. For a rate of `n` tokens in `p` microseconds,
 //! reduced to `a / b`, a token has `b` units and a microsecond adds `a`. Nothing is rounded, so one token per day and ten million
 //! per second are both exact. A full bucket has fewer than 2^53 units, so the Redis script, which uses double precision, gets the
 //! same results.
@@ -57,7 +57,7 @@ impl Shape {
     /// Constants for a rate and a burst.
     ///
     /// # Errors
-    /// [`InvalidLimit`] when a value is zero, the period is not an integer of microseconds, or a bucket would take longer
+    /// [`InvalidLimit`] when a value is zero, the period is not an integral number of microseconds, or a bucket would take longer
     /// than [`MAX_FILL`] to fill or have 2^53 units or more.
     pub fn new(rate: Rate, burst: u64) -> Result<Self, InvalidLimit> {
         let period_us = u64::try_from(rate.period().as_micros()).unwrap_or(u64::MAX);

@@ -180,8 +180,8 @@ async fn drain(backend: &dyn Backend, limit: &Limit, key: &str) -> u64 {
 }
 
 async fn check(backend: &dyn Backend, limit: &Limit, key: &str, cost: u64) -> Decision {
-    let check = Check::new(limit, key, cost).expect("a question");
-    let asked = backend.check(&[check]).await.expect("an answer");
-    assert_eq!(asked.len(), 1, "an answer for each question");
+    let check = Check::new(limit, key, cost).expect("a check");
+    let asked = backend.check(&[check]).await.expect("a result");
+    assert_eq!(asked.len(), 1, "a decision for each check");
     asked[0]
 }

@@ -1,5 +1,5 @@
 use crate::MAX_KEY;
-use crate::backend::{MAX_ASKS, MAX_LIFETIME, MAX_SETTLED, MIN_LIFETIME};
+use crate::backend::{MAX_CHECKS, MAX_LIFETIME, MAX_SETTLED, MIN_LIFETIME};
 
 /// Reason why limits were not checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -16,12 +16,12 @@ pub enum LimiterError {
         /// Tokens of a full bucket.
         burst: u64,
     },
-    /// Two questions of one call name the same bucket.
-    #[error("two questions of one call name the same bucket")]
+    /// Two checks of one call name the same bucket.
+    #[error("two checks of one call name the same bucket")]
     DuplicateBucket,
-    /// A call has too many questions.
-    #[error("a call checks at most {MAX_ASKS} limits")]
-    TooManyQuestions,
+    /// A call has too many checks.
+    #[error("a call checks at most {MAX_CHECKS} limits")]
+    TooManyChecks,
     /// The bounds of a request for a lease are violated.
     #[error(
         "a lease has 1 token or more, lives {MIN_LIFETIME:?} to {MAX_LIFETIME:?} and settles at most {MAX_SETTLED} others"
@@ -39,7 +39,7 @@ pub enum LimiterError {
 }
 
 impl LimiterError {
-    /// Whether the backend could not answer, for a reason that has nothing to do with the question.
+    /// Whether the backend could not respond, for a reason that has nothing to do with the check.
     #[must_use]
     pub fn is_unavailable(&self) -> bool {
         matches!(

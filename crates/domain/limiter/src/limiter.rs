@@ -4,7 +4,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use futures_util::future::join_all;
 use stanchion_kernel::Clock;
 
-use crate::backend::{Backend, MAX_ASKS};
+use crate::backend::{Backend, MAX_CHECKS};
 use crate::observe::Observed;
 use crate::{Check, Decision, Limit, LimitName, LimiterError};
 
@@ -76,7 +76,7 @@ impl Limiter {
         limits
     }
 
-    /// Takes the costs of all questions, or none; see [`Backend::check`]. Postpaid costs are always taken.
+    /// Takes the costs of all checks, or none; see [`Backend::check`]. Postpaid costs are always taken.
     ///
     /// # Errors
     /// As for [`Backend::check`].
@@ -103,10 +103,10 @@ impl Limiter {
         self.0.backend.check(checks).await
     }
 
-    /// Charges all postpaid costs. If their limits allow the call, it checks the other questions.
+    /// Charges all postpaid costs. If their limits allow the call, it runs the other checks.
     async fn decide_postpaid(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
-        if checks.len() > MAX_ASKS {
-            return Err(LimiterError::TooManyQuestions);
+        if checks.len() > MAX_CHECKS {
+            return Err(LimiterError::TooManyChecks);
         }
         let backend = &self.0.backend;
         let (postpaid, prepaid): (Vec<_>, Vec<_>) =
@@ -142,7 +142,7 @@ impl Limiter {
         Ok(checks.iter().map(decide).collect())
     }
 
-    /// Returns the cost of a question; see [`Backend::refund`].
+    /// Returns the cost of a check; see [`Backend::refund`].
     ///
     /// # Errors
     /// As for [`Backend::refund`].

@@ -1,4 +1,4 @@
-//! Limits, questions and decisions.
+//! Limits, checks and decisions.
 
 mod check;
 mod decision;

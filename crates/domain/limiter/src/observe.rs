@@ -36,7 +36,7 @@ pub(crate) fn promise(promise: Promise) {
     gauge!("stanchion_limiter_exact").set(f64::from(u8::from(is_exact)));
 }
 
-/// `stanchion_limiter_checks_total`: questions by `way`: answered from a `lease`, or by the `store`.
+/// `stanchion_limiter_checks_total`: checks by `way`: decided from a `lease`, or by the `store`.
 pub(crate) fn checks(way: &'static str, count: u64) {
     counter!("stanchion_limiter_checks_total", "way" => way).increment(count);
 }

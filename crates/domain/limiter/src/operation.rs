@@ -1,4 +1,4 @@
-//! Operations on the buckets of a store that servers share, and their answers. Pure: `now` is an argument.
+//! Operations on the buckets of a store that servers share, and their results. Pure: `now` is an argument.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -45,7 +45,7 @@ pub enum Operation {
     Settle(BucketRef, Vec<Settled>),
 }
 
-/// Answer of a store to an operation.
+/// Result of an operation in a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Response {
     /// Whether the tokens were taken or lent.
@@ -107,17 +107,17 @@ impl Operation {
 }
 
 impl Response {
-    /// Decisions on the questions of a check; `bound` is [`Decision::bound`] of a limit.
+    /// Decisions on the checks of a call; `bound` is [`Decision::bound`] of a limit.
     ///
     /// # Errors
-    /// [`LimiterError::Unavailable`] when the answer does not fit the questions.
+    /// [`LimiterError::Unavailable`] when the result does not fit the checks.
     pub fn decisions(
         &self,
         limits: &[&Limit],
         bound: impl Fn(&Limit) -> u64,
     ) -> Result<Vec<Decision>, LimiterError> {
         if self.levels.len() != limits.len() {
-            let invalid = "the store sent an invalid answer".to_owned();
+            let invalid = "the store sent an invalid response".to_owned();
             return Err(LimiterError::Unavailable(invalid));
         }
         let decide = |(limit, level): (&&Limit, &Level)| {
@@ -126,7 +126,7 @@ impl Response {
         Ok(limits.iter().zip(&self.levels).map(decide).collect())
     }
 
-    /// Answer to a request for a lease.
+    /// Response to a request for a lease.
     ///
     /// # Errors
     /// As for [`Response::decisions`].
@@ -317,7 +317,7 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
     }
 }
 
-/// The operation that checks these questions.
+/// The operation that runs these checks.
 pub(crate) fn check_of(checks: &[Check<'_>]) -> Operation {
     let checks = checks.iter();
     Operation::Check(

@@ -6,7 +6,7 @@ use crate::{Check, Decision, Limit, LimitName, Limiter, LimiterError};
 /// Largest integer of a structured field (RFC 9651).
 const MAX_INTEGER: u64 = 999_999_999_999_999;
 
-/// An owned question, for a layer that derives it from a request.
+/// An owned check, for a layer that derives it from a request.
 #[derive(Clone, Debug)]
 pub struct OwnedCheck {
     /// The limit.
@@ -20,7 +20,7 @@ pub struct OwnedCheck {
 }
 
 impl OwnedCheck {
-    /// Asks for one token of the bucket of `key`.
+    /// Creates a check for one token of the bucket of `key`.
     pub fn new(limit: &Arc<Limit>, key: impl Into<Arc<str>>) -> Self {
         Self {
             limit: Arc::clone(limit),
@@ -48,7 +48,7 @@ pub struct Verdict {
 }
 
 impl Limiter {
-    /// Takes the costs of all questions, or none; see [`Limiter::check`].
+    /// Takes the costs of all checks, or none; see [`Limiter::check`].
     ///
     /// # Errors
     /// Those of [`Check::new`] and [`Limiter::check`].
@@ -82,7 +82,7 @@ impl Verdict {
         Self { decisions }
     }
 
-    /// The limits with their decisions, in the order of the questions.
+    /// The limits with their decisions, in the order of the checks.
     #[must_use]
     pub fn decisions(&self) -> &[(Arc<Limit>, Decision)] {
         &self.decisions

@@ -1,4 +1,4 @@
-//! A layer for axum, tonic and other HTTP services. An [`Extract`] derives questions from a request, and the layer forwards the
+//! A layer for axum, tonic and other HTTP services. An [`Extract`] derives checks from a request, and the layer forwards the
 //! request only if all limits allow it.
 //!
 //! ```
@@ -53,9 +53,9 @@ pub const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 /// `RateLimit`: the remaining tokens.
 pub const STATE: HeaderName = HeaderName::from_static("ratelimit");
 
-/// Derives questions from a request. Functions from a request to questions implement it.
+/// Derives checks from a request. Functions from a request to checks implement it.
 pub trait Extract<B>: Send + Sync + 'static {
-    /// The questions of a request. A request without questions is allowed.
+    /// The checks of a request. A request without checks is allowed.
     fn owned_checks(&self, request: &Request<B>) -> Vec<OwnedCheck>;
 }
 
@@ -89,7 +89,7 @@ pub enum Refusal {
 }
 
 impl<E> LimitLayer<E> {
-    /// Checks the questions of `extract` with `limiter`.
+    /// Runs the checks of `extract` with `limiter`.
     pub fn new(limiter: Limiter, extract: E) -> Self {
         let extract = Arc::new(extract);
         Self { limiter, extract }

@@ -116,7 +116,7 @@ pub enum MediaError {
     },
 }
 
-/// Class of a [`MediaError`], which decides the status of an HTTP answer.
+/// Class of a [`MediaError`], which decides the status of an HTTP response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorClass {
     /// 413: the file is too large.

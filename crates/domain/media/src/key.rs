@@ -93,7 +93,7 @@ impl Key {
         Self::Rendition(ContentHash(*hash.as_bytes()), encoding)
     }
 
-    /// Returns whether the file can be read without authorisation.
+    /// Returns whether the file can be read without authorization.
     #[must_use]
     pub fn is_public(&self) -> bool {
         matches!(self, Self::Rendition(..))
@@ -142,7 +142,7 @@ impl TryFrom<String> for Key {
     }
 }
 
-/// Error for a text that is not a valid [`Key`] or [`ContentHash`].
+/// Error for a string that is not a valid [`Key`] or [`ContentHash`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid key of an image")]
 pub struct InvalidKey;

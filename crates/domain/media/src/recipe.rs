@@ -44,7 +44,7 @@ impl Encoding {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Light {
-    /// Stored values. This is fast and usual in other programs.
+    /// Stored values. This is fast and usual in other encoders.
     #[default]
     Gamma,
     /// Linear light. It is slower, but keeps the brightness of fine lines. The decoder still scales down with stored values.

@@ -1,4 +1,4 @@
-//! Writes an order and reserves its pieces in one transaction.
+//! Writes an order and reserves its units in one transaction.
 //!
 //! `cargo run -p stanchion-stock --example order_with_reservation`
 
@@ -36,7 +36,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// Reserves the pieces and writes the order. An error drops the transaction, which rolls both back.
+/// Reserves the units and writes the order. An error drops the transaction, which rolls both back.
 async fn order(
     store: &Store,
     stock: &Stock,

@@ -31,13 +31,13 @@ pub enum Breach {
     Held,
     /// A reservation has exactly the movements that belong to its state and lines.
     Reservation,
-    /// The pieces of a held reservation are counted as reserved. Otherwise it cannot be ended.
+    /// The units of a held reservation are counted as reserved. Otherwise it cannot be ended.
     BlockedReservation,
     /// No reservation is still held ten minutes after its expiry.
     OverdueReservation,
     /// A reservation is committed before its expiry.
     LateCommit,
-    /// Pieces on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
+    /// Units on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
     MissingProduct,
 }
 

@@ -1,4 +1,4 @@
-//! The port to the database, with one implementation for each backend.
+//! The interface to the database, with one implementation for each backend.
 
 #[cfg(test)]
 pub(crate) mod plans;
@@ -54,7 +54,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         self.decide(None, batch).await
     }
 
-    /// Reserves the single line of a batch with one conditional statement, if the available pieces stay above the
+    /// Reserves the single line of a batch with one conditional statement, if the available units stay above the
     /// low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
     async fn take(
         &self,

@@ -24,7 +24,7 @@ pub enum Action {
     Reserve {
         /// The id of the new reservation. A retry finds the effect of an earlier attempt by it.
         id: Uuid,
-        /// The pieces.
+        /// The quantities.
         lines: Lines,
         /// Lifetime of the reservation.
         ttl: Duration,
@@ -38,11 +38,11 @@ pub enum Action {
         /// The way it ends.
         end: End,
     },
-    /// Changes the number of pieces on hand.
+    /// Changes the quantity on hand.
     Adjust {
         /// The SKU. Its first receipt creates the row.
         sku: String,
-        /// Pieces to add, or to remove if negative.
+        /// Units to add, or to remove if negative.
         delta: i64,
         /// The reason for people.
         reason: Option<String>,
@@ -53,7 +53,7 @@ pub enum Action {
     SetLowStock {
         /// The SKU.
         sku: String,
-        /// Largest number of available pieces that counts as low.
+        /// Largest number of available units that counts as low.
         threshold: i64,
     },
 }
@@ -61,11 +61,11 @@ pub enum Action {
 /// The ways in which a reservation ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
-    /// Sells all pieces or the given lines, and releases the rest.
+    /// Sells all units or the given lines, and releases the rest.
     Commit(Option<Lines>),
-    /// Releases the pieces.
+    /// Releases the units.
     Release,
-    /// Releases the pieces if the reservation has expired.
+    /// Releases the units if the reservation has expired.
     Expire,
 }
 

@@ -20,7 +20,7 @@ pub struct StockConfig {
     /// Number of batch queues, 1 or more. Each has at most one batch in progress, and so one connection.
     pub batch_queues: usize,
     /// Largest number of commands that wait in a queue, 1 or more. Half as many may wait for locked rows.
-    pub lane_queue: usize,
+    pub max_waiting: usize,
     /// Largest number of lines in a batch, 1 or more.
     pub batch_lines: usize,
     /// Retention of the outcomes of keyed commands, by the database's clock.
@@ -42,7 +42,7 @@ impl Default for StockConfig {
             first_pause: Duration::from_millis(2),
             longest_pause: Duration::from_millis(100),
             batch_queues: 8,
-            lane_queue: 4096,
+            max_waiting: 4096,
             batch_lines: 1000,
             keep_outcomes: Duration::from_hours(24),
             shortest_ttl: Duration::from_secs(1),

@@ -54,21 +54,21 @@ impl std::fmt::Debug for Case {
 macro_rules! conformance_cases {
     ($callback:ident) => {
         $callback! {
-            reservations::reserved_pieces_are_not_available,
+            reservations::reserved_units_are_not_available,
             reservations::all_lines_are_reserved_or_none,
             reservations::a_small_request_after_a_refused_one_succeeds,
             reservations::concurrent_calls_on_two_servers_never_oversell,
             reservations::opposite_line_orders_on_two_servers_never_fail,
             reservations::a_lifetime_out_of_bounds_is_invalid,
             reservations::exhausted_attempts_return_the_current_row,
-            settlements::a_commit_sells_and_a_release_returns_pieces,
+            settlements::a_commit_sells_and_a_release_returns_units,
             settlements::a_partial_commit_releases_the_rest,
             settlements::a_commit_cannot_exceed_the_reservation,
-            settlements::a_repeated_commit_or_release_gets_the_same_answer,
+            settlements::a_repeated_commit_or_release_gets_the_same_result,
             settlements::an_expired_reservation_cannot_be_committed,
             settlements::exactly_one_of_commit_release_and_expiry_wins,
             settlements::an_expired_reservation_is_ended_once,
-            keys::a_retried_key_gets_the_first_answer_and_changes_nothing,
+            keys::a_retried_key_gets_the_first_result_and_changes_nothing,
             keys::a_key_with_another_request_is_refused,
             keys::concurrent_calls_with_one_key_have_one_effect,
             keys::a_refusal_is_stored_with_its_key,
@@ -83,7 +83,7 @@ macro_rules! conformance_cases {
             feed::only_expired_reservations_are_announced,
             transactions::a_rollback_undoes_all_changes_of_a_shared_transaction,
             transactions::a_refused_command_leaves_a_shared_transaction_usable,
-            transactions::pieces_are_reserved_and_sold_in_one_transaction,
+            transactions::units_are_reserved_and_sold_in_one_transaction,
             unknown::an_unknown_commit_is_looked_up_and_not_repeated,
             unknown::a_commit_that_did_not_happen_is_repeated,
             unknown::the_last_attempt_reports_an_unknown_commit,
@@ -153,15 +153,15 @@ impl Subject {
     }
 
     async fn row(&self, sku: &str) -> StockRow {
-        let row = self.stock.row(sku).await.expect("an answer");
+        let row = self.stock.row(sku).await.expect("a result");
         row.expect("a row")
     }
 
     async fn reservation(&self, id: Uuid) -> Option<Reservation> {
-        self.stock.reservation(id).await.expect("an answer")
+        self.stock.reservation(id).await.expect("a result")
     }
 
-    /// The pieces on hand and the reserved pieces.
+    /// The quantity on hand and the reserved quantity.
     async fn counts(&self, sku: &str) -> (i64, i64) {
         let row = self.row(sku).await;
         (row.on_hand, row.reserved)
@@ -190,7 +190,7 @@ impl Subject {
     }
 }
 
-/// The stock on any port, with the system's clock and entropy.
+/// The stock on any backend, with the system's clock and entropy.
 pub fn over(backend: Arc<dyn StockStore>, config: StockConfig) -> Stock {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     let ids = Ids::new(clock.clone(), entropy.clone());

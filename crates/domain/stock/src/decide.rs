@@ -1,7 +1,7 @@
 //! The decisions of the ledger, as a pure function that all strategies and databases share.
 //!
 //! Commands are decided in their order. Each sees the changes of the commands before it. A command that needs too many
-//! pieces is refused, and a smaller one after it may still succeed.
+//! units is refused, and a smaller one after it may still succeed.
 
 mod settle;
 

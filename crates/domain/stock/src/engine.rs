@@ -44,7 +44,7 @@ impl Engine {
         };
         Self {
             // Half of a queue, so that the commands of a released row leave room for other SKUs.
-            locked: LockedRows::new((config.lane_queue / 2).max(1)),
+            locked: LockedRows::new((config.max_waiting / 2).max(1)),
             sweep: Mutex::default(),
             backend,
             ids,

@@ -21,8 +21,8 @@ pub enum StockError {
         /// The current rows, read under their locks.
         rows: Vec<StockRow>,
     },
-    /// The stock cannot move to another SKU or be written off while pieces are reserved.
-    #[error("{} pieces of {} are reserved", .current.reserved, .current.sku)]
+    /// The stock cannot move to another SKU or be written off while units are reserved.
+    #[error("{} units of {} are reserved", .current.reserved, .current.sku)]
     Reserved {
         /// The row, read under its lock.
         current: StockRow,
@@ -62,13 +62,13 @@ pub enum Invalid {
     #[error("a SKU has 1 to 64 characters")]
     Sku,
     /// The change of an adjustment is 0 or too large.
-    #[error("an adjustment must add or remove 1 to 1000000000000 pieces")]
+    #[error("an adjustment must add or remove 1 to 1000000000000 units")]
     Delta,
     /// The reason is empty or too long.
     #[error("a reason has 1 to 200 characters")]
     Reason,
     /// The threshold is negative or too large.
-    #[error("a threshold is 0 to 1000000000000 pieces")]
+    #[error("a threshold is 0 to 1000000000000 units")]
     Threshold,
     /// The idempotency key is empty or too long, or contains a NUL.
     #[error("an idempotency key has 1 to 255 characters")]

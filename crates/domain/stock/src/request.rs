@@ -15,7 +15,7 @@ const MAX_KEY: usize = 255;
 /// A new reservation.
 #[derive(Clone, Debug)]
 pub struct Reserve {
-    /// The pieces. All lines are reserved or none.
+    /// The quantities. All lines are reserved or none.
     pub lines: Lines,
     /// Lifetime of the reservation; `None` for [`StockConfig::default_ttl`].
     pub ttl: Option<Duration>,
@@ -23,12 +23,12 @@ pub struct Reserve {
     pub key: Option<IdempotencyKey>,
 }
 
-/// A change of the number of pieces on hand.
+/// A change of the quantity on hand.
 #[derive(Clone, Debug, Default)]
 pub struct Adjust {
     /// The SKU. Its first receipt creates the row.
     pub sku: String,
-    /// Pieces to add, or to remove if negative; not 0.
+    /// Units to add, or to remove if negative; not 0.
     pub delta: i64,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
@@ -43,7 +43,7 @@ pub struct Adjust {
 pub struct SetLowStock {
     /// The SKU.
     pub sku: String,
-    /// Largest number of available pieces that is announced as low; 0 announces only sold-out stock.
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
     pub threshold: i64,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,

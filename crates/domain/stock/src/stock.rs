@@ -39,7 +39,7 @@ pub const MIGRATIONS: Migrations = Migrations {
 
 /// The stock in a database. Cheap to clone; all clones share their batch queues.
 ///
-/// Every change is answered after its commit, happens once per idempotency key, raises the versions of its rows and appends
+/// Every change is acknowledged after its commit, happens once per idempotency key, raises the versions of its rows and appends
 /// its movements. If the caller stops waiting, its command may still be decided.
 ///
 /// Each change can also run in the caller's [`Transaction`] `tx`, and is then committed or rolled back together with the
@@ -116,7 +116,7 @@ impl Stock {
         &self.engine.config
     }
 
-    /// Reserves pieces, all lines or none, until the reservation is committed, released or expired.
+    /// Reserves units, all lines or none, until the reservation is committed, released or expired.
     ///
     /// # Errors
     /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`], [`Refusal::UnknownSkus`] or
@@ -135,8 +135,8 @@ impl Stock {
         reservation(self.decide(action, reserve.key, tx).await?)
     }
 
-    /// Sells the pieces of a reservation: all of them, or the given lines, and releases the rest. A repeated call gets the
-    /// same answer.
+    /// Sells the units of a reservation: all of them, or the given lines, and releases the rest. A repeated call gets the
+    /// same result.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`], [`Refusal::MoreThanReserved`] or
@@ -151,7 +151,7 @@ impl Stock {
         self.settle(id, End::Commit(lines), key, tx).await
     }
 
-    /// Releases the pieces of a reservation. A repeated call gets the same answer.
+    /// Releases the units of a reservation. A repeated call gets the same result.
     ///
     /// # Errors
     /// As for [`Stock::commit`].
@@ -164,7 +164,7 @@ impl Stock {
         self.settle(id, End::Release, key, tx).await
     }
 
-    /// Changes the number of pieces on hand: a receipt, a loss or a correction.
+    /// Changes the quantity on hand: a receipt, a loss or a correction.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`] or [`Refusal::KeyReused`];

@@ -5,16 +5,16 @@ use stanchion_store::{Store, StoreError, Tx};
 
 use crate::AppError;
 
-/// Answer to a request with an idempotency key.
+/// Response to a request with an idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyedResponse {
     /// The request was run.
     First(StoredResponse),
-    /// The request was a retry. This is the stored answer; nothing was changed.
+    /// The request was a retry. This is the stored response; nothing was changed.
     Repeated(StoredResponse),
 }
 
-/// Runs `write` once for each idempotency key, and stores its answer in the same transaction.
+/// Runs `write` once for each idempotency key, and stores its response in the same transaction.
 ///
 /// The key is kept for `keep`. A failed write stores nothing, so that a retry runs it again.
 ///

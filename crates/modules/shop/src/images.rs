@@ -49,7 +49,7 @@ pub struct ImageSettings {
     pub render_timeout: Duration,
     /// Memory for the concurrent renderings of this process. An image that needs more is rendered alone.
     pub memory_bytes: u64,
-    /// Whether an upload is decoded before it is accepted. The program must then call [`sandbox::run`], also without a worker.
+    /// Whether an upload is decoded before it is accepted. The application must then call [`sandbox::run`], also without a worker.
     pub decode_uploads: bool,
     /// Largest number of images of a product.
     pub max_per_product: usize,
@@ -119,7 +119,7 @@ impl Images {
         &self.settings
     }
 
-    /// Checks that the object store answers and contains the newest images.
+    /// Checks that the object store responds and contains the newest images.
     ///
     /// # Errors
     /// Errors of the object store.

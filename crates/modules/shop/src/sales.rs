@@ -55,7 +55,7 @@ impl Sales {
         Ok(self.statuses(&[sku]).await? != [None])
     }
 
-    /// Changes the number of pieces on hand of an existing product. The product is locked, so that it cannot be deleted or get another
+    /// Changes the number of units on hand of an existing product. The product is locked, so that it cannot be deleted or get another
     /// SKU at the same time.
     ///
     /// # Errors
@@ -100,7 +100,7 @@ impl Sales {
         begin.await.unwrap_or_else(|_| Err(busy()))
     }
 
-    /// Reserves pieces of active products.
+    /// Reserves units of active products.
     ///
     /// # Errors
     /// [`AppError::UnknownSkus`], [`AppError::NotForSale`], errors of the stock.

@@ -20,8 +20,8 @@ pub enum ArchiveError {
     /// There is no complete backup at the location.
     #[error("there is no complete backup: `manifest.json` is missing")]
     NoManifest,
-    /// A newer program created the backup.
-    #[error("the backup has format {0}: use the program version that created it, or a newer one")]
+    /// A newer version created the backup.
+    #[error("the backup has format {0}: use the version that created it, or a newer one")]
     Format(u32),
     /// An object is different from the one that was backed up.
     #[error("the backup is damaged: {0} is missing or has the wrong checksum")]

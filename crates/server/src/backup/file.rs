@@ -10,7 +10,7 @@ use super::{ArchiveError, Event, Schema};
 
 const ARCHIVED_OBJECTS: &str = include_str!("archived_objects.sql");
 
-/// Creates a file with the schema of this program.
+/// Creates a file with the schema of this version.
 pub(super) fn create(path: &Path, schema: &Schema) -> Result<Connection, StoreError> {
     let database = open(path, schema)?;
     database.execute_batch(ARCHIVED_OBJECTS)?;

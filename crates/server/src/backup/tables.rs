@@ -69,7 +69,7 @@ pub(super) fn tables(connection: &Connection, schema: &Schema) -> Result<Vec<Tab
 /// Checks that the attached database `source` has no other tables or columns than the main one. They would be missing in a backup.
 ///
 /// # Errors
-/// [`StoreError::Corrupt`] for a table or column of a newer program.
+/// [`StoreError::Corrupt`] for a table or column of a newer version.
 pub(super) fn check_source(connection: &Connection, schema: &Schema) -> Result<(), StoreError> {
     let known = tables(connection, schema)?;
     for table in tables_of(connection, "source", schema)? {
@@ -194,7 +194,7 @@ fn is_excluded(schema: &Schema, table: &str, column: &str) -> bool {
 
 fn unknown(table: &str, column: &str) -> StoreError {
     StoreError::Corrupt(format!(
-        "the column `{column}` of `{table}` is unknown to this program: use the version of the program that created it"
+        "the column `{column}` of `{table}` is unknown to this binary: use the version that created it"
     ))
 }
 

@@ -15,7 +15,7 @@ use crate::wiring::database;
 
 /// Import products from JSON lines
 ///
-/// A line with a known SKU changes only the members that it contains. A line with a new SKU creates a product. Invalid lines are
+/// A line with a known SKU changes only the fields that it contains. A line with a new SKU creates a product. Invalid lines are
 /// skipped and reported with their number and the reason; the exit code is then 1.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion import prices.ndjson\n\
@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// Create the SQLite database if it does not exist
     #[arg(long)]
     create: bool,
-    /// Treat each line as the complete product, as in an export; missing members get their default values
+    /// Treat each line as the complete product, as in an export; missing fields get their default values
     #[arg(long)]
     replace: bool,
     /// Accept several lines with the same SKU; the last one wins

@@ -57,7 +57,7 @@ impl Draft {
         })
     }
 
-    /// Sets a key from a text, which is parsed by the kind of the key.
+    /// Sets a key from a string, which is parsed by the kind of the key.
     pub(super) fn set_text(&mut self, name: &str, text: &str, origin: String) {
         let value =
             key(name).map_or_else(|| Value::from(text), |key| value::parse(text, &key.kind));

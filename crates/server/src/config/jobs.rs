@@ -17,7 +17,7 @@ stanchion_kernel::section! {
         /// Time for running jobs to finish when a worker stops. Jobs that are still running then are released.
         grace_ms: u64 = 20_000, Integer(0..=600_000);
         /// Waiting time after which a job is treated as one priority higher.
-        ageing_seconds: u64 = 60, Integer(1..=86_400);
+        aging_seconds: u64 = 60, Integer(1..=86_400);
         /// Number of reported crashes of child processes after which an input is quarantined. The first crash only makes it suspected.
         max_crashes: u32 = 2, Integer(2..=100);
         /// Time after its last crash for which an input stays suspected or quarantined.

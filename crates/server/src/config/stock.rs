@@ -5,7 +5,7 @@ stanchion_kernel::section! {
         batch_queues: usize = 8, Integer(1..=1_000);
         /// Maximum number of changes that wait in a batch queue. Half as many can wait for locked SKUs. Further changes get 503
         /// with `Retry-After`.
-        lane_queue: usize = 4_096, Integer(1..=1_000_000);
+        max_waiting: usize = 4_096, Integer(1..=1_000_000);
         /// Maximum number of lines in one transaction.
         batch_lines: usize = 1_000, Integer(1..=10_000);
         /// Timeout for a change in its queue, and then for its locks and retries. The client then gets 503 with `Retry-After`.

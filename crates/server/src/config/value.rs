@@ -51,7 +51,7 @@ pub(super) fn is_valid(value: &Value, kind: &Kind) -> bool {
     }
 }
 
-/// Whether a text, or an item of a list, is valid for a key of this kind.
+/// Whether a string, or an item of a list, is valid for a key of this kind.
 fn is_valid_text(text: &str, kind: &Kind) -> bool {
     let is_plain = !text.trim().is_empty() && !text.contains('\0');
     is_plain

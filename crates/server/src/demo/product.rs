@@ -1,7 +1,7 @@
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
-/// A generated product. It serialises to a line of an import.
+/// A generated product. It serializes to a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Product {
     /// Unique SKU: three letters of the category and a number, as in `KIT-000123`.
@@ -57,7 +57,7 @@ pub enum Attribute {
     Decimal(f64),
     /// True or false.
     Flag(bool),
-    /// A list of texts.
+    /// A list of strings.
     List(Vec<&'static str>),
 }
 

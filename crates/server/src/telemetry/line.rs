@@ -74,7 +74,7 @@ impl Line<'_> {
     }
 }
 
-/// Serialises a line as a JSON object. The most important fields come first.
+/// Serializes a line as a JSON object. The most important fields come first.
 struct Object<'a>(&'a Line<'a>);
 
 impl std::fmt::Display for Object<'_> {

@@ -78,7 +78,7 @@ pub(crate) fn redis_config(section: &CacheSection) -> Option<RedisConfig> {
     (!urls.is_empty()).then(|| RedisConfig {
         place: place(urls, sentinel, section.redis_cluster),
         prefix: section.redis_prefix.clone(),
-        // A server of another release can write other members.
+        // A server of another release can write other fields.
         format: stanchion_web::openapi(),
         reply_within: Duration::from_millis(section.redis_reply_ms),
     })

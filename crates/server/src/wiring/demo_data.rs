@@ -56,7 +56,7 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
     Ok(())
 }
 
-/// Adds 3 to 202 pieces of each SKU that has no stock movement yet.
+/// Adds 3 to 202 units of each SKU that has no stock movement yet.
 async fn stock_up(stock: &Stock, skus: impl Iterator<Item = &str>) -> anyhow::Result<()> {
     let amounts = Entropy::seeded(demo::SEED);
     let adjustments = skus.map(|sku| Adjust {

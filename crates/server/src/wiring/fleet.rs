@@ -1,4 +1,4 @@
-//! Worker processes: this program, started as `stanchion work`.
+//! Worker processes: this binary, started as `stanchion work`.
 
 use std::io;
 use std::net::SocketAddr;
@@ -30,9 +30,9 @@ pub(crate) struct Size {
 /// Creates the supervisor of the worker processes.
 ///
 /// # Errors
-/// The path of this program is unknown, so that it cannot be started again.
+/// The path of this binary is unknown, so that it cannot be started again.
 pub(crate) fn fleet(session: &Session, queues: &Queues, size: Size) -> anyhow::Result<Fleet> {
-    let process = std::env::current_exe().context("cannot find the path of this program")?;
+    let process = std::env::current_exe().context("cannot find the path of this binary")?;
     let launcher = Launcher {
         process,
         config_file: session.config_file.clone(),

@@ -47,15 +47,15 @@ pub(crate) enum Duty {
     Maintenance,
 }
 
-/// Returns the handlers of this program and their queues.
+/// Returns the handlers of this binary and their queues.
 ///
-/// A worker parks jobs of an unknown kind, so these queues must contain only jobs of this program.
+/// A worker parks jobs of an unknown kind, so these queues must contain only jobs of this binary.
 fn own_work(images: &Images) -> anyhow::Result<(Handlers, Vec<QueueName>)> {
     let handlers = images.handlers(Handlers::new())?;
     Ok((handlers, own_queues()?))
 }
 
-/// Returns the queues for the jobs of this program.
+/// Returns the queues for the jobs of this binary.
 pub(super) fn own_queues() -> anyhow::Result<Vec<QueueName>> {
     Ok(vec![QueueName::new(QUEUE)?, QueueName::new(IMPORT_QUEUE)?])
 }
@@ -77,7 +77,7 @@ pub(crate) async fn open(
         lease: Duration::from_millis(section.lease_ms),
         longest_wait: Duration::from_millis(section.claim_wait_ms),
         max_waiting: section.max_waiting,
-        ageing: Duration::from_secs(section.ageing_seconds),
+        aging: Duration::from_secs(section.aging_seconds),
         rules: rules(section),
         ..RemoteConfig::default()
     };
@@ -231,7 +231,7 @@ pub(super) fn worker_config(
         scan: Duration::from_millis(section.scan_ms),
         poll: Duration::from_millis(section.poll_ms),
         grace: Duration::from_millis(section.grace_ms),
-        ageing: Duration::from_secs(section.ageing_seconds),
+        aging: Duration::from_secs(section.aging_seconds),
         rules: rules(section),
         retention: Retention {
             done: Duration::from_secs(section.keep_done_seconds),

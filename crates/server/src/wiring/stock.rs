@@ -9,7 +9,7 @@ use crate::commands::Session;
 
 /// Maximum number of expired reservations that one transaction releases.
 const SWEEP_BATCH: u32 = 500;
-/// Interval at which stored answers of old requests are deleted.
+/// Interval at which stored responses of old requests are deleted.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Creates the stock with the settings of `[stock]`.
@@ -18,7 +18,7 @@ pub(crate) fn stock(session: &Session, store: &Store) -> Stock {
     let keep = session.config.server.idempotency_keep_seconds;
     let config = StockConfig {
         batch_queues: section.batch_queues,
-        lane_queue: section.lane_queue,
+        max_waiting: section.max_waiting,
         batch_lines: section.batch_lines,
         deadline: Duration::from_millis(section.deadline_ms),
         attempts: section.attempts,
@@ -52,15 +52,15 @@ pub(crate) async fn sweep(stock: Stock, interval: Duration) {
     }
 }
 
-/// Deletes the stored answers of old requests with an idempotency key, forever.
+/// Deletes the stored responses of old requests with an idempotency key, forever.
 pub(crate) async fn prune(stock: Stock) {
     let mut ticks = tokio::time::interval(PRUNE_INTERVAL);
     loop {
         ticks.tick().await;
         match stock.prune_requests().await {
-            Ok(rows) => tracing::debug!(rows, "deleted stored answers of old stock requests"),
+            Ok(rows) => tracing::debug!(rows, "deleted stored responses of old stock requests"),
             Err(error) => {
-                tracing::warn!(%error, "cannot delete stored answers of old stock requests");
+                tracing::warn!(%error, "cannot delete stored responses of old stock requests");
             }
         }
     }

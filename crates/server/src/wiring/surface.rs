@@ -32,7 +32,7 @@ use crate::telemetry::Telemetry;
 /// Interval at which the files of the certificate are checked for changes.
 const CERTIFICATE_POLL: Duration = Duration::from_secs(10);
 
-/// Bound listeners. [`Listening::serve`] answers their requests.
+/// Bound listeners. [`Listening::serve`] handles their requests.
 pub(crate) struct Listening {
     api: Listener,
     metrics: Option<Listener>,

@@ -75,7 +75,7 @@ async fn breaches(process: Process, meter: &Meter) -> BTreeSet<(String, String)>
     let count = lines.pop().expect("a last line");
     assert_eq!(count["breaches"], lines.len());
     assert_eq!(succeeded, lines.is_empty());
-    let text = |value: &Value| value.as_str().expect("a text").to_owned();
+    let text = |value: &Value| value.as_str().expect("a string").to_owned();
     let named = |line: &Value| (text(&line["breach"]), text(&line["subject"]));
     lines.iter().map(named).collect()
 }

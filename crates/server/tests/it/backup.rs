@@ -69,7 +69,7 @@ async fn start(directory: &Path, database: &str) -> Server {
 }
 
 async fn send(request: RequestBuilder) -> Value {
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     let (status, url) = (response.status(), response.url().clone());
     let body: Value = response.json().await.expect("JSON");
     assert!(status.is_success(), "{url}: {status} {body}");
@@ -83,7 +83,10 @@ async fn post(server: &Server, path: &str, body: Value) -> Value {
 async fn delete(server: &Server, path: &str) {
     let delete = server.with(&server.key, Method::DELETE, path);
     let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(deleted.expect("an answer").status(), StatusCode::NO_CONTENT);
+    assert_eq!(
+        deleted.expect("a response").status(),
+        StatusCode::NO_CONTENT
+    );
 }
 
 async fn upload(server: &Server, product: &str, number: u64) -> Value {
@@ -94,7 +97,7 @@ async fn upload(server: &Server, product: &str, number: u64) -> Value {
 
 async fn etag(server: &Server, path: &str) -> String {
     let response = server.anonymous(Method::GET, path).send().await;
-    let response = response.expect("an answer");
+    let response = response.expect("a response");
     response.headers()["etag"]
         .to_str()
         .expect("a tag")
@@ -198,7 +201,7 @@ fn rows(backup: &Path) -> BTreeMap<String, Vec<String>> {
     tables.expect("tables").map(read).collect()
 }
 
-/// Text of a value. PostgreSQL changes the spaces in JSON and the order of members.
+/// Text of a value. PostgreSQL changes the spaces in JSON and the order of fields.
 fn text(value: ValueRef<'_>) -> String {
     let json = value.as_str().ok().map(serde_json::from_str::<Value>);
     match json {

@@ -432,7 +432,7 @@ fn a_printed_configuration_contains_no_secret() {
 fn the_error_for_a_short_secret_does_not_contain_it() {
     let message = message(from_file("[auth]\nsecret = \"hunter2\""));
     assert!(
-        message.contains("must be a text of at least 32 characters"),
+        message.contains("must be a string of at least 32 characters"),
         "{message}"
     );
     assert!(!message.contains("hunter2"), "{message}");

@@ -102,7 +102,7 @@ fn all_kinds_of_attributes_and_statuses_occur() {
 }
 
 #[test]
-fn a_product_serialises_to_an_import_line() {
+fn a_product_serializes_to_an_import_line() {
     let product = demo::products(demo::SEED, 1).next().expect("one");
     let line = serde_json::to_value(&product).expect("serialisable");
     let keys: Vec<_> = line

@@ -47,7 +47,7 @@ async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
         .anonymous(Method::GET, &path)
         .send()
         .await
-        .expect("an answer");
+        .expect("a result");
     let etag = one.headers()[ETAG].clone();
     assert_eq!(
         status(
@@ -70,7 +70,7 @@ async fn drafts_are_hidden_without_a_key() {
     let drafts = request
         .send()
         .await
-        .expect("an answer")
+        .expect("a result")
         .text()
         .await
         .expect("a body");
@@ -117,7 +117,7 @@ async fn the_demo_renders_its_images_in_the_background() {
     let queues: Value = request
         .send()
         .await
-        .expect("an answer")
+        .expect("a result")
         .json()
         .await
         .expect("JSON");

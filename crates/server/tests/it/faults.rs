@@ -12,7 +12,7 @@ async fn create_large(server: &Server, sku: &str) -> Response {
     let mut body = product(sku);
     body["description"] = "x".repeat(9_000).into();
     let request = server.with(&server.key, Method::POST, "/v1/products");
-    request.json(&body).send().await.expect("an answer")
+    request.json(&body).send().await.expect("a response")
 }
 
 /// Sends more writes to a full database.
@@ -257,7 +257,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         .anonymous(Method::GET, "/v1/products")
         .send()
         .await
-        .expect("an answer");
+        .expect("a result");
     assert_eq!(response.status(), 503);
     assert_eq!(
         response.headers()["content-type"],

@@ -1,4 +1,4 @@
-//! Files that are missing, belong to other programs or are pipes, and the SQLite log after the end of a process.
+//! Files that are missing, belong to other applications or are pipes, and the SQLite log after the end of a process.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -84,7 +84,7 @@ async fn a_pipe_is_rejected_as_a_file_of_the_configuration() {
 }
 
 #[tokio::test]
-async fn the_database_of_another_program_is_never_changed() {
+async fn the_database_of_another_application_is_never_changed() {
     for journal in ["DELETE", "WAL"] {
         let directory = TempDir::new().expect("a directory");
         let other = Connection::open(directory.path().join("shop.db")).expect("opened");
@@ -101,7 +101,7 @@ async fn the_database_of_another_program_is_never_changed() {
             stanchion(directory.path()).arg("export"),
         ] {
             let complaint = fail(process).await;
-            assert!(complaint.contains("of another program"), "{complaint}");
+            assert!(complaint.contains("of another application"), "{complaint}");
             assert!(contents(directory.path()) == before, "{journal}");
         }
         drop(other);

@@ -1,4 +1,4 @@
-//! Mitigations and circuit breakers of the whole program.
+//! Mitigations and circuit breakers of the whole server.
 
 use std::path::Path;
 use std::time::Duration;
@@ -28,7 +28,7 @@ async fn is_search_off(server: &Server) -> bool {
         .anonymous(Method::GET, "/v1/products?q=a")
         .send()
         .await;
-    let body = response.expect("an answer").text().await;
+    let body = response.expect("a response").text().await;
     body.expect("a body").contains("switched-off")
 }
 
@@ -38,7 +38,7 @@ async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value
         .json(&body)
         .send()
         .await;
-    let response = response.expect("an answer").error_for_status();
+    let response = response.expect("a response").error_for_status();
     response.expect("success").json().await.expect("JSON")
 }
 

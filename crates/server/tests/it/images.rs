@@ -93,7 +93,7 @@ async fn assert_deleted(client: &ImagesClient, url: &str) {
     let tag = url.replace("/media/", "\"") + "\"";
     let cached = client.request(Method::GET, url);
     let cached = cached.header("if-none-match", tag).send().await;
-    let cached = cached.expect("an answer");
+    let cached = cached.expect("a response");
     assert_eq!(cached.status(), StatusCode::NOT_FOUND);
 }
 

@@ -319,7 +319,7 @@ async fn files_are_investigated_without_a_database() {
 
 #[cfg(feature = "otlp")]
 #[tokio::test]
-async fn programs_with_the_rust_sdk_can_export_their_spans() {
+async fn applications_with_the_rust_sdk_can_export_their_spans() {
     let receiver = Receiver::start(&[]).await;
     let header = format!("authorization=Bearer%20{}", receiver.key);
     let variables = [

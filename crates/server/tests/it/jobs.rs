@@ -37,7 +37,7 @@ impl JobsClient {
 
     pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
         let request = self.server.with(&self.key, Method::POST, path).json(&body);
-        let response = request.send().await.expect("an answer");
+        let response = request.send().await.expect("a response");
         assert!(
             response.status().is_success(),
             "{path}: {}",
@@ -59,13 +59,13 @@ impl JobsClient {
         let request = request
             .header("content-type", "application/json")
             .body(body);
-        assert_eq!(request.send().await.expect("an answer").status(), 201);
+        assert_eq!(request.send().await.expect("a response").status(), 201);
     }
 
     pub(crate) async fn job(&self, id: &str) -> Value {
         let path = format!("/v1/jobs/{id}");
         let request = self.server.with(&self.key, Method::GET, &path);
-        let response = request.send().await.expect("an answer");
+        let response = request.send().await.expect("a response");
         response.json().await.expect("JSON")
     }
 
@@ -155,7 +155,7 @@ async fn a_waiting_claim_does_not_delay_a_stop() {
     })
     .await;
     client.server.stop().await;
-    let response = waiting.await.expect("no panic").expect("an answer");
+    let response = waiting.await.expect("no panic").expect("a response");
     let response: Value = response.json().await.expect("JSON");
     assert_eq!(response, json!({"jobs": []}));
 }

@@ -23,7 +23,7 @@ fn limited(directory: &Path, limits: &str) -> Process {
 
 async fn get(server: &Server, path: &str) -> Response {
     let request = server.anonymous(Method::GET, path);
-    request.send().await.expect("an answer")
+    request.send().await.expect("a response")
 }
 
 #[tokio::test]
@@ -92,7 +92,7 @@ async fn the_default_limit_applies_only_to_anonymous_callers() {
         "\"anonymous\";q=200;w=2"
     );
     let response = server.with(&server.key, Method::GET, "/v1/limits");
-    let response = response.send().await.expect("an answer");
+    let response = response.send().await.expect("a response");
     assert!(!response.headers().contains_key("ratelimit-policy"));
     let limits: Value = response.json().await.expect("JSON");
     assert_eq!(limits["items"][0]["name"], "anonymous");
@@ -266,7 +266,7 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let check = async |server: &Server, cost: u64| {
         let request = server.with(key, Method::POST, "/v1/limits/check");
         let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
-        let response = request.send().await.expect("an answer");
+        let response = request.send().await.expect("a response");
         response.json::<Value>().await.expect("JSON")
     };
     for server in [&first, &second] {

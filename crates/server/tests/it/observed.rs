@@ -15,7 +15,7 @@ pub(crate) const PARENT: &str = "00f067aa0ba902b7";
 pub(crate) async fn request_in_trace(server: &Server, path: &str) {
     let request = server.anonymous(reqwest::Method::GET, path);
     let request = request.header("traceparent", format!("00-{TRACE}-{PARENT}-01"));
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     assert!(response.status().is_success());
 }
 
@@ -49,12 +49,12 @@ async fn metrics_can_have_a_separate_listener() {
     let url = line.split_whitespace().last().expect("a URL");
     let exposition = reqwest::get(url)
         .await
-        .expect("an answer")
+        .expect("a result")
         .text()
         .await
         .expect("a body");
     assert!(exposition.contains("stanchion_build_info"), "{exposition}");
     let ready = reqwest::get(url.replace("/metrics", "/readyz")).await;
-    assert_eq!(ready.expect("an answer").status(), 200);
+    assert_eq!(ready.expect("a response").status(), 200);
     server.stop().await;
 }

@@ -14,9 +14,9 @@ use crate::server::{Server, serve};
 
 async fn cache_status(server: &Server, path: &str) -> String {
     let response = server.anonymous(Method::GET, path).send().await;
-    let response = response.expect("an answer");
+    let response = response.expect("a response");
     let status = response.headers()["cache-status"].to_str();
-    status.expect("a text").to_owned()
+    status.expect("a string").to_owned()
 }
 
 async fn wait_for_hit(server: &Server, path: &str) {
@@ -61,12 +61,12 @@ async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers
 async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
     let change = server.with(&server.key, Method::PATCH, path);
     let change = change.header("if-match", "*").json(&json!({"name": name}));
-    let changed = change.send().await.expect("an answer");
+    let changed = change.send().await.expect("a response");
     assert_eq!(changed.status(), 200);
     // The server can load the product meanwhile.
     assert_eq!(server.status("/healthz").await, 200);
     let read = server.anonymous(Method::GET, path).send().await;
-    let read = read.expect("an answer");
+    let read = read.expect("a response");
     let is_hit = read.headers()["cache-status"] == "stanchion; hit";
     let product: serde_json::Value = read.json().await.expect("JSON");
     assert_eq!(product["name"], name);
@@ -134,7 +134,7 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
     let path = new_product(&server).await;
     let is_cached = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
     eventually("the product is loaded", DEADLINE, is_cached).await;
-    // Only a fault of the program, or another program, changes a product without the change feed.
+    // Only a bug in the server, or another application, changes a product without the change feed.
     database
         .psql("UPDATE stanchion_catalog.products SET version = version + 1")
         .await;

@@ -15,7 +15,7 @@ const BURST: usize = 20;
 /// Sends a request and expects a success.
 async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value {
     let request = server.with(&server.key, method, path).json(&body);
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     let status = response.status();
     let text = response.text().await.expect("a body");
     assert!(status.is_success(), "{path}: {status} {text}");
@@ -46,7 +46,7 @@ async fn client(server: &Server, number: usize) -> bool {
 
     let check = json!({"limit": "pool", "key": "k"});
     let checked = server.with(&server.key, Method::POST, "/v1/limits/check");
-    let checked = checked.json(&check).send().await.expect("an answer");
+    let checked = checked.json(&check).send().await.expect("a response");
     let checked: Value = checked.json().await.expect("JSON");
     checked["allowed"] == true
 }
@@ -84,7 +84,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let count = allowed.into_iter().filter(|allowed| *allowed).count();
     assert_eq!(count, BURST);
     let stock = server.with(&server.key, Method::GET, "/v1/stock/HOT");
-    let stock = stock.send().await.expect("an answer").text().await;
+    let stock = stock.send().await.expect("a response").text().await;
     let stock: Value = serde_json::from_str(&stock.expect("a body")).expect("JSON");
     assert_eq!(stock["on_hand"], 7, "{stock}");
     server.stop().await;

@@ -15,7 +15,7 @@ pub(crate) fn stanchion(directory: &Path) -> Process {
     configured(Process::new(env!("CARGO_BIN_EXE_stanchion")), directory)
 }
 
-/// Adds the settings of [`stanchion`] to a program that starts the binary.
+/// Adds the settings of [`stanchion`] to a process that starts the binary.
 pub(crate) fn configured(process: Process, directory: &Path) -> Process {
     process
         .cwd(directory)

@@ -1,4 +1,4 @@
-//! Secrets in the texts that the program shows, and on the network.
+//! Secrets in the output of the server, and on the network.
 
 use stanchion::config;
 use stanchion_testkit::TempDir;

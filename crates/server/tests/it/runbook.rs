@@ -7,7 +7,7 @@ use stanchion::config;
 use crate::alerts::{in_repository, read};
 use crate::dashboard::titles;
 
-/// First words of the commands in the runbook. All other texts with several words are log lines.
+/// First words of the commands in the runbook. All other code spans with several words are log lines.
 const COMMANDS: &[&str] = &[
     "curl",
     "journalctl",
@@ -51,7 +51,7 @@ fn sources() -> Vec<String> {
 /// The last text in the arguments of a call, without details. `rest` begins after the opening parenthesis.
 fn last_text(rest: &str) -> Option<&str> {
     let (mut depth, mut last) = (1, None);
-    // Code and texts alternate.
+    // Code and string literals alternate.
     for (n, part) in rest.split('"').enumerate() {
         if n % 2 == 1 {
             last = Some(part);
@@ -104,7 +104,7 @@ fn runbook() -> String {
     runbook.to_owned()
 }
 
-/// Texts between two marks.
+/// Strings between two marks.
 fn between(text: &str, mark: char) -> impl Iterator<Item = &str> {
     text.split(mark).skip(1).step_by(2)
 }

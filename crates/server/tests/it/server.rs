@@ -23,7 +23,7 @@ pub(crate) fn serve(directory: &Path) -> Process {
 }
 
 impl Server {
-    /// Starts `program` and waits until it has printed its address.
+    /// Starts `process` and waits until it has printed its address.
     pub(crate) async fn start(process: Process) -> Self {
         // The client supports TLS, which needs a cryptography provider.
         let _ = rustls::crypto::ring::default_provider().install_default();
@@ -40,7 +40,7 @@ impl Server {
         }
     }
 
-    /// Starts `program` with an admin key. Use it instead of a demo, which renders 240 images.
+    /// Starts `process` with an admin key. Use it instead of a demo, which renders 240 images.
     pub(crate) async fn with_key(process: Process) -> Self {
         let command = process.without_args();
         let mut server = Self::start(process).await;
@@ -53,7 +53,7 @@ impl Server {
         Self::start_demo(serve(directory).arg("--demo")).await
     }
 
-    /// Starts a program that creates an admin key, and waits for the key.
+    /// Starts a process that creates an admin key, and waits for the key.
     pub(crate) async fn start_demo(process: Process) -> Self {
         let mut server = Self::start(process).await;
         let line = server.running.wait_for_line("admin key", DEADLINE).await;
@@ -85,7 +85,7 @@ impl Server {
             .anonymous(Method::GET, path)
             .send()
             .await
-            .expect("an answer");
+            .expect("a result");
         assert!(
             response.status().is_success(),
             "{path}: {}",
@@ -104,7 +104,7 @@ impl Server {
         let request = self
             .with(key, Method::POST, "/v1/products")
             .json(&product(sku));
-        request.send().await.expect("an answer")
+        request.send().await.expect("a response")
     }
 
     /// Stops the server with SIGINT and expects exit code 0.

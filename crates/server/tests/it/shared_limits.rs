@@ -33,7 +33,7 @@ async fn put_limit(server: &Server, name: &str, fallback: &str) {
 async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool) {
     let asked = server.with(key, Method::POST, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": cost}));
-    let response = asked.send().await.expect("an answer");
+    let response = asked.send().await.expect("a response");
     let status = response.status().as_u16();
     let said: Value = response.json().await.expect("JSON");
     (status, said["allowed"] == true)
@@ -258,7 +258,7 @@ async fn the_service_for_envoy_listens_on_its_configured_address() {
         .body(vec![0_u8; 5])
         .send()
         .await
-        .expect("an answer");
+        .expect("a result");
     assert_eq!(response.headers()["grpc-status"], "3");
     server.stop().await;
 }

@@ -16,14 +16,14 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn post(server: &Server, path: &str, body: Value) -> (u16, Value) {
     let request = server.with(&server.key, Method::POST, path).json(&body);
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     let status = response.status().as_u16();
     (status, response.json().await.expect("JSON"))
 }
 
 async fn available(server: &Server, sku: &str) -> i64 {
     let request = server.with(&server.key, Method::GET, &format!("/v1/stock/{sku}"));
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     let stock: Value = response.json().await.expect("JSON");
     stock["available"].as_i64().expect("a number")
 }
@@ -80,11 +80,9 @@ async fn an_expired_reservation_is_released_and_cannot_be_committed() {
     let line = json!({"lines": [{"sku": "A", "quantity": 3}], "ttl_seconds": 1});
     let (status, reserved) = post(&server, "/v1/reservations", line).await;
     assert_eq!(status, 201, "{reserved}");
-    eventually(
-        "the pieces are available again",
-        RELEASE_TIMEOUT,
-        || async { available(&server, "A").await == 5 },
-    )
+    eventually("the units are available again", RELEASE_TIMEOUT, || async {
+        available(&server, "A").await == 5
+    })
     .await;
     let path = format!(
         "/v1/reservations/{}/commit",
@@ -99,9 +97,9 @@ async fn an_expired_reservation_is_released_and_cannot_be_committed() {
     server.stop().await;
 }
 
-/// Sends a request and returns the status and the JSON of its answer.
+/// Sends a request and returns the status and the JSON of its response.
 async fn send(request: reqwest::RequestBuilder) -> (u16, Value) {
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("a response");
     let status = response.status().as_u16();
     (status, response.json().await.expect("JSON"))
 }
@@ -139,7 +137,7 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     server.stop().await;
 }
 
-/// Changes the stock of a product while another client keeps its table locked. `program` has the settings of the database.
+/// Changes the stock of a product while another client keeps its table locked. `process` has the settings of the database.
 async fn change_locked_stock(process: impl Fn() -> Process, lock: impl AsyncFnOnce()) -> Server {
     succeed(process().arg("migrate")).await;
     let serve = process()

@@ -51,7 +51,7 @@ async fn open_requests_finish_after_ctrl_c() {
     import
         .read_to_string(&mut response)
         .await
-        .expect("an answer");
+        .expect("a result");
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
     assert!(response.contains("\"created\":2"), "{response}");
     let status = server.running.wait(DEADLINE).await;

@@ -61,7 +61,7 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
     })
     .await;
     let metrics = get(&server, &third, "/metrics").await;
-    let metrics = metrics.expect("an answer").text().await.expect("a body");
+    let metrics = metrics.expect("a response").text().await.expect("a body");
     assert!(metrics.contains("stanchion_tls_certificate_expiry_timestamp_seconds"));
     server.stop().await;
 }

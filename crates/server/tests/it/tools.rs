@@ -1,4 +1,4 @@
-//! Tests that need other programs: interpreters, compilers and test tools. `cargo xtask test --all` runs them.
+//! Tests that need external tools, such as interpreters and compilers. `cargo xtask test --all` runs them.
 
 mod brokers;
 mod changes;

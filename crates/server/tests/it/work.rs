@@ -17,7 +17,7 @@ pub(crate) fn work(directory: &Path) -> Process {
 pub(crate) async fn metrics_at(line: &str) -> String {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let url = line.split_whitespace().last().expect("a URL");
-    let response = reqwest::get(url).await.expect("an answer");
+    let response = reqwest::get(url).await.expect("a response");
     response.text().await.expect("a body")
 }
 

@@ -301,7 +301,7 @@ async fn fetch(client: &reqwest::Client, url: reqwest::Url) -> Result<Vec<u8>, J
 }
 
 fn client() -> Result<reqwest::Client, JwksError> {
-    // Fails if the program has already installed a provider.
+    // Fails if the application has already installed a provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder()
         .timeout(FETCH_TIMEOUT)

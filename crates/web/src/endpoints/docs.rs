@@ -68,7 +68,7 @@ fn load(name: String) -> Result<Arc<StaticFile>, Problem> {
     };
     let media_type = HeaderValue::try_from(file.content_type);
     let media_type = media_type.map_err(|_| Problem::new(ProblemKind::Internal))?;
-    // Most files were compressed when the program was built.
+    // Most files were compressed when the binary was built.
     let file = if file.gzpipped {
         StaticFile::gzip(media_type, bytes)
     } else {

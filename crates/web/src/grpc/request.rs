@@ -1,4 +1,4 @@
-//! Requests as Envoy sends them. Values come from headers, so they are not always UTF-8, although the protocol declares texts.
+//! Requests as Envoy sends them. Values come from headers, so they are not always UTF-8, although the protocol declares strings.
 
 use prost::Message;
 

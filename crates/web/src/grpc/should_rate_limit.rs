@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use metrics::{Unit, counter, describe_counter};
-use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_limiter::{Check, Decision, Limit, LimiterError, Verdict};
 use tonic::Status;
 use tonic::server::Grpc;
@@ -79,7 +79,7 @@ async fn decide(
     let buckets = buckets(request, &service.rules, |name| service.limiter.limit(name))?;
     let checked = match buckets.list.len() {
         0 => Ok(Vec::new()),
-        1..=MAX_ASKS => check(service, &buckets.list).await,
+        1..=MAX_CHECKS => check(service, &buckets.list).await,
         _ => return Ok(beyond_bounds()),
     };
     match checked {

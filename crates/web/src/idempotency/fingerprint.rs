@@ -1,4 +1,4 @@
-//! Hash of the meaning of a request. A client may serialise its body again for a retry.
+//! Hash of the meaning of a request. A client may serialize its body again for a retry.
 
 use std::collections::BTreeMap;
 
@@ -30,13 +30,13 @@ fn add(hasher: &mut Hasher, tag: u8, bytes: &[u8]) {
         .update(bytes);
 }
 
-/// Adds a value without its white space, escapes and order of members. Numbers stay text, so that all digits count.
+/// Adds a value without its white space, escapes and order of fields. Numbers stay text, so that all digits count.
 fn add_json(hasher: &mut Hasher, json: &str, depth: u32) {
     let is = |first| depth < MAX_DEPTH && json.starts_with(first);
     if is('{')
         && let Ok(mut fields) = from_str::<BTreeMap<String, &RawValue>>(json)
     {
-        // A member of the request that is `null` has its default. Deeper ones may be data.
+        // A field of the request that is `null` has its default. Deeper ones may be data.
         fields.retain(|_, value| depth > 0 || value.get() != "null");
         hasher.update(b"{");
         for (name, value) in fields {

@@ -1,4 +1,4 @@
-//! Finds duplicate object members in one pass, without building the document.
+//! Finds duplicate fields in one pass, without building the document.
 
 use std::cell::RefCell;
 use std::collections::HashSet;
@@ -11,7 +11,7 @@ use stanchion_kernel::json::{JsonError, push_field};
 
 use crate::problem::{Problem, ProblemKind};
 
-/// Up to this number of members, a linear search is faster than hashing.
+/// Up to this number of fields, a linear search is faster than hashing.
 const SEARCHED: usize = 16;
 
 pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
@@ -30,7 +30,7 @@ pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
                 pointer
             });
             Err(Problem::new(ProblemKind::InvalidJson)
-                .detail(format!("duplicate member `{pointer}`"))
+                .detail(format!("duplicate field `{pointer}`"))
                 .with("pointer", pointer))
         }
         (None, Err(error)) => Err(JsonError::syntax(&error).into()),
@@ -38,7 +38,7 @@ pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
     }
 }
 
-/// Visits a value and its children. The path to a duplicate is collected while returning, from the innermost member outwards.
+/// Visits a value and its children. The path to a duplicate is collected while returning, from the innermost field outwards.
 #[derive(Clone, Copy)]
 struct Walk<'a> {
     duplicate: &'a RefCell<Option<Vec<String>>>,
@@ -111,7 +111,7 @@ impl<'de> Visitor<'de> for Walk<'_> {
             if names.contains(&name) {
                 *self.duplicate.borrow_mut() = Some(vec![name]);
                 let _ = map.next_value::<IgnoredAny>();
-                return Err(A::Error::custom("duplicate member"));
+                return Err(A::Error::custom("duplicate field"));
             }
             if let Err(error) = map.next_value_seed(self) {
                 self.passed(|| name);
@@ -123,7 +123,7 @@ impl<'de> Visitor<'de> for Walk<'_> {
     }
 }
 
-/// Member names of an object.
+/// Field names of an object.
 #[derive(Default)]
 struct Names {
     few: Vec<String>,

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::activity::Activity;
 use crate::config::HttpConfig;
 
-/// Connections above the maximum number. Only health checks are answered on them, so that a load balancer can distinguish a busy server
+/// Connections above the maximum number. Only health checks are served on them, so that a load balancer can distinguish a busy server
 /// from a dead one.
 const FOR_PROBES: usize = 100;
 /// Interval at which a full server looks for a connection that it can close.

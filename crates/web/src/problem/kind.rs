@@ -13,7 +13,7 @@ macro_rules! kinds {
             /// All types, sorted by status.
             pub const ALL: &'static [Self] = &[$(Self::$variant),+];
 
-            /// Name in the `type` member: `/problems/NAME`.
+            /// Name in the `type` field: `/problems/NAME`.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name,)+ }
@@ -37,7 +37,7 @@ macro_rules! kinds {
 kinds! {
     /// A query parameter or a header is invalid.
     BadRequest = "bad-request", BAD_REQUEST, "Invalid request";
-    /// The body is not a single JSON document, or an object has a duplicate member.
+    /// The body is not a single JSON document, or an object has a duplicate field.
     InvalidJson = "invalid-json", BAD_REQUEST, "Invalid JSON";
     /// The cursor belongs to another query.
     InvalidCursor = "invalid-cursor", BAD_REQUEST, "Invalid cursor";
@@ -53,16 +53,16 @@ kinds! {
     RequestTimeout = "request-timeout", REQUEST_TIMEOUT, "Request timeout";
     /// Another product has the SKU; `id` names it.
     SkuTaken = "sku-taken", CONFLICT, "SKU already in use";
-    /// Fewer pieces are available than requested; `lines` lists them.
+    /// Fewer units are available than requested; `lines` lists them.
     InsufficientStock = "insufficient-stock", CONFLICT, "Insufficient stock";
     /// A product is not active; `skus` lists it.
     NotForSale = "not-for-sale", CONFLICT, "Product not for sale";
     /// The reservation is already committed, released or expired.
     ReservationSettled = "reservation-settled", CONFLICT, "Reservation already settled";
-    /// The stock level would be lower than the reserved pieces, or higher than the maximum.
+    /// The stock level would be lower than the reserved units, or higher than the maximum.
     StockOutOfBounds = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
-    /// Pieces are reserved, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
-    StockReserved = "stock-reserved", CONFLICT, "Pieces are reserved";
+    /// Units are reserved, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
+    StockReserved = "stock-reserved", CONFLICT, "Units are reserved";
     /// Concurrent changes of the same stock made all attempts fail.
     StockContended = "stock-contended", CONFLICT, "Stock changed concurrently";
     /// The limit is set by the configuration file and cannot be changed over HTTP.
@@ -99,7 +99,7 @@ kinds! {
     BadImage = "bad-image", UNPROCESSABLE_ENTITY, "Invalid image";
     /// No product has the SKU; `skus` lists it.
     UnknownSku = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
-    /// The commit names more pieces than the reservation has; `lines` lists them.
+    /// The commit names more units than the reservation has; `lines` lists them.
     MoreThanReserved = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
     /// The idempotency key was used for a different request.
     IdempotencyKeyReused = "idempotency-key-reused", UNPROCESSABLE_ENTITY, "Idempotency key reused";

@@ -23,7 +23,7 @@ impl From<LimiterError> for Problem {
                 .with("cost", cost)
                 .with("burst", burst),
             LimiterError::InvalidKey => Self::invalid("/key", &error),
-            LimiterError::DuplicateBucket | LimiterError::TooManyQuestions => {
+            LimiterError::DuplicateBucket | LimiterError::TooManyChecks => {
                 Self::invalid("/checks", &error)
             }
             error => {

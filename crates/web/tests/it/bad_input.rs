@@ -42,7 +42,7 @@ fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
             "invalid-json",
         ),
         ("nested too deep", deep, "invalid-json"),
-        ("a member twice", second_sku, "invalid-json"),
+        ("a field twice", second_sku, "invalid-json"),
         ("an attribute twice", second_color, "invalid-json"),
         ("too large", vec![b' '; 65 * 1024], "payload-too-large"),
         ("a wrong type", with("4999", "\"4999\""), "validation"),
@@ -54,7 +54,7 @@ fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
         ("a negative price", with("4999", "-1"), "validation"),
         ("an unknown currency", with("EUR", "XXX"), "validation"),
         (
-            "an unknown member",
+            "an unknown field",
             with("\"sku\"", "\"id\":1,\"sku\""),
             "validation",
         ),
@@ -186,7 +186,7 @@ const REFUSED: [&str; 18] = [
     "attribute=a:1&attr.a=2",
 ];
 
-/// Texts for injection attacks.
+/// Strings for injection attacks.
 const HOSTILE: [&str; 9] = [
     "' OR '1'='1",
     "\"; DROP TABLE products; --",

@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, problem};
 
-/// Starts a mitigation for ten minutes. Members that are `null` are removed.
+/// Starts a mitigation for ten minutes. Fields that are `null` are removed.
 async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
     let mut body = json!({"ttl_seconds": 600, "reason": "test"});
     let all = body.as_object_mut().unwrap();

@@ -9,7 +9,7 @@ use crate::world::{Fetch as _, World};
 const FOREIGN: &str =
     "struct enum variant sequence map tuple unit field fields u8 u16 u32 u64 usize i32 i64 f64";
 
-/// Returns a value of each JSON type for a schema, and for each of its members and items. The flag marks an array in place of an object.
+/// Returns a value of each JSON type for a schema, and for each of its fields and items. The flag marks an array in place of an object.
 fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     if let Some(reference) = schema["$ref"].as_str() {
         return bodies(document, document.pointer(&reference[1..]).unwrap());

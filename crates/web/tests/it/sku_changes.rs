@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, FromWorld, World, problem};
 
-/// A server with the product `OLD`, of which 10 pieces are on hand.
+/// A server with the product `OLD`, of which 10 units are on hand.
 struct Shop {
     world: World,
     key: String,
@@ -48,7 +48,7 @@ impl Shop {
         request.bearer_auth(&self.key).json(&lines).fetch().await
     }
 
-    /// The members `on_hand` and `low_stock` of a SKU; `None` if no product has it.
+    /// The fields `on_hand` and `low_stock` of a SKU; `None` if no product has it.
     async fn stock(&self, sku: &str) -> Option<(i64, i64)> {
         let request = self.world.get(&format!("/v1/stock/{sku}"));
         let response = request.bearer_auth(&self.key).fetch().await;
@@ -67,9 +67,9 @@ impl Shop {
 
 on_both_databases! {
     the_stock_moves_to_the_new_sku
-    a_sku_does_not_change_while_pieces_are_reserved
+    a_sku_does_not_change_while_units_are_reserved
     the_stock_of_a_deleted_product_is_written_off
-    no_piece_is_lost_if_a_sku_changes_during_reservations
+    no_unit_is_lost_if_a_sku_changes_during_reservations
 }
 
 async fn the_stock_moves_to_the_new_sku(shop: Shop) {
@@ -95,7 +95,7 @@ async fn the_stock_moves_to_the_new_sku(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn a_sku_does_not_change_while_pieces_are_reserved(shop: Shop) {
+async fn a_sku_does_not_change_while_units_are_reserved(shop: Shop) {
     let made: Value = shop.reserve("OLD").await.json().await.unwrap();
     let replacement = crate::world::product("NEW", "active");
     for (method, body) in [
@@ -133,7 +133,7 @@ async fn the_stock_of_a_deleted_product_is_written_off(shop: Shop) {
     shop.assert_sound().await;
 }
 
-async fn no_piece_is_lost_if_a_sku_changes_during_reservations(shop: Shop) {
+async fn no_unit_is_lost_if_a_sku_changes_during_reservations(shop: Shop) {
     for (from, to) in [("OLD", "A"), ("A", "B"), ("B", "C")] {
         let reservations = join_all((0..8).map(|_| shop.reserve(from)));
         let (renamed, reservations) = tokio::join!(shop.rename(to), reservations);

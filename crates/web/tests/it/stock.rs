@@ -92,7 +92,7 @@ on_both_databases! {
     a_retry_shows_the_present_state_of_its_reservation
     all_but_the_first_response_are_marked_as_replayed
     a_key_covers_the_parsed_body_and_if_match
-    pieces_are_received_reserved_sold_and_released
+    units_are_received_reserved_sold_and_released
     a_retry_gets_the_first_response_and_changes_nothing
     a_refusal_is_stored_with_its_key
     a_refused_reservation_changes_nothing
@@ -101,7 +101,7 @@ on_both_databases! {
     an_adjustment_requires_the_version_of_its_if_match_header
 }
 
-async fn pieces_are_received_reserved_sold_and_released(shop: Shop) {
+async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     assert_eq!(
         shop.levels("LAMP").await,
         (0, 0, 0),

@@ -15,7 +15,7 @@ async fn import(world: &World, key: &str, body: Vec<u8>) -> Vec<Value> {
 }
 
 async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<Value> {
-    // The pieces do not end at line breaks, as on a real network.
+    // The chunks do not end at line breaks, as on a real network.
     let chunks: Vec<_> = body
         .chunks(7_001)
         .map(|chunk| Ok::<_, std::io::Error>(chunk.to_vec()))

@@ -31,7 +31,7 @@ pub struct Rule {
 /// An event.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// A call was answered or failed.
+    /// A call returned or failed.
     Call(Call),
     /// The wall clock of a node was stepped.
     Stepped {
@@ -51,7 +51,7 @@ pub enum Event {
     },
     /// A fault.
     Fault(&'static str),
-    /// End of all faults. Every later call must be answered.
+    /// End of all faults. Every later call must get a response.
     Quiet,
     /// All servers requested more than the rate of a bucket, which was full at first.
     Demanded {
@@ -64,7 +64,7 @@ pub enum Event {
     },
 }
 
-/// A call and its answer.
+/// A call and its response.
 #[derive(Clone, Debug)]
 pub struct Call {
     /// The server.
@@ -75,7 +75,7 @@ pub struct Call {
     pub parts: Vec<Part>,
     /// Moment of the call, in true time.
     pub sent: Duration,
-    /// Moment of the answer, in true time.
+    /// Moment of the response, in true time.
     pub decided: Duration,
     /// Result.
     pub outcome: Outcome,

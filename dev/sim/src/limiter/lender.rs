@@ -66,7 +66,7 @@ impl SimLender {
         let said = match answered {
             Ok(Ok(Ok(said))) if !is_late => return Ok(said),
             Ok(Ok(Err(refusal))) => format!("{refusal:?}"),
-            _ => "no answer in time".to_owned(),
+            _ => "no response in time".to_owned(),
         };
         if self.world.dice.permille(LOOKS_AGAIN) {
             self.look();

@@ -35,7 +35,7 @@ fn judge(history: &History) -> Result<(), Found> {
     }
     for (at, event) in history.events.iter().enumerate() {
         match event {
-            Event::Call(call) => answers_when_nothing_is_wrong(call),
+            Event::Call(call) => responds_when_nothing_is_wrong(call),
             Event::Demanded {
                 bucket,
                 since,
@@ -131,7 +131,7 @@ impl NodeClock {
     }
 }
 
-fn answers_when_nothing_is_wrong(call: &Call) -> Result<(), String> {
+fn responds_when_nothing_is_wrong(call: &Call) -> Result<(), String> {
     let is_wrong = call.outcome != Outcome::Admitted;
     match call.purpose {
         Purpose::Life if is_wrong => Err(format!("a server does not admit again: {call:?}")),

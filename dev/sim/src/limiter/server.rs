@@ -102,7 +102,7 @@ impl Servers {
         let _returned = server.lender.life.run_until_cancelled(work).await;
     }
 
-    /// Calls a server and records its answer.
+    /// Calls a server and records its response.
     pub(super) async fn call(&self, number: usize, purpose: Purpose, parts: Vec<Part>) -> Outcome {
         self.call_with(None, number, purpose, parts).await.0
     }

@@ -65,7 +65,7 @@ impl Simulation {
         let is_calm = world.weather.is_calm();
         let servers = Arc::new(Servers::new(Arc::clone(&world)));
         // The first call starts an epoch. All buckets are full before the clients start.
-        ask_all(&servers, Purpose::Work).await;
+        check_all(&servers, Purpose::Work).await;
         let quarantine = world.setup.quarantine();
         world.time.pass(quarantine + world.setup.recovery()).await;
         busy(&servers).await;
@@ -127,10 +127,10 @@ async fn quiet(servers: &Servers) {
     world.time.pass(ARRIVED).await;
     // Servers look up the primary again. The first call may start an epoch.
     (0..world.setup.servers).for_each(|server| servers.look(server));
-    ask_all(servers, Purpose::Work).await;
+    check_all(servers, Purpose::Work).await;
     world.time.pass(world.setup.quarantine() + recovery).await;
     world.recorder.record(Event::Quiet);
-    ask_all(servers, Purpose::Life).await;
+    check_all(servers, Purpose::Life).await;
     world.time.pass(recovery).await;
     for bucket in 0..Setup::buckets() {
         let cost = world.setup.limit(bucket).burst();
@@ -140,7 +140,7 @@ async fn quiet(servers: &Servers) {
     }
 }
 
-async fn ask_all(servers: &Servers, purpose: Purpose) {
+async fn check_all(servers: &Servers, purpose: Purpose) {
     for server in 0..servers.world.setup.servers {
         for bucket in 0..Setup::buckets() {
             let parts = vec![Part { bucket, cost: 1 }];

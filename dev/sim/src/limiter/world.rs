@@ -26,10 +26,10 @@ pub(super) struct World {
     reach: Mutex<Vec<[bool; 2]>>,
 }
 
-/// Answer or rejection of a node.
+/// Response or rejection of a node.
 pub(super) type Reply = Result<Response, Refusal>;
 
-/// Receives the first answer to a request.
+/// Receives the first response to a request.
 type Mailbox = Arc<Mutex<Option<oneshot::Sender<Reply>>>>;
 
 impl World {
@@ -84,7 +84,7 @@ impl World {
         self.reach.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sends a request, possibly twice. The answer can be late or missing.
+    /// Sends a request, possibly twice. The response can be late or missing.
     pub(super) fn send(
         self: &Arc<Self>,
         server: usize,
@@ -117,7 +117,7 @@ impl World {
             let mut pair = self.pair();
             pair.respond(node, operation, self.time.elapsed(), lag)
         };
-        if self.strikes(self.weather.lost_response, "lost answer") {
+        if self.strikes(self.weather.lost_response, "lost response") {
             return;
         }
         self.travel().await;

@@ -1,4 +1,4 @@
-//! The port of a server to the database, over a slow and lossy network.
+//! A server's stock backend, which reaches the database over a slow and lossy network.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,7 +23,7 @@ pub(crate) struct SimStore {
     pub(crate) database: Arc<Database>,
     pub(crate) faults: Arc<FaultRates>,
     pub(crate) server: usize,
-    /// The clock of the server. Only a wrong port uses it.
+    /// The clock of the server. Only a wrong backend uses it.
     pub(crate) clock: Clock,
     /// Cancelled when the server crashes.
     pub(crate) life: CancellationToken,
@@ -154,7 +154,7 @@ impl SimStore {
         Ok(outcomes)
     }
 
-    /// Sends a commit and waits for its answer. The database finishes the commit even if the caller goes away.
+    /// Sends a commit and waits for its response. The database finishes the commit even if the caller goes away.
     async fn commit(&self, writing: Writing) -> Result<(), StoreError> {
         if self.fault(self.faults.conflict, "conflict") {
             return Err(StoreError::Conflict("a fault".to_owned()));
@@ -187,12 +187,12 @@ impl SimStore {
         Ok(())
     }
 
-    /// Waits for the answer of the database, which may get lost.
+    /// Waits for the response from the database, which may get lost.
     async fn respond<T>(&self, work: tokio::task::JoinHandle<T>) -> Result<T, StoreError> {
         let done = work.await.map_err(|_| lost())?;
         self.database.time.catch_up();
         self.travel().await;
-        if self.fault(self.faults.lost_response, "lost answer") {
+        if self.fault(self.faults.lost_response, "lost response") {
             return Err(lost());
         }
         Ok(done)

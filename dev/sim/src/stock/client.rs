@@ -14,7 +14,7 @@ use crate::stock::workload::Workload;
 /// Largest number of attempts at a keyed request.
 const TRIES: u32 = 6;
 
-/// Longer than any answer of a server without faults.
+/// Longer than any response time of a server without faults.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]

@@ -45,11 +45,11 @@ pub enum Event {
         /// The request.
         request: Request,
     },
-    /// A client got an answer, or gave up.
+    /// A client got a response, or gave up.
     Answered {
         /// The number of the call.
         call: usize,
-        /// The answer.
+        /// The response.
         response: Response,
     },
     /// The database decided commands.
@@ -66,7 +66,7 @@ pub enum Event {
         /// The number of the server.
         server: usize,
     },
-    /// A fault of a port.
+    /// A fault of a backend.
     Fault {
         /// The number of the server.
         server: usize,
@@ -135,7 +135,7 @@ pub enum Change {
     Adjust {
         /// The SKU.
         sku: String,
-        /// The added pieces.
+        /// The added quantity.
         delta: i64,
         /// The required version.
         if_version: Option<i64>,
@@ -149,7 +149,7 @@ pub enum Change {
     },
 }
 
-/// The answer to a client.
+/// The response to a client.
 #[derive(Clone, Debug)]
 pub enum Response {
     /// The reservation.
@@ -158,7 +158,7 @@ pub enum Response {
     Row(StockRow),
     /// An error of the ledger.
     Error(StockError),
-    /// No answer: the server or the connection failed, or the client gave up.
+    /// No response: the server or the connection failed, or the client gave up.
     Nothing,
 }
 

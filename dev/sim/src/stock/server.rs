@@ -87,7 +87,7 @@ impl Servers {
         }
     }
 
-    /// Sends a request to a server and waits for its answer.
+    /// Sends a request to a server and waits for its response.
     pub(crate) async fn call(
         &self,
         number: usize,

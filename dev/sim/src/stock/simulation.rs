@@ -142,7 +142,7 @@ async fn beside_a_locked_row(client: &Client) {
     buyers.join_all().await;
 }
 
-/// Stops the faults. All expired reservations must end, and every server must answer for every SKU.
+/// Stops the faults. All expired reservations must end, and every server must respond for every SKU.
 async fn quiet(client: &Client) {
     let servers = &client.servers;
     servers.faults.stop();
@@ -154,7 +154,7 @@ async fn quiet(client: &Client) {
     while servers.sweep(0, 10).await.is_ok_and(|swept| swept > 0) {}
     for server in 0..servers.count() {
         for request in client.workload.proof_of_life() {
-            // The oracle checks the answer in the history.
+            // The oracle checks the response in the history.
             let _heard = servers
                 .call(server, &request, Strategy::Batched, QUIET_AFTER)
                 .await;
@@ -169,7 +169,7 @@ fn config(dice: &Dice) -> StockConfig {
         first_pause: Duration::from_millis(2),
         longest_pause: Duration::from_millis(50),
         batch_queues: *dice.pick(&[1, 2, 8]),
-        lane_queue: *dice.pick(&[1, 2, 4, 4096]),
+        max_waiting: *dice.pick(&[1, 2, 4, 4096]),
         batch_lines: *dice.pick(&[1, 3, 1000]),
         keep_outcomes: *dice.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),
         shortest_ttl: Duration::from_micros(1),

@@ -180,7 +180,7 @@ impl Workload {
     }
 
     /// One line, or several with existing rows. There is no request with several missing rows, because another command of its batch
-    /// might add one of them, and the oracle could not check the answer.
+    /// might add one of them, and the oracle could not check the response.
     fn lines(&self) -> Lines {
         let known: Vec<&str> = {
             let known = self.known();

@@ -1,4 +1,4 @@
-/// A fault of the database or the port that breaks a promise. The oracle must detect it.
+/// A fault of the database or the backend that breaks a promise. The oracle must detect it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
     /// Rows are overwritten without a lock.
@@ -11,7 +11,7 @@ pub enum Wrong {
     KeepsKeysOutside,
     /// An unknown commit is repeated without a lookup, and no key is unique.
     TakesUnknownForFailed,
-    /// The answer precedes the commit, which may fail.
+    /// The response precedes the commit, which may fail.
     RespondsBeforeCommit,
     /// The server's clock decides whether a reservation has expired.
     AsksTheServersClock,

@@ -1,4 +1,4 @@
-//! Simulations with many seeds, and faulty programs that the oracles must detect.
+//! Simulations with many seeds, and faulty implementations that the oracles must detect.
 
 mod autoscale;
 mod guard;

@@ -16,7 +16,7 @@ pub(crate) fn seeds(count: u64) -> Range<u64> {
     single.map_or(0..count, |seed| seed..seed + 1)
 }
 
-/// Runs `judge` for all seeds on all processors. Each processor stops after a failure.
+/// Runs `judge` for all seeds on all CPUs. Each thread stops after a failure.
 pub(crate) fn on_each(seeds: Range<u64>, judge: impl Fn(u64) + Sync) {
     let threads = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     std::thread::scope(|scope| {

@@ -6,7 +6,7 @@
 // Requires Node.js 18.11 without packages, and an API key with the scope jobs:work.
 //
 // On Ctrl-C or SIGTERM, a handler that uses attempt.signal returns its job to the queue, which is not a failure. Other handlers
-// finish their job first. A second signal ends the program immediately.
+// finish their job first. A second signal ends the process immediately.
 //
 // Exit status: 0 after a signal, 1 after an internal error, 2 if the arguments or the key are invalid.
 //
@@ -78,8 +78,8 @@ class Server {
     this.completed = [];
   }
 
-  /** Sends a request and returns one member of the response. */
-  async post(path, body, member, signal) {
+  /** Sends a request and returns one field of the response. */
+  async post(path, body, field, signal) {
     const response = await fetch(this.url + path, {
       method: "POST",
       headers: { "content-type": "application/json", authorization: `Bearer ${this.key}` },
@@ -90,9 +90,9 @@ class Server {
       const problem = await response.json().catch(() => null);
       throw new ErrorResponse(response.status, problem, response.headers.get("retry-after"));
     }
-    const found = parseExactly(await response.text())?.[member];
+    const found = parseExactly(await response.text())?.[field];
     if (found === undefined) {
-      throw new Error(`no valid response: ${member} is missing`);
+      throw new Error(`no valid response: ${field} is missing`);
     }
     return found;
   }
@@ -154,10 +154,10 @@ class Attempt {
     return performance.now() > this.heldUntil;
   }
 
-  report(action, member, body, timeoutMs = REPORT_TIMEOUT_MS) {
+  report(action, field, body, timeoutMs = REPORT_TIMEOUT_MS) {
     const fence = { attempt: this.job.attempt, lease: this.job.lease };
     const path = `/v1/jobs/${this.job.id}/${action}`;
-    return this.server.post(path, { ...fence, ...body }, member, AbortSignal.timeout(timeoutMs));
+    return this.server.post(path, { ...fence, ...body }, field, AbortSignal.timeout(timeoutMs));
   }
 
   /** Renews the lease a third of its duration after the last renewal began, so that a slow request does not delay the next. */
@@ -380,7 +380,7 @@ function options() {
 const chosen = options();
 const stop = new AbortController();
 const onSignal = () => {
-  // Without this handler, the next signal ends the program immediately.
+  // Without this handler, the next signal ends the process immediately.
   process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
   stop.abort();
 };

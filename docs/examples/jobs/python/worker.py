@@ -6,7 +6,7 @@
 Requires Python 3.9 without packages, and an API key with the scope jobs:work.
 
 On Ctrl-C or SIGTERM, a handler that calls attempt.check() or attempt.sleep() returns its job to the queue, which is not a failure.
-Other handlers finish their job first. A second signal ends the program immediately.
+Other handlers finish their job first. A second signal ends the process immediately.
 
 Exit status: 0 after a signal, 1 after an internal error, 2 if the arguments or the key are invalid.
 
@@ -103,13 +103,13 @@ class Server:
         self.url = url.rstrip("/")
         self.key = key
 
-    def post(self, path, body, member, timeout_s):
-        """Sends a request and returns one member of the response."""
+    def post(self, path, body, field, timeout_s):
+        """Sends a request and returns one field of the response."""
         headers = {"Content-Type": "application/json", "Authorization": f"Bearer {self.key}"}
         try:
             request = urllib.request.Request(self.url + path, json.dumps(body).encode(), headers)
             with urllib.request.urlopen(request, timeout=timeout_s) as response:
-                return json.load(response, parse_float=exact)[member]
+                return json.load(response, parse_float=exact)[field]
         except urllib.error.HTTPError as error:
             message = f"{error.code} {explanation(error)}"
             raise Problem(message, error.code, error.headers.get("Retry-After", "")) from None
@@ -147,9 +147,9 @@ class Attempt:
         self.progress = None
         self.held_until = time.monotonic() + job["lease_seconds"]
 
-    def report(self, action, member, body, timeout_s=REPORT_TIMEOUT_S):
+    def report(self, action, field, body, timeout_s=REPORT_TIMEOUT_S):
         fence = {"attempt": self.job["attempt"], "lease": self.job["lease"]}
-        return self.server.post(f"/v1/jobs/{self.job['id']}/{action}", {**fence, **body}, member, timeout_s)
+        return self.server.post(f"/v1/jobs/{self.job['id']}/{action}", {**fence, **body}, field, timeout_s)
 
     def renew_lease(self):
         lease_s = self.job["lease_seconds"]

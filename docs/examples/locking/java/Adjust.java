@@ -29,7 +29,7 @@ import java.util.concurrent.TimeoutException;
  *
  * <ul>
  *   <li>0: all adjustments were applied;
- *   <li>1: an adjustment was refused and changed nothing: the SKU is missing, or too few pieces are on hand;
+ *   <li>1: an adjustment was refused and changed nothing: the SKU is missing, or too few units are on hand;
  *   <li>2: the arguments are invalid;
  *   <li>3: an adjustment failed or reached its deadline, and changed nothing;
  *   <li>4: the result of the last adjustment is unknown.
@@ -63,7 +63,7 @@ public final class Adjust {
 
     static final String FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = ? AND version = ?";
 
-    /** Transient errors: serialisation failure, deadlock, lock timeout. */
+    /** Transient errors: serialization failure, deadlock, lock timeout. */
     static final Set<String> TRANSIENT = Set.of("40001", "40P01", "55P03");
 
     static final String CHECK_VIOLATION = "23514";
@@ -98,7 +98,7 @@ public final class Adjust {
         }
     }
 
-    /** The commit has no answer. If it succeeded, the movement has this version. */
+    /** The commit has no response. If it succeeded, the movement has this version. */
     static final class OutcomeUnknown extends Exception {
         final long version;
 
@@ -126,7 +126,7 @@ public final class Adjust {
     private volatile long retries;
     /** The written version, once only the commit is missing. */
     private volatile Long committing;
-    /** The version of an earlier commit without an answer. */
+    /** The version of an earlier commit without a response. */
     private volatile Long doubt;
 
     Adjust(String url, Mode mode) {
@@ -163,7 +163,7 @@ public final class Adjust {
         try {
             work.get(deadlineMs + GRACE_MS, TimeUnit.MILLISECONDS);
         } catch (TimeoutException silence) {
-            throw gaveUp(adjustment, new TimeoutException("deadline passed without an answer"));
+            throw gaveUp(adjustment, new TimeoutException("deadline passed without a response"));
         } catch (ExecutionException failure) {
             if (failure.getCause() instanceof Refused refused) {
                 throw refused;

@@ -48,7 +48,7 @@ public final class WithJpa {
                 ben.getTransaction().rollback();
                 adjust(retry, retry.find(Stock.class, "LAMP-1"), -4);
             }
-            System.out.println("removed " + (before - retry.find(Stock.class, "LAMP-1").onHand) + " pieces");
+            System.out.println("removed " + (before - retry.find(Stock.class, "LAMP-1").onHand) + " units");
         }
     }
 }

@@ -8,7 +8,7 @@ Needs psycopg 3: pip install 'psycopg[binary]==3.*'
 
 The last line of the output is a summary: {"applied":K,"retries":R}. Exit status:
 0 all adjustments were applied;
-1 an adjustment was refused and changed nothing: the SKU is missing, or too few pieces are on hand;
+1 an adjustment was refused and changed nothing: the SKU is missing, or too few units are on hand;
 2 the arguments are invalid;
 3 an adjustment failed or reached its deadline, and changed nothing;
 4 the result of the last adjustment is unknown.
@@ -56,7 +56,7 @@ ANNOUNCE = """
 
 FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = %s AND version = %s"
 
-# Transient errors: serialisation failure, deadlock, lock timeout.
+# Transient errors: serialization failure, deadlock, lock timeout.
 TRANSIENT = {"40001", "40P01", "55P03"}
 
 FIRST_PAUSE_S = 0.002
@@ -91,7 +91,7 @@ class Conflict(Exception):
 
 
 class OutcomeUnknown(Exception):
-    """The commit has no answer. If it succeeded, the movement has this version."""
+    """The commit has no response. If it succeeded, the movement has this version."""
 
     def __init__(self, version):
         self.version = version
@@ -114,7 +114,7 @@ class Ledger:
         self.deadline = 0.0
         # The written version, once only the commit is missing.
         self.committing = None
-        # The version of an earlier commit without an answer.
+        # The version of an earlier commit without a response.
         self.doubt = None
         self.conn = None
 
@@ -145,7 +145,7 @@ class Ledger:
         try:
             result.result(timeout=deadline_s + GRACE_S)
         except futures.TimeoutError:
-            raise GaveUp(adjustment, self.committing or self.doubt, "deadline passed without an answer") from None
+            raise GaveUp(adjustment, self.committing or self.doubt, "deadline passed without a response") from None
 
     def retry(self, adjustment):
         if self.conn is None:

@@ -3,7 +3,7 @@
 
     lost_update.py DSN
 
-The program uses a table of its own, so that the ledger stays consistent.
+The example uses a table of its own, so that the ledger stays consistent.
 """
 
 import sys

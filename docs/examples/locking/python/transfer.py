@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Two clerks move a piece between two SKUs at the same time, in opposite directions.
+"""Two clerks move a unit between two SKUs at the same time, in opposite directions.
 
     transfer.py DSN SKU SKU [--sorted]
 
@@ -35,7 +35,7 @@ def transfer(conn, adjustments, after_lock):
 
 
 def clerk(given, source, target, after_lock):
-    """Moves one piece, and returns the number of its deadlocks."""
+    """Moves one unit, and returns the number of its deadlocks."""
     adjustments = [Adjustment(source, -1, "transfer"), Adjustment(target, 1, "transfer")]
     if given.sorted:
         adjustments.sort(key=lambda adjustment: adjustment.sku.encode())
@@ -47,7 +47,7 @@ def clerk(given, source, target, after_lock):
             except psycopg.errors.DeadlockDetected:
                 # PostgreSQL has rolled back the whole transaction, so the other clerk can finish.
                 time.sleep(pause_s(attempt))
-    raise SystemExit(f"cannot move a piece of {source}: {ATTEMPTS} deadlocks")
+    raise SystemExit(f"cannot move a unit of {source}: {ATTEMPTS} deadlocks")
 
 
 def main():

@@ -42,4 +42,4 @@ def adjust(delta):
 before = Stock.objects.get(sku="LAMP-1").on_hand
 with ThreadPoolExecutor(4) as pool:
     list(pool.map(adjust, [-1] * 20))
-print(f"removed {before - Stock.objects.get(sku='LAMP-1').on_hand} pieces")
+print(f"removed {before - Stock.objects.get(sku='LAMP-1').on_hand} units")

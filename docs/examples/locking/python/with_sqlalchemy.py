@@ -44,4 +44,4 @@ with Session(engine) as ann, Session(engine) as ben:
         print("StaleDataError: reading again")
         ben.rollback()
         adjust(ben, ben.get(Stock, "LAMP-1"), -4)
-    print(f"removed {before - ann.get(Stock, 'LAMP-1').on_hand} pieces")
+    print(f"removed {before - ann.get(Stock, 'LAMP-1').on_hand} units")

@@ -60,7 +60,7 @@ impl Serialize for ServerUrl {
     }
 }
 
-/// Hides the passwords of all URLs in a text. Call it for every text that is shown.
+/// Hides the passwords of all URLs in a string. Call it for every string that is shown.
 ///
 /// In a malformed URL, every part is hidden that may belong to the password.
 ///
@@ -121,7 +121,7 @@ fn redact_url(word: &str) -> String {
     format!("{scheme}{user}@{}", redact_host(host))
 }
 
-/// Redacts the part of a URL after the user. A text after `:` that is not a port is the password of a URL without a host.
+/// Redacts the part of a URL after the user. Text after `:` that is not a port is the password of a URL without a host.
 fn redact_host(text: &str) -> String {
     let end = text.find(['/', '?', '#']).unwrap_or(text.len());
     let (hosts, path) = text.split_at(end);
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_without_a_password_are_unchanged() {
+    fn strings_without_a_password_are_unchanged() {
         for text in [
             "postgres://u@h/d",
             "postgres://h1:5432,h2:5432/d?sslmode=require",

@@ -11,7 +11,7 @@ proptest! {
     }
 
     #[test]
-    fn texts_sort_like_times(a in 0_i64..253_000_000_000_000_000, b in 0_i64..253_000_000_000_000_000) {
+    fn strings_sort_like_times(a in 0_i64..253_000_000_000_000_000, b in 0_i64..253_000_000_000_000_000) {
         let (a, b) = (Timestamp::from_micros(a), Timestamp::from_micros(b));
         prop_assert_eq!(a.cmp(&b), a.to_string().cmp(&b.to_string()));
     }

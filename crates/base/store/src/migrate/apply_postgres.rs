@@ -3,7 +3,7 @@ use sqlx::{AssertSqlSafe, Executor as _, PgConnection};
 use super::{Applied, Migration, Migrations, pending};
 use crate::{Postgres, StoreError};
 
-/// `{component}` is a constant of the program, never user input.
+/// `{component}` is a compile-time constant, never user input.
 const CREATE: &str = include_str!("create_postgres.sql");
 const APPLIED: &str = include_str!("applied_postgres.sql");
 const RECORD: &str = include_str!("record_postgres.sql");

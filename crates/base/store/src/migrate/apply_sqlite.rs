@@ -3,7 +3,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 use super::{Applied, Migration, Migrations, pending};
 use crate::{Sqlite, StoreError};
 
-/// `{component}` is a constant of the program, never user input.
+/// `{component}` is a compile-time constant, never user input.
 const CREATE: &str = include_str!("create_sqlite.sql");
 const APPLIED: &str = include_str!("applied_sqlite.sql");
 const RECORD: &str = include_str!("record_sqlite.sql");

@@ -62,7 +62,7 @@ pub fn at((store, prefix): &Place, key: &str) -> Place {
     (Arc::clone(store), join(prefix, key))
 }
 
-/// Whether an object store answers. If so, the error of an earlier request concerns one object only.
+/// Whether an object store responds. If so, the error of an earlier request concerns one object only.
 pub async fn responds((store, prefix): &Place) -> bool {
     let found = store.head(&join(prefix, "ping")).await;
     matches!(found, Ok(_) | Err(object_store::Error::NotFound { .. }))
@@ -89,7 +89,7 @@ pub fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
     Ok(at(&directory, name))
 }
 
-/// Opens a local directory. Writes are synchronised to disk.
+/// Opens a local directory. Writes are synchronized to disk.
 ///
 /// # Errors
 /// [`ObjectsError::Config`] if the directory cannot be created.

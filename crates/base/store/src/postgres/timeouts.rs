@@ -37,7 +37,7 @@ pub(super) struct Timeouts {
 }
 
 impl Timeouts {
-    /// The timeout is longer than those of the server, so that it applies only if the server does not answer.
+    /// The timeout is longer than those of the server, so that it applies only if the server does not respond.
     pub(super) fn new(config: &StoreConfig, clock: &Clock) -> Self {
         Self {
             clock: clock.clone(),
@@ -100,7 +100,7 @@ impl Timeouts {
         self.check(connection, age).await
     }
 
-    /// Checks that the server answers, and returns whether the connection is kept.
+    /// Checks that the server responds, and returns whether the connection is kept.
     async fn check(
         &self,
         connection: &mut PgConnection,

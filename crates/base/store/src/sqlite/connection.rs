@@ -59,7 +59,7 @@ pub(super) fn open(
     connection.pragma_update(None, "cache_size", -cache)?;
     connection.pragma_update_and_check(None, "wal_autocheckpoint", CHECKPOINT_PAGES, |_| Ok(()))?;
     connection.set_prepared_statement_cache_capacity(STATEMENT_CACHE);
-    // These limits bound the cost of malicious values. All statements are constants of the program.
+    // These limits bound the cost of malicious values. All statements are compile-time constants.
     connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, 64 * 1024 * 1024)?;
     connection.set_limit(Limit::SQLITE_LIMIT_EXPR_DEPTH, 256)?;
     if role == Role::Writer {

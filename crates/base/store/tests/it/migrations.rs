@@ -6,7 +6,7 @@ on_both! {
     migrating_again_does_nothing
     the_error_for_an_old_schema_names_the_command
     a_changed_migration_is_rejected
-    steps_of_a_newer_program_are_ignored
+    steps_of_a_newer_version_are_ignored
     concurrent_migrations_apply_each_step_once
 }
 
@@ -83,7 +83,7 @@ async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
     }
 }
 
-async fn steps_of_a_newer_program_are_ignored(store: Store, _guard: Guard) {
+async fn steps_of_a_newer_version_are_ignored(store: Store, _guard: Guard) {
     store.migrate(&[NEW]).await.unwrap();
     store.check_schema(&[OLD]).await.unwrap();
     assert_eq!(store.migrate(&[OLD]).await.unwrap(), 0);

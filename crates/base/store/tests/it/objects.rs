@@ -401,7 +401,7 @@ async fn staged_in_s3(store: &Store) -> (S3, Proxy, Objects, ObjectKey) {
     (s3, proxy, objects, key)
 }
 
-/// Collects while the object store does not answer, until the deletion has begun.
+/// Collects while the object store does not respond, until the deletion has begun.
 async fn collects_in_vain(
     proxy: &Proxy,
     objects: &Objects,

@@ -23,7 +23,7 @@ async fn a_lost_server_is_unavailable_until_it_returns() {
     assert!(tail.poll().await.is_err());
     server.start_again().await;
     eventually(
-        "the server answers again",
+        "the server responds again",
         Duration::from_secs(20),
         || async { store.ping().await.is_ok() },
     )
@@ -237,10 +237,10 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     eventually("another connection is idle", limit, is_idle).await;
     proxy.vanish();
     let lost = tokio::time::timeout(limit, store.ping()).await;
-    let lost = lost.expect("an answer, though the server gives none");
+    let lost = lost.expect("a response, though the server gives none");
     assert!(matches!(lost, Err(StoreError::Unavailable(_))), "{lost:?}");
     let committed = tokio::time::timeout(limit, held.commit()).await;
-    let committed = committed.expect("an answer, though the server gives none");
+    let committed = committed.expect("a response, though the server gives none");
     assert!(
         matches!(committed, Err(StoreError::CommitUnknown(_))),
         "{committed:?}"

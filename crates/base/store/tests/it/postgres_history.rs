@@ -26,7 +26,7 @@ async fn next_id(server: &Postgres) -> u64 {
 
 /// Waits until all connections of the pool work again.
 async fn reconnected(store: &Store) {
-    eventually("the server answers", Duration::from_secs(30), || async {
+    eventually("the server responds", Duration::from_secs(30), || async {
         let pings = join_all((0..6).map(|_| store.ping())).await;
         pings.iter().all(Result::is_ok)
     })

@@ -207,7 +207,7 @@ async fn an_invalid_file_or_url_is_rejected() {
     let path = directory.path().join("no.db");
     std::fs::write(
         &path,
-        "this is no database at all, it is a text".repeat(100),
+        "this is no database at all, it is plain text".repeat(100),
     )
     .unwrap();
     for url in [

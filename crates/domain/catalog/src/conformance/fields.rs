@@ -69,7 +69,7 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
         id, mut version, ..
     } = subject.create(valid(&products[0])).await;
     for field in fields(&products[1]) {
-        let entry = field.split('/').nth(1).expect("a member");
+        let entry = field.split('/').nth(1).expect("a field");
         for way in ["PATCH", "PUT", "import"] {
             if (way, entry) == ("import", "sku") {
                 // An import with another SKU creates another product.

@@ -88,7 +88,7 @@ pub(super) async fn a_product_has_each_image_once(subject: Subject) {
         id: Uuid::from_u128(2),
         ..image(1, made.id)
     };
-    let again = catalog.add_image(None, again).await.expect("answered");
+    let again = catalog.add_image(None, again).await.expect("a result");
     assert_eq!(again, first, "the same bytes are the same image");
     let elsewhere = NewImage {
         id: Uuid::from_u128(3),

@@ -112,11 +112,11 @@ pub(super) async fn an_invalid_line_is_reported_and_skipped(subject: Subject) {
 /// Reads a product by its SKU.
 async fn stored(subject: &Subject, sku: &str) -> Product {
     let backend = subject.catalog.backend();
-    let mut found = backend.products_by_sku(&[sku], 1).await.expect("an answer");
+    let mut found = backend.products_by_sku(&[sku], 1).await.expect("a result");
     found.remove(0).expect("a product")
 }
 
-/// Creates a product in which every member has a value.
+/// Creates a product in which every field has a value.
 async fn tent(subject: &Subject) -> Product {
     let tent = product_with("TENT", "Tent", |input| {
         input.description = "For two".to_owned();
@@ -128,7 +128,7 @@ async fn tent(subject: &Subject) -> Product {
     subject.create(tent).await
 }
 
-pub(super) async fn a_line_changes_only_its_members(subject: Subject) {
+pub(super) async fn a_line_changes_only_its_fields(subject: Subject) {
     let mut expected = tent(&subject).await;
     let line = r#"{"sku":"TENT","price":{"amount":5},"attributes":{"poles":null,"size":"L"}}"#;
     let (summary, bad) = import(&subject, line).await;
@@ -161,7 +161,7 @@ pub(super) async fn a_line_with_a_new_sku_must_be_complete(subject: Subject) {
     assert!(subject.skus(&active()).await.is_empty());
 }
 
-pub(super) async fn a_replacing_import_resets_missing_members(subject: Subject) {
+pub(super) async fn a_replacing_import_resets_missing_fields(subject: Subject) {
     tent(&subject).await;
     let replace = ImportOptions {
         replace: true,
@@ -205,7 +205,7 @@ pub(super) async fn a_valid_line_replaces_earlier_ones_with_errors(subject: Subj
     assert_eq!(stored(&subject, "A").await.name, "Good");
 }
 
-pub(super) async fn errors_name_members_and_types_of_json(subject: Subject) {
+pub(super) async fn errors_name_fields_and_types_of_json(subject: Subject) {
     let text = [
         "sku;name;price",
         "{\"sku\":\"A\",}",

@@ -5,7 +5,7 @@ use super::{Subject, product, product_with};
 use crate::backend::{Edit, Precondition};
 use crate::model::Status;
 
-/// Some callers are aborted. The others must still get their answers.
+/// Some callers are aborted. The others must still get their results.
 pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
     let mut ids = Vec::new();
     for n in 0..20 {
@@ -24,7 +24,7 @@ pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
         }
         for read in join_all(reads).await.into_iter().flatten() {
             let (id, found) = read;
-            let found = found.expect("an answer").map(|product| product.id);
+            let found = found.expect("a result").map(|product| product.id);
             assert_eq!(found, (!id.is_nil()).then_some(id));
         }
     }
@@ -37,7 +37,7 @@ pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subjec
             let (catalog, id) = (subject.catalog.clone(), made.id);
             tokio::spawn(async move {
                 loop {
-                    catalog.product(id).await.expect("an answer");
+                    catalog.product(id).await.expect("a result");
                     // A read can be ready at once. The task could then never be aborted.
                     tokio::task::yield_now().await;
                 }
@@ -50,7 +50,7 @@ pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subjec
             .catalog
             .update(None, made.id, &Precondition::Exists, Edit::Patch(name));
         let written = edit.await.expect("changed");
-        let read = subject.catalog.product(made.id).await.expect("an answer");
+        let read = subject.catalog.product(made.id).await.expect("a result");
         assert_eq!(read.map(|product| product.version), Some(written.version));
     }
     crowd.iter().for_each(tokio::task::JoinHandle::abort);
@@ -65,5 +65,5 @@ pub(super) async fn statuses_are_read_by_sku(subject: Subject) {
     delete.await.expect("deleted");
     let statuses = subject.catalog.statuses(&["B", "C", "A", "D"]).await;
     let expected = [Some(Status::Draft), None, Some(Status::Active), None];
-    assert_eq!(statuses.expect("an answer"), expected);
+    assert_eq!(statuses.expect("a result"), expected);
 }

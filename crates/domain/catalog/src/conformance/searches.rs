@@ -98,7 +98,7 @@ pub(super) async fn search_filters_and_sort_order_work_together(subject: Subject
     );
 }
 
-/// Texts of products, with searches that find them and searches that do not.
+/// Product descriptions, with searches that find them and searches that do not.
 const SPELLINGS: &[(&str, &[&str], &[&str])] = &[
     ("shirt", &["shirts"], &[]),
     ("batteries", &["battery", "batteri"], &[]),

@@ -46,11 +46,7 @@ pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
         (1, created.updated_at)
     );
     assert_eq!(
-        subject
-            .catalog
-            .product(created.id)
-            .await
-            .expect("an answer"),
+        subject.catalog.product(created.id).await.expect("a result"),
         Some(created)
     );
     assert_eq!(
@@ -58,7 +54,7 @@ pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
             .catalog
             .product(Uuid::from_u128(1))
             .await
-            .expect("an answer"),
+            .expect("a result"),
         None
     );
 }
@@ -80,11 +76,11 @@ pub(super) async fn a_sku_belongs_to_one_live_product(subject: Subject) {
         "{moved:?}"
     );
     assert_eq!(
-        subject.catalog.product(first.id).await.expect("an answer"),
+        subject.catalog.product(first.id).await.expect("a result"),
         Some(first)
     );
     assert_eq!(
-        subject.catalog.product(second.id).await.expect("an answer"),
+        subject.catalog.product(second.id).await.expect("a result"),
         Some(second)
     );
 }
@@ -141,7 +137,7 @@ pub(super) async fn a_stale_precondition_changes_nothing(subject: Subject) {
         matches!(refused, Err(CatalogError::RevisionConflict { current }) if *current == second)
     );
     assert_eq!(
-        subject.catalog.product(first.id).await.expect("an answer"),
+        subject.catalog.product(first.id).await.expect("a result"),
         Some(second)
     );
 }
@@ -167,7 +163,7 @@ pub(super) async fn one_of_several_concurrent_edits_succeeds(subject: Subject) {
     assert_eq!(won, 1);
 }
 
-pub(super) async fn a_merge_patch_changes_only_its_members(subject: Subject) {
+pub(super) async fn a_merge_patch_changes_only_its_fields(subject: Subject) {
     let created = subject
         .create(product_with("A-1", "Lamp", |input| {
             input.attributes = [
@@ -192,7 +188,7 @@ pub(super) async fn a_merge_patch_changes_only_its_members(subject: Subject) {
         (patched.price.amount, patched.price.currency.as_str()),
         (7, "EUR")
     );
-    let attributes = serde_json::to_value(&patched.attributes).expect("an answer");
+    let attributes = serde_json::to_value(&patched.attributes).expect("a result");
     assert_eq!(attributes, json!({"color": "red", "new": true}));
     for bad in [
         json!({"price": null}),
@@ -210,11 +206,7 @@ pub(super) async fn a_merge_patch_changes_only_its_members(subject: Subject) {
         Err(CatalogError::Invalid(_))
     ));
     assert_eq!(
-        subject
-            .catalog
-            .product(created.id)
-            .await
-            .expect("an answer"),
+        subject.catalog.product(created.id).await.expect("a result"),
         Some(patched)
     );
 }
@@ -228,18 +220,14 @@ pub(super) async fn a_deleted_product_cannot_be_read_and_has_a_new_version(subje
         .expect("deleted");
     assert!(deleted.version > created.version);
     assert_eq!(
-        subject
-            .catalog
-            .product(created.id)
-            .await
-            .expect("an answer"),
+        subject.catalog.product(created.id).await.expect("a result"),
         None
     );
     let state = subject
         .catalog
         .row_state(created.id)
         .await
-        .expect("an answer")
+        .expect("a result")
         .expect("the row stays");
     assert_eq!((state.revision, state.deleted), (deleted, true));
     let again = subject
@@ -278,11 +266,11 @@ pub(super) async fn a_rollback_undoes_all_writes_of_a_shared_transaction(subject
     assert_eq!(update.await.expect("changed").version, 2);
     tx.rollback().await.expect("undone");
     assert_eq!(
-        subject.catalog.product(made.id).await.expect("an answer"),
+        subject.catalog.product(made.id).await.expect("a result"),
         None
     );
     assert_eq!(
-        subject.catalog.product(kept.id).await.expect("an answer"),
+        subject.catalog.product(kept.id).await.expect("a result"),
         Some(kept)
     );
     let mut tx = subject.store.begin().await.expect("begun");
@@ -293,7 +281,7 @@ pub(super) async fn a_rollback_undoes_all_writes_of_a_shared_transaction(subject
         .expect("made");
     tx.commit().await.expect("committed");
     assert_eq!(
-        subject.catalog.product(made.id).await.expect("an answer"),
+        subject.catalog.product(made.id).await.expect("a result"),
         Some(made)
     );
 }
@@ -322,11 +310,11 @@ pub(super) async fn a_rejected_write_leaves_a_shared_transaction_usable(subject:
     );
     tx.commit().await.expect("committed");
     assert_eq!(
-        subject.catalog.product(first.id).await.expect("an answer"),
+        subject.catalog.product(first.id).await.expect("a result"),
         Some(first)
     );
     assert_eq!(
-        subject.catalog.product(second.id).await.expect("an answer"),
+        subject.catalog.product(second.id).await.expect("a result"),
         Some(second)
     );
 }

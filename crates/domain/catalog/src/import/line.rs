@@ -87,7 +87,7 @@ pub(super) struct SkuLine {
 }
 
 impl SkuLine {
-    /// Reads only the SKU. [`edit`](SkuLine::edit) reads the other members, so that a waiting line takes little memory.
+    /// Reads only the SKU. [`edit`](SkuLine::edit) reads the other fields, so that a waiting line takes little memory.
     pub(super) fn read(number: u64, text: Vec<u8>) -> Result<Self, Reason> {
         #[derive(Deserialize)]
         struct Named {
@@ -136,7 +136,7 @@ impl SkuLine {
     }
 }
 
-/// Parses the members that clients set.
+/// Parses the fields that clients set.
 fn fields(line: &str) -> Result<serde_json::Value, CatalogError> {
     let UniqueFields(document) = json::from_slice(line.as_bytes())?;
     Ok(json::without(document, Product::READ_ONLY))

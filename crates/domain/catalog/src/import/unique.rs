@@ -3,7 +3,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
-/// A JSON value whose objects have no duplicate members.
+/// A JSON value whose objects have no duplicate fields.
 pub(super) struct UniqueFields(pub(super) Value);
 
 impl<'de> Deserialize<'de> for UniqueFields {
@@ -57,7 +57,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
         let mut fields = Map::new();
         while let Some((name, UniqueFields(value))) = map.next_entry::<String, _>()? {
             if fields.contains_key(&name) {
-                // The text is the one of `serde`, so that `JsonError` recognises it.
+                // The message is that of `serde`, so that `JsonError` recognizes it.
                 return Err(A::Error::custom(format_args!("duplicate field `{name}`")));
             }
             fields.insert(name, value);
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duplicate_member_is_rejected_at_any_depth() {
+    fn a_duplicate_field_is_rejected_at_any_depth() {
         let parse = serde_json::from_str::<UniqueFields>;
         let text = r#"{"a":[null,true,-1,18446744073709551615,1.5,"x",{"a":{}}]}"#;
         assert_eq!(parse(text).ok().unwrap().0.to_string(), text);

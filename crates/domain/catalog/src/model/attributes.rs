@@ -27,7 +27,7 @@ pub enum AttributeValue {
     Many(Vec<Scalar>),
 }
 
-/// A text, a number or a boolean. Numbers without a fraction are integers, so that each number has one text form.
+/// A string, a number or a boolean. Numbers without a fraction are integers, so that each number has one text form.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Scalar {
@@ -37,7 +37,7 @@ pub enum Scalar {
     Integer(i64),
     /// A finite number that has a fraction or needs more than 64 bits.
     Decimal(f64),
-    /// A text.
+    /// A string.
     Text(String),
 }
 
@@ -63,7 +63,7 @@ impl Attributes {
 impl AttributesJson {
     /// Accepts the text of a database, and checks that it is valid JSON.
     ///
-    /// PostgreSQL writes a space after each colon, and changes the order of names and the form of numbers. Such a text is written
+    /// PostgreSQL writes a space after each colon, and changes the order of names and the form of numbers. Such JSON is written
     /// again, so that an export is the same on both databases. Names contain no colon.
     pub(crate) fn stored(text: String) -> serde_json::Result<Self> {
         let value = text.split_once(':').map(|(_, value)| value);

@@ -7,11 +7,11 @@ use super::input::{MAX_ATTRIBUTES, TOO_MANY_ATTRIBUTES};
 use super::{FieldError, NewProduct, Product, ProductInput};
 use crate::CatalogError;
 
-/// Largest number of missing, unknown and mistyped members that are reported.
+/// Largest number of missing, unknown and mistyped fields that are reported.
 const MAX_ERRORS: usize = 100;
 
 impl Product {
-    /// Members that the server sets. Replacements and imports ignore them, so that a client can send a product back.
+    /// Fields that the server sets. Replacements and imports ignore them, so that a client can send a product back.
     pub const READ_ONLY: &[&str] = &["id", "images", "version", "created_at", "updated_at"];
 }
 
@@ -19,7 +19,7 @@ impl NewProduct {
     /// Reads and checks a product.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`] with all invalid members, or [`CatalogError::InvalidPatch`] if the document is not an object.
+    /// [`CatalogError::Invalid`] with all invalid fields, or [`CatalogError::InvalidPatch`] if the document is not an object.
     pub fn from_json(mut document: Value) -> Result<Self, CatalogError> {
         let mut errors = Vec::new();
         // The number of attributes bounds the time of each attempt.
@@ -32,7 +32,7 @@ impl NewProduct {
                 message: TOO_MANY_ATTRIBUTES.to_owned(),
             });
         }
-        // The parser stops at the first error. It finds the next one after this member is repaired.
+        // The parser stops at the first error. It finds the next one after this field is repaired.
         while errors.len() < MAX_ERRORS {
             match json::from_value(&document).map(ProductInput::check) {
                 Ok(Ok(product)) if errors.is_empty() => return Ok(product),
@@ -54,7 +54,7 @@ impl NewProduct {
     }
 }
 
-/// Gives a required member or an item of a list a valid value, and removes any other member.
+/// Gives a required field or an item of a list a valid value, and removes any other field.
 fn repair(document: &mut Value, pointer: &str) -> Option<()> {
     let valid = json!({"sku": "-", "name": "-", "category": "-", "price": {"amount": 0, "currency": "EUR"}});
     let (parent, name) = pointer.rsplit_once('/')?;

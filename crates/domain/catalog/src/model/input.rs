@@ -23,12 +23,12 @@ const MAX_WEIGHT: i64 = 1_000_000_000;
 pub(super) const MAX_ATTRIBUTES: usize = 64;
 /// Largest length of an attribute name, in characters.
 const MAX_ATTRIBUTE_NAME: usize = 64;
-/// Largest length of a text in an attribute, in characters.
+/// Largest length of a string in an attribute, in characters.
 const MAX_ATTRIBUTE_TEXT: usize = 1_000;
 /// Largest number of values in a list.
 pub(super) const MAX_LIST: usize = 64;
 
-pub(super) const TOO_MANY_ATTRIBUTES: &str = "must have at most 64 members";
+pub(super) const TOO_MANY_ATTRIBUTES: &str = "must have at most 64 fields";
 pub(crate) const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
 
 /// Fields that clients set: the body of a request or a line of an import.
@@ -50,7 +50,7 @@ pub struct ProductInput<A = Attributes> {
     pub category: String,
     /// Price.
     pub price: PriceInput,
-    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are texts, numbers, booleans or lists.
+    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
     #[serde(default)]
     #[schema(value_type = Attributes)]
     pub attributes: A,
@@ -171,7 +171,7 @@ fn reject(errors: &mut Vec<FieldError>, pointer: &str, message: &str) {
     });
 }
 
-/// Checks a text of one line: not empty, no spaces at the ends, no control characters.
+/// Checks a single-line string: not empty, no spaces at the ends, no control characters.
 fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
     if text.is_empty() {
         reject(errors, pointer, "must not be empty");
@@ -188,7 +188,7 @@ fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usi
     }
 }
 
-/// Checks a text that can have several lines.
+/// Checks a string that can have several lines.
 fn check_text(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
     if longer_than(text, most) {
         reject(

@@ -101,7 +101,7 @@ impl Product {
 
     /// Approximate size as JSON, in bytes.
     pub(crate) fn json_bytes(&self) -> usize {
-        /// Size of a product without its texts and lists.
+        /// Size of a product without its strings and lists.
         const PRODUCT: usize = 400;
         const IMAGE: usize = 200;
         const RENDITION: usize = 160;

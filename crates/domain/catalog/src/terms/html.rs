@@ -1,4 +1,4 @@
-//! Text of HTML. Plain texts with `<` and `&` stay as they are.
+//! Text of HTML. Plain text with `<` and `&` stays as it is.
 
 use std::borrow::Cow;
 

@@ -55,7 +55,7 @@ enum Precision {
     Prefix,
 }
 
-/// An analysed search text.
+/// An analyzed search string.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Search {
     whole_tag: String,
@@ -75,7 +75,7 @@ struct Wanted {
 }
 
 impl Search {
-    /// Analyses any text. Keeps the most selective words of a long one.
+    /// Analyzes any text. Keeps the most selective words of a long one.
     pub(crate) fn parse(text: &str, language: Language) -> Self {
         let text: String = text.chars().take(MAX_TEXT).collect();
         let all = split(&text);

@@ -85,7 +85,7 @@ pub(super) fn join(words: &[Word]) -> String {
     characters.take(MAX_WORD).collect()
 }
 
-/// Splits a text into words, in order and with repetitions. Decodes the character references of HTML.
+/// Splits text into words, in order and with repetitions. Decodes the character references of HTML.
 pub(super) fn split(text: &str) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
     let (mut gap, mut length) = (Gap::Space, 0);

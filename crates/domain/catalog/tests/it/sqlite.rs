@@ -7,7 +7,7 @@ use crate::databases;
 
 stanchion_catalog::conformance_cases!(conformance_tests #[cfg(test)] databases::sqlite;);
 
-/// The names have another order than the program would write.
+/// The names have another order than the catalog would write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn responses_contain_the_stored_text_of_the_attributes() {
     const STORED: &str = r#"{"size":"L","color":"moss"}"#;

@@ -14,7 +14,7 @@ use messages::{
     JsonRequest, LogsRequest, MetricsRequest, PartialSuccess, Response, Status, TracesRequest,
 };
 
-/// Largest number of objects and texts in a request. An empty span needs two bytes in a request, and about 170 in memory.
+/// Largest number of objects and strings in a request. An empty span needs two bytes in a request, and about 170 in memory.
 const MAX_ELEMENTS: usize = 400_000;
 /// Depth of the deepest repeated message, which is an attribute of a metric point.
 const DEPTH: u32 = 6;
@@ -81,7 +81,7 @@ impl Encoding {
     /// Decodes an export request.
     ///
     /// # Errors
-    /// If the request is malformed, or has more than 400,000 objects and texts.
+    /// If the request is malformed, or has more than 400,000 objects and strings.
     pub fn decode(self, signal: Signal, bytes: &[u8]) -> Result<Batch, InvalidOtlp> {
         let elements = match self {
             Self::Protobuf => count_fields(bytes, DEPTH),
@@ -168,7 +168,7 @@ pub(super) fn read_json(
     Ok(())
 }
 
-/// Counts nested length-delimited fields without allocations. A text that resembles a message can increase the count.
+/// Counts nested length-delimited fields without allocations. A string that resembles a message can increase the count.
 fn count_fields(mut bytes: &[u8], depth: u32) -> usize {
     let mut count = 0;
     while !bytes.is_empty()

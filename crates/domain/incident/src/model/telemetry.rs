@@ -9,7 +9,7 @@ pub type Period = Range<Micros>;
 /// One second.
 pub const SECOND: Micros = 1_000_000;
 
-/// One line of at most 200 bytes without control characters. Longer texts are truncated. Cheap to clone.
+/// One line of at most 200 bytes without control characters. Longer strings are truncated. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Name(Arc<str>);
 

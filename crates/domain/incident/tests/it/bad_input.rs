@@ -146,7 +146,7 @@ fn a_window_that_cannot_sample_is_full_until_traces_expire() {
 }
 
 #[test]
-fn reports_escape_the_texts_of_telemetry() {
+fn reports_escape_the_strings_of_telemetry() {
     let hostile = operation("shop", "<script>\n\u{1b}[a](b)");
     let incident = explain(&window(slow, |_, batch| {
         batch

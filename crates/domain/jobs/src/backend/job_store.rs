@@ -106,12 +106,12 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Returns the running attempts with these fences, in any order. Expired fences are omitted.
     async fn running(&self, fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError>;
 
-    /// Whether it is the turn of a suspect: one is due, and no more urgent job of its queue is. Each `ageing` that the suspect has
+    /// Whether it is the turn of a suspect: one is due, and no more urgent job of its queue is. Each `aging` that the suspect has
     /// waited counts as one priority.
     async fn has_suspected(
         &self,
         queues: Vec<QueueName>,
-        ageing: Duration,
+        aging: Duration,
     ) -> Result<bool, StoreError>;
 
     /// Claims the most urgent due job with a suspected input, unless the leases of the worker would then exceed the group limit of
@@ -233,7 +233,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     async fn now(&self) -> Result<Timestamp, StoreError>;
 }
 
-/// A running attempt, with the members of its job that decide about its end.
+/// A running attempt, with the fields of its job that decide about its end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningAttempt {
     /// Fence of the attempt.

@@ -203,10 +203,10 @@ impl JobStore for PostgresJobs {
     async fn has_suspected(
         &self,
         queues: Vec<QueueName>,
-        ageing: Duration,
+        aging: Duration,
     ) -> Result<bool, StoreError> {
         self.read("jobs_has_suspected", async |mut connection| {
-            claim::has_suspected(&mut connection, &queues, ageing).await
+            claim::has_suspected(&mut connection, &queues, aging).await
         })
         .await
     }

@@ -24,7 +24,7 @@ pub struct Claim {
     pub quotas: Vec<Quota>,
     /// Largest number of jobs in all.
     pub most: u32,
-    /// Whether all claimed jobs start at once. Otherwise [`JobStore::start`](super::Ledger::start) marks them as started.
+    /// Whether all claimed jobs start at once. Otherwise [`JobStore::start`](super::JobStore::start) marks them as started.
     pub starts: bool,
 }
 

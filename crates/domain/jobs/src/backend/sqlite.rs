@@ -160,11 +160,11 @@ impl JobStore for SqliteJobs {
     async fn has_suspected(
         &self,
         queues: Vec<QueueName>,
-        ageing: Duration,
+        aging: Duration,
     ) -> Result<bool, StoreError> {
         let now = self.clock.now();
         let read =
-            move |connection: &Connection| claim::has_suspected(connection, now, &queues, ageing);
+            move |connection: &Connection| claim::has_suspected(connection, now, &queues, aging);
         self.sqlite.look_up("jobs_has_suspected", read).await
     }
 

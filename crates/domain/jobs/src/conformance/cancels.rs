@@ -10,7 +10,7 @@ pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
     let job = unique(&subject, "a");
     let id = job.id;
     subject.enqueue(vec![job]).await;
-    let cancelled = subject.other.cancel(id).await.expect("an answer");
+    let cancelled = subject.other.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Now);
     let job = subject.job(id).await;
     assert_eq!(
@@ -18,15 +18,15 @@ pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
         (State::Cancelled, Some(Reason::Cancelled))
     );
     assert!(subject.claim(9, LONG).await.is_empty());
-    let again = subject.backend.cancel(id).await.expect("an answer");
+    let again = subject.backend.cancel(id).await.expect("a result");
     assert_eq!(again, Cancelled::Ended(State::Cancelled));
     let missing = subject.backend.cancel(subject.id()).await;
-    assert_eq!(missing.expect("an answer"), Cancelled::NoJob);
+    assert_eq!(missing.expect("a result"), Cancelled::NoJob);
     // The unique key is free again.
     let next = unique(&subject, "a");
     let id = next.id;
     let enqueued = subject.backend.enqueue(vec![next]).await;
-    assert_eq!(enqueued.expect("an answer"), [Enqueued::New(id)]);
+    assert_eq!(enqueued.expect("a result"), [Enqueued::New(id)]);
 }
 
 pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject: Subject) {
@@ -37,13 +37,13 @@ pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject:
         progress: None,
     };
     let statuses = subject.backend.renew(vec![heartbeat.clone()], LONG).await;
-    assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
-    let cancelled = subject.other.cancel(id).await.expect("an answer");
+    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
+    let cancelled = subject.other.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Requested);
     let job = subject.job(id).await;
     assert_eq!((job.state, job.cancel_requested), (State::Running, true));
     let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("an answer"), [LeaseStatus::CancelRequested]);
+    assert_eq!(statuses.expect("a result"), [LeaseStatus::CancelRequested]);
     subject.end(claimed.fence, Outcome::Cancelled).await;
     assert_eq!(subject.state(id).await, State::Cancelled);
 }
@@ -51,7 +51,7 @@ pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject:
 pub(super) async fn a_cancelled_job_of_a_dead_worker_is_not_requeued(subject: Subject) {
     let id = subject.enqueue_one("a").await;
     let claimed = subject.claim_for(SHORT).await;
-    subject.backend.cancel(id).await.expect("an answer");
+    subject.backend.cancel(id).await.expect("a result");
     subject.wait_for_expiry(&claimed).await;
     let rescued = subject.rescue().await;
     assert_eq!(
@@ -83,7 +83,7 @@ pub(super) async fn a_job_that_fails_after_its_cancellation_is_cancelled(subject
         subject.enqueue(vec![job]).await;
         let claimed = subject.claim_one().await;
         assert_eq!(claimed.fence.job, id, "the unique key is free again");
-        subject.backend.cancel(id).await.expect("an answer");
+        subject.backend.cancel(id).await.expect("a result");
         let attempts = usize::from(outcome != Outcome::Completed);
         subject.end(claimed.fence, outcome.clone()).await;
         let job = subject.job(id).await;
@@ -99,7 +99,7 @@ pub(super) async fn only_the_holder_reports_progress(subject: Subject) {
     let report = async |fence, progress: Option<Progress>| {
         let heartbeat = Heartbeat { fence, progress };
         let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-        statuses.expect("an answer")[0]
+        statuses.expect("a result")[0]
     };
     let half = Progress::new(50, "half of it");
     assert_eq!(

@@ -166,7 +166,7 @@ pub(super) async fn a_job_of_a_slow_transaction_is_claimed(subject: Subject) {
     // Both servers claim past the position of the slow job.
     assert_eq!(subject.claim_one().await.fence.job, later);
     let nothing = subject.other.claim(subject.request(9, LONG)).await;
-    assert!(nothing.expect("an answer").is_empty());
+    assert!(nothing.expect("a result").is_empty());
     tx.commit().await.expect("committed");
     assert_eq!(subject.claim_one().await.fence.job, id);
 }
@@ -178,13 +178,13 @@ pub(super) async fn a_returned_job_is_claimed_again(subject: Subject) {
     assert_eq!(ids(&mine), [first, second]);
     // One server returns the jobs, the other one claims them.
     let elsewhere = subject.other.claim(subject.request(1, LONG)).await;
-    assert!(elsewhere.expect("an answer").is_empty());
+    assert!(elsewhere.expect("a result").is_empty());
     subject.end(mine[0].fence, Outcome::GiveBack).await;
     subject.end(mine[1].fence, retry(Duration::ZERO)).await;
     let mut again = HashSet::new();
     for _ in 0..10_000 {
         let claimed = subject.other.claim(subject.request(2, LONG)).await;
-        again.extend(ids(&claimed.expect("an answer")));
+        again.extend(ids(&claimed.expect("a result")));
         if again.len() == 2 {
             break;
         }

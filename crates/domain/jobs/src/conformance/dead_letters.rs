@@ -16,7 +16,7 @@ impl Subject {
             dry_run: false,
         };
         let requeued = self.backend.requeue(requeue, limit).await;
-        requeued.expect("an answer")
+        requeued.expect("a result")
     }
 }
 
@@ -74,11 +74,7 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
         edit: Some(edit),
         dry_run: false,
     };
-    let requeued = subject
-        .backend
-        .requeue(requeue, 9)
-        .await
-        .expect("an answer");
+    let requeued = subject.backend.requeue(requeue, 9).await.expect("a result");
     assert_eq!(requeued.jobs, [id]);
     let job = subject.job(id).await;
     let expected = Args::parse(r#"{"size":2}"#).expect("JSON");
@@ -100,11 +96,7 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
         edit: Args::parse(&too_large).ok(),
         dry_run: false,
     };
-    let left = subject
-        .backend
-        .requeue(requeue, 9)
-        .await
-        .expect("an answer");
+    let left = subject.backend.requeue(requeue, 9).await.expect("a result");
     assert_eq!(left.left, [(id, SkipReason::ArgsTooLarge)]);
     assert_eq!(subject.state(id).await, State::Dead);
 }
@@ -118,7 +110,7 @@ pub(super) async fn a_dry_run_changes_nothing(subject: Subject) {
         dry_run: true,
     };
     let requeued = subject.backend.requeue(requeue, 9).await;
-    assert_eq!(requeued.expect("an answer").jobs, [id]);
+    assert_eq!(requeued.expect("a result").jobs, [id]);
     assert_eq!(subject.job(id).await, before);
     assert!(subject.claim(9, LONG).await.is_empty());
 }
@@ -188,10 +180,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
         done: LONG,
         dead: LONG,
     };
-    assert_eq!(
-        subject.backend.prune(young, 99).await.expect("an answer"),
-        0
-    );
+    assert_eq!(subject.backend.prune(young, 99).await.expect("a result"), 0);
     let now = subject.backend.now().await.expect("a clock");
     subject.wait_past(now).await;
     let old = Retention {
@@ -201,11 +190,11 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     };
     let mut pruned = Vec::new();
     for _ in 0..3 {
-        pruned.push(subject.backend.prune(old, 4).await.expect("an answer"));
+        pruned.push(subject.backend.prune(old, 4).await.expect("a result"));
     }
     assert_eq!(pruned, [4, 2, 0]);
     for id in done.into_iter().chain([cancelled]) {
-        assert_eq!(subject.backend.job(id).await.expect("an answer"), None);
+        assert_eq!(subject.backend.job(id).await.expect("a result"), None);
     }
     assert_eq!(subject.state(letter).await, State::Dead);
     assert_eq!(subject.state(waiting).await, State::Waiting);
@@ -214,8 +203,8 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
         done: LONG,
         dead: Duration::ZERO,
     };
-    assert_eq!(subject.backend.prune(old, 4).await.expect("an answer"), 1);
-    assert_eq!(subject.backend.job(letter).await.expect("an answer"), None);
+    assert_eq!(subject.backend.prune(old, 4).await.expect("a result"), 1);
+    assert_eq!(subject.backend.job(letter).await.expect("a result"), None);
 }
 
 pub(super) async fn only_dead_letters_appear_in_the_feed(subject: Subject) {

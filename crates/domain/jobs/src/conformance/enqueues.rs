@@ -37,7 +37,7 @@ pub(super) async fn a_job_is_read_as_it_was_enqueued(subject: Subject) {
         .other
         .job(enqueued_job.id)
         .await
-        .expect("an answer")
+        .expect("a result")
         .expect("a job");
     assert_eq!(found.state, State::Waiting);
     assert_eq!(
@@ -64,14 +64,14 @@ pub(super) async fn a_unique_job_is_enqueued_once_by_two_servers(subject: Subjec
             subject.backend.enqueue(vec![one.clone()]),
             subject.other.enqueue(vec![two.clone()])
         );
-        let (first, second) = (first.expect("an answer")[0], second.expect("an answer")[0]);
+        let (first, second) = (first.expect("a result")[0], second.expect("a result")[0]);
         assert_eq!(first.id(), second.id());
         let (new, kept) = match first {
             Enqueued::New(id) => (id, two.id),
             Enqueued::Duplicate { of } => (of, one.id),
         };
         assert_eq!(subject.state(new).await, State::Waiting);
-        assert_eq!(subject.backend.job(kept).await.expect("an answer"), None);
+        assert_eq!(subject.backend.job(kept).await.expect("a result"), None);
     }
 }
 
@@ -86,7 +86,7 @@ pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: S
             let mut tx = subject.store.begin().await.expect("begun");
             let enqueued = subject.backend.enqueue_in(&mut tx, vec![another]).await;
             tx.rollback().await.expect("undone");
-            enqueued.expect("an answer")[0] == Enqueued::Duplicate { of: id }
+            enqueued.expect("a result")[0] == Enqueued::Duplicate { of: id }
         };
         assert!(is_duplicate().await, "{scope:?} waiting");
         let claimed = subject.claim_one().await;
@@ -103,7 +103,7 @@ pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: S
             subject.end(claimed.fence, Outcome::Completed).await;
             let again = scoped(&subject, "another", scope);
             let again = subject.backend.enqueue(vec![again]).await;
-            assert_eq!(again.expect("an answer")[0].id(), id);
+            assert_eq!(again.expect("a result")[0].id(), id);
         }
     }
 }
@@ -121,7 +121,7 @@ pub(super) async fn the_first_of_two_jobs_with_a_unique_key_is_enqueued(subject:
         Enqueued::Duplicate { of: ids[0] },
         Enqueued::New(ids[2]),
     ];
-    assert_eq!(enqueued.expect("an answer"), expected);
+    assert_eq!(enqueued.expect("a result"), expected);
 }
 
 pub(super) fn unique(subject: &Subject, args: &str) -> NewJob {

@@ -96,7 +96,7 @@ pub(super) async fn filters_are_exact(subject: Subject) {
 }
 
 pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Subject) {
-    assert_eq!(subject.backend.depth(100).await.expect("an answer"), []);
+    assert_eq!(subject.backend.depth(100).await.expect("a result"), []);
     for n in 0..6 {
         subject.enqueue_one(&format!("main {n}")).await;
     }
@@ -132,13 +132,13 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         retrying: 0,
         dead: u64::from(queue_name == "main"),
     };
-    let found = subject.backend.depth(100).await.expect("an answer");
+    let found = subject.backend.depth(100).await.expect("a result");
     let expected = [
         depth("aside", 0, [1, 2, 0, 0]),
         depth("main", 4, [3, 0, 1, 1]),
     ];
     assert_eq!(aged(found), expected);
-    let found = subject.backend.depth(2).await.expect("an answer");
+    let found = subject.backend.depth(2).await.expect("a result");
     let expected = [
         depth("aside", 0, [1, 2, 0, 0]),
         depth("main", 4, [2, 0, 1, 1]),
@@ -178,7 +178,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     let now = async || subject.backend.now().await.expect("a clock");
     let throughput = async |since, until, count_to| {
         let throughput = subject.backend.throughput(since, until, count_to).await;
-        throughput.expect("an answer")
+        throughput.expect("a result")
     };
     // Waits until the clock advances, so that the periods are distinct.
     let next_period = async || {
@@ -188,7 +188,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     };
     let before = next_period().await;
     let cancelled = subject.enqueue_one("cancelled").await;
-    let response = subject.backend.cancel(cancelled).await.expect("an answer");
+    let response = subject.backend.cancel(cancelled).await.expect("a result");
     assert_eq!(response, Cancelled::Now);
     let mut ran = Duration::ZERO;
     for outcome in [Outcome::Completed, Outcome::Completed, dead(Reason::Error)] {
@@ -210,7 +210,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     };
     let aside_id = aside.id;
     subject.enqueue(vec![aside]).await;
-    subject.backend.cancel(aside_id).await.expect("an answer");
+    subject.backend.cancel(aside_id).await.expect("a result");
     let after = next_period().await;
     let main = Throughput {
         queue: queue("main"),
@@ -235,7 +235,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
 }
 
 pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Subject) {
-    let holders = async || subject.other.holders().await.expect("an answer");
+    let holders = async || subject.other.holders().await.expect("a result");
     assert_eq!(holders().await, []);
     for n in 0..4 {
         subject.enqueue_one(&format!("job {n}")).await;
@@ -268,7 +268,7 @@ pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Su
 pub(super) async fn retrying_jobs_are_counted_separately_and_can_run_now(subject: Subject) {
     let failed = subject.enqueue_one("failed").await;
     let claimed = subject.claim_one().await;
-    assert!(!subject.backend.run_now(failed).await.expect("an answer"));
+    assert!(!subject.backend.run_now(failed).await.expect("a result"));
     subject.end(claimed.fence, super::retry(LONG)).await;
     let later = NewJob {
         run_at: RunAt::After(LONG),
@@ -277,21 +277,21 @@ pub(super) async fn retrying_jobs_are_counted_separately_and_can_run_now(subject
     let ids = [failed, later.id];
     subject.enqueue(vec![later]).await;
     for count_to in [1, 100] {
-        let depth = &subject.backend.depth(count_to).await.expect("an answer")[0];
+        let depth = &subject.backend.depth(count_to).await.expect("a result")[0];
         assert_eq!((depth.backlog, depth.scheduled, depth.retrying), (0, 1, 1));
     }
     let queues = vec![(queue("main"), claimed.priority)];
     assert_eq!(
-        subject.backend.rewind(queues, 9).await.expect("an answer"),
+        subject.backend.rewind(queues, 9).await.expect("a result"),
         0
     );
     for id in ids {
-        assert!(subject.other.run_now(id).await.expect("an answer"));
+        assert!(subject.other.run_now(id).await.expect("a result"));
         let claimed = subject.claim_one().await;
         assert_eq!(claimed.fence.job, id);
         subject.end(claimed.fence, dead(Reason::Error)).await;
     }
-    let depth = &subject.backend.depth(100).await.expect("an answer")[0];
+    let depth = &subject.backend.depth(100).await.expect("a result")[0];
     assert_eq!((depth.unfinished(), depth.dead), (0, 2));
 }
 
@@ -304,7 +304,7 @@ pub(super) async fn a_wait_does_not_include_earlier_attempts(subject: Subject) {
         .wait_past(ran_until.saturating_add(Duration::from_millis(2)))
         .await;
     subject.end(first.fence, Outcome::GiveBack).await;
-    let age = subject.backend.depth(9).await.expect("an answer")[0].oldest_age;
+    let age = subject.backend.depth(9).await.expect("a result")[0].oldest_age;
     assert!(
         age <= subject
             .backend

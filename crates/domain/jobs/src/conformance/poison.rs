@@ -266,7 +266,7 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
             .backend
             .has_suspected(vec![queue("main")], LONG)
             .await;
-        found.expect("an answer")
+        found.expect("a result")
     };
     subject.enqueue_one("a").await;
     assert!(!has_suspected().await);
@@ -277,7 +277,7 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
         .backend
         .has_suspected(vec![queue("other")], LONG)
         .await;
-    assert!(!elsewhere.expect("an answer"));
+    assert!(!elsewhere.expect("a result"));
     subject
         .claim_suspected(LONG)
         .await
@@ -305,7 +305,7 @@ pub(super) async fn a_quarantine_ends_after_its_retention(subject: Subject) {
             suspected,
             ..Retention::default()
         };
-        subject.backend.prune(keep, 9).await.expect("an answer");
+        subject.backend.prune(keep, 9).await.expect("a result");
         subject.enqueue_one("image").await;
         assert_eq!(subject.claim(9, LONG).await.len(), claimed);
     }

@@ -15,7 +15,7 @@ pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: 
         subject.backend.rescue(RescueRules::default(), 10),
         subject.other.rescue(RescueRules::default(), 10)
     );
-    let rescued = [mine.expect("an answer"), others.expect("an answer")].concat();
+    let rescued = [mine.expect("a result"), others.expect("a result")].concat();
     assert_eq!(rescued.len(), 1, "{rescued:?}");
     assert_eq!(
         (rescued[0].fence, rescued[0].state),
@@ -42,10 +42,10 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
         progress: None,
     };
     let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
+    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
     subject.wait_for_expiry(&claimed[1]).await;
     let rescued = subject.other.rescue(RescueRules::default(), 10).await;
-    let rescued = rescued.expect("an answer");
+    let rescued = rescued.expect("a result");
     let jobs: Vec<_> = rescued.iter().map(|one| one.fence.job).collect();
     assert_eq!(jobs, [lost]);
     // A short renewal does not shorten a lease.
@@ -55,7 +55,7 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
         progress: None,
     };
     let statuses = subject.backend.renew(vec![heartbeat], SHORT).await;
-    assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
+    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
     assert_eq!(subject.job(kept).await.leased_until, until);
 }
 
@@ -75,7 +75,7 @@ pub(super) async fn a_job_that_loses_too_many_leases_is_dead(subject: Subject) {
         request.starts = false;
         let claimed = loop {
             let claimed = subject.backend.claim(request.clone()).await;
-            if let Some(claimed) = claimed.expect("an answer").pop() {
+            if let Some(claimed) = claimed.expect("a result").pop() {
                 break claimed;
             }
         };
@@ -102,7 +102,7 @@ pub(super) async fn a_rescue_is_limited(subject: Subject) {
     let mut rescued = Vec::new();
     for _ in 0..3 {
         let some = subject.backend.rescue(RescueRules::default(), 2).await;
-        rescued.push(some.expect("an answer").len());
+        rescued.push(some.expect("a result").len());
     }
     assert_eq!(rescued, [2, 2, 1]);
 }
@@ -117,7 +117,7 @@ pub(super) async fn an_expired_lease_is_valid_until_it_is_rescued(subject: Subje
         progress: None,
     };
     let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("an answer"), [LeaseStatus::Held]);
+    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
     assert_eq!(subject.rescue().await, []);
     subject.end(claimed.fence, Outcome::Completed).await;
     assert_eq!(subject.state(id).await, State::Completed);
@@ -128,10 +128,10 @@ pub(super) async fn a_prolonged_lease_is_not_rescued(subject: Subject) {
     let claimed = subject.claim_for(SHORT).await;
     subject.wait_for_expiry(&claimed).await;
     let prolonged = subject.other.prolong(LONG, 10).await;
-    assert_eq!(prolonged.expect("an answer"), 1);
+    assert_eq!(prolonged.expect("a result"), 1);
     assert_eq!(subject.rescue().await, []);
     let prolonged = subject.other.prolong(LONG, 10).await;
-    assert_eq!(prolonged.expect("an answer"), 0);
+    assert_eq!(prolonged.expect("a result"), 0);
     subject.end(claimed.fence, Outcome::Completed).await;
 }
 
@@ -157,12 +157,12 @@ pub(super) async fn a_rescue_ends_only_leases_in_its_scope(subject: Subject) {
             queues: Some(vec![queue(name)]),
             uptime,
         };
-        // A new ledger searches from the start.
-        let backend = subject.backend.reopen(LONG).await.expect("a ledger");
+        // A new job store searches from the start.
+        let backend = subject.backend.reopen(LONG).await.expect("a job store");
         let rescued = backend
             .rescue_within(scope, RescueRules::default(), 9)
             .await;
-        rescued.expect("an answer").len()
+        rescued.expect("a result").len()
     };
     assert_eq!(rescue("main", Duration::ZERO).await, 0);
     assert_eq!(rescue("main2", LONG).await, 0);

@@ -6,11 +6,11 @@ use crate::model::Enqueued;
 pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
     let begins = Timestamp::from_micros(60);
     let last = subject.backend.last_fired("nightly", begins).await;
-    assert_eq!(last.expect("an answer"), begins);
+    assert_eq!(last.expect("a result"), begins);
     // The schedule exists now, so another start has no effect.
     let later = Timestamp::from_micros(120_000_000);
     let last = subject.other.last_fired("nightly", later).await;
-    assert_eq!(last.expect("an answer"), begins);
+    assert_eq!(last.expect("a result"), begins);
     for n in 1..=5 {
         let tick = Timestamp::from_micros(n * 60_000_000);
         let (one, two) = (subject.work("tick"), subject.work("tick"));
@@ -19,12 +19,12 @@ pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
             subject.backend.fire("nightly", tick, one),
             subject.other.fire("nightly", tick, two)
         );
-        let fired = [first.expect("an answer"), second.expect("an answer")];
+        let fired = [first.expect("a result"), second.expect("a result")];
         let fired: Vec<Enqueued> = fired.into_iter().flatten().collect();
         assert_eq!(fired.len(), 1, "{fired:?}");
         assert!(ids.contains(&fired[0].id()));
         let last = subject.other.last_fired("nightly", later).await;
-        assert_eq!(last.expect("an answer"), tick);
+        assert_eq!(last.expect("a result"), tick);
     }
     assert_eq!(subject.claim(99, LONG).await.len(), 5);
 }
@@ -36,7 +36,7 @@ pub(super) async fn a_tick_before_the_last_one_is_not_fired(subject: Subject) {
             .backend
             .fire(schedule, tick, subject.work("tick"))
             .await;
-        fired.expect("an answer").is_some()
+        fired.expect("a result").is_some()
     };
     assert!(fire("a", 200).await);
     assert!(!fire("a", 100).await);
@@ -53,11 +53,11 @@ pub(super) async fn a_schedule_that_is_ahead_of_the_clock_starts_again(subject: 
         let fired = subject
             .backend
             .fire("a", now.saturating_add(after), subject.work("tick"));
-        fired.await.expect("an answer").is_some()
+        fired.await.expect("a result").is_some()
     };
     assert!(fire(2 * LONG).await);
     assert_eq!(
-        subject.other.last_fired("a", now).await.expect("an answer"),
+        subject.other.last_fired("a", now).await.expect("a result"),
         now
     );
     assert!(fire(LONG).await);

@@ -26,7 +26,7 @@ pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
         created_at: claimed.created_at,
         started_at: running.started_at,
     };
-    assert_eq!(found.expect("an answer"), [expected]);
+    assert_eq!(found.expect("a result"), [expected]);
     subject.end(claimed.fence, Outcome::Completed).await;
     let done = subject.job(id).await;
     assert_eq!((done.state, done.attempt), (State::Completed, 1));
@@ -76,11 +76,11 @@ pub(super) async fn an_expired_fence_changes_nothing(subject: Subject) {
             progress: None,
         };
         let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-        assert_eq!(statuses.expect("an answer"), [LeaseStatus::Lost]);
+        assert_eq!(statuses.expect("a result"), [LeaseStatus::Lost]);
         let started = subject.backend.start(vec![fence]).await;
-        assert_eq!(started.expect("an answer"), [Verdict::Lost]);
+        assert_eq!(started.expect("a result"), [Verdict::Lost]);
         let running = subject.backend.running(vec![fence]).await;
-        assert_eq!(running.expect("an answer"), []);
+        assert_eq!(running.expect("a result"), []);
         assert_eq!(subject.job(id).await, before, "changed by {fence:?}");
     }
     subject.end(held.fence, Outcome::Completed).await;
@@ -96,7 +96,7 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
     assert_eq!(subject.rescue().await, []);
     let verdict = subject.settle(claimed.fence, Outcome::GiveBack).await;
     assert_eq!(verdict, Verdict::Lost);
-    let cancelled = subject.backend.cancel(id).await.expect("an answer");
+    let cancelled = subject.backend.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Ended(State::Completed));
     let requeue = Requeue {
         selection: Selection::Ids(vec![id]),
@@ -107,7 +107,7 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
         .backend
         .requeue(requeue, 10)
         .await
-        .expect("an answer");
+        .expect("a result");
     assert_eq!(requeued.jobs, []);
     assert!(subject.claim(9, LONG).await.is_empty());
     assert!(subject.claim_suspected(LONG).await.is_none());
@@ -232,7 +232,7 @@ pub(super) async fn each_settlement_of_a_batch_needs_a_valid_fence(subject: Subj
     let verdicts = subject.backend.settle(settlements).await;
     let held = Verdict::Held;
     let expected = [held, held, held, Verdict::Lost, Verdict::Lost];
-    assert_eq!(verdicts.expect("an answer"), expected);
+    assert_eq!(verdicts.expect("a result"), expected);
     let mut states = Vec::new();
     for one in &claimed {
         states.push(subject.state(one.fence.job).await);
@@ -264,10 +264,10 @@ pub(super) async fn a_parked_job_waits_for_a_worker_that_knows_its_kind(subject:
     let queues = vec![queue("main")];
     let others = vec![kind("else")];
     let others = subject.other.unpark(queues.clone(), others, 10).await;
-    assert_eq!(others.expect("an answer"), 0);
+    assert_eq!(others.expect("a result"), 0);
     let known = vec![kind("else"), kind("work")];
     let known = subject.other.unpark(queues, known, 10).await;
-    assert_eq!(known.expect("an answer"), 1);
+    assert_eq!(known.expect("a result"), 1);
     assert_eq!(subject.claim_one().await.fence.job, id);
 }
 
@@ -293,12 +293,12 @@ pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subjec
         (vec![queue("nowhere"), queue("elsewhere")], 1),
     ] {
         let response = subject.other.unpark(queues, known.clone(), 10).await;
-        assert_eq!(response.expect("an answer"), unparked);
+        assert_eq!(response.expect("a result"), unparked);
     }
     let states = (subject.state(here).await, subject.state(there).await);
     assert_eq!(states, (State::Parked, State::Waiting));
     let all = vec![queue("elsewhere"), queue("main")];
     let response = subject.other.unpark(all, known, 10).await;
-    assert_eq!(response.expect("an answer"), 1);
+    assert_eq!(response.expect("a result"), 1);
     assert_eq!(subject.claim_one().await.fence.job, here);
 }

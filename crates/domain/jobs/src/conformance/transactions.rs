@@ -15,10 +15,10 @@ pub(super) async fn a_job_is_enqueued_only_if_its_transaction_commits(subject: S
     let mut tx = subject.store.begin().await.expect("begun");
     let enqueued = subject.backend.enqueue_in(&mut tx, vec![done]).await;
     enqueued.expect("enqueued");
-    let early = subject.other.job(done_id).await.expect("an answer");
+    let early = subject.other.job(done_id).await.expect("a result");
     assert_eq!(early, None, "the job is visible before the commit");
     tx.commit().await.expect("committed");
-    let gone = subject.backend.job(undone_id).await.expect("an answer");
+    let gone = subject.backend.job(undone_id).await.expect("a result");
     assert_eq!(gone, None, "the job exists after a rollback");
     assert_eq!(subject.claim_one().await.fence.job, done_id);
     assert!(subject.claim(9, LONG).await.is_empty());
@@ -39,9 +39,9 @@ pub(super) async fn an_effect_and_the_completion_are_atomic(subject: Subject) {
         let effect_id = effect.id;
         let mut tx = subject.store.begin().await.expect("begun");
         let held = subject.backend.hold(&mut tx, claimed.fence).await;
-        assert_eq!(held.expect("an answer"), Verdict::Held);
+        assert_eq!(held.expect("a result"), Verdict::Held);
         let settled = subject.backend.settle_in(&mut tx, completed()).await;
-        assert_eq!(settled.expect("an answer"), [Verdict::Held]);
+        assert_eq!(settled.expect("a result"), [Verdict::Held]);
         let enqueued = subject.backend.enqueue_in(&mut tx, vec![effect]).await;
         enqueued.expect("enqueued");
         let state = if is_committed {
@@ -54,7 +54,7 @@ pub(super) async fn an_effect_and_the_completion_are_atomic(subject: Subject) {
         };
         // The database rolls the transaction back a little later.
         subject.settles_to(id, state).await;
-        let there = subject.backend.job(effect_id).await.expect("an answer");
+        let there = subject.backend.job(effect_id).await.expect("a result");
         assert_eq!(there.is_some(), is_committed);
     }
 }
@@ -70,12 +70,12 @@ pub(super) async fn a_job_is_dead_only_if_its_transaction_commits(subject: Subje
     };
     let mut tx = subject.store.begin().await.expect("begun");
     let settled = subject.backend.settle_in(&mut tx, letter()).await;
-    assert_eq!(settled.expect("an answer"), [Verdict::Held]);
+    assert_eq!(settled.expect("a result"), [Verdict::Held]);
     // The process dies before the commit.
     drop(tx);
     subject.settles_to(id, State::Running).await;
     let settled = subject.backend.settle(letter()).await;
-    assert_eq!(settled.expect("an answer"), [Verdict::Held]);
+    assert_eq!(settled.expect("a result"), [Verdict::Held]);
     let letter = subject.job(id).await;
     assert_eq!(
         (letter.state, letter.reason),
@@ -93,10 +93,10 @@ pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
     subject.wait_for_expiry(&claimed).await;
     let mut tx = subject.store.begin().await.expect("begun");
     let held = subject.backend.hold(&mut tx, claimed.fence).await;
-    assert_eq!(held.expect("an answer"), Verdict::Held);
+    assert_eq!(held.expect("a result"), Verdict::Held);
     for _ in 0..5 {
         let rescued = subject.other.rescue(RescueRules::default(), 10).await;
-        assert_eq!(rescued.expect("an answer"), []);
+        assert_eq!(rescued.expect("a result"), []);
     }
     // A heartbeat does not wait for the transaction of its job.
     let heartbeat = crate::backend::Heartbeat {
@@ -105,18 +105,18 @@ pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
     };
     let renewed = subject.other.renew(vec![heartbeat], LONG);
     let renewed = tokio::time::timeout(Duration::from_secs(3), renewed).await;
-    let pulse = renewed.expect("at once").expect("an answer")[0];
+    let pulse = renewed.expect("at once").expect("a result")[0];
     assert_eq!(pulse, crate::backend::LeaseStatus::Held);
     let completed = Settlement {
         fence: claimed.fence,
         outcome: Outcome::Completed,
     };
     let settled = subject.backend.settle_in(&mut tx, vec![completed]).await;
-    assert_eq!(settled.expect("an answer"), [Verdict::Held]);
+    assert_eq!(settled.expect("a result"), [Verdict::Held]);
     tx.commit().await.expect("committed");
     assert_eq!(subject.state(id).await, State::Completed);
     let rescued = subject.other.rescue(RescueRules::default(), 10).await;
-    assert_eq!(rescued.expect("an answer"), []);
+    assert_eq!(rescued.expect("a result"), []);
 }
 
 pub(super) async fn an_expired_fence_cannot_be_held(subject: Subject) {
@@ -127,14 +127,14 @@ pub(super) async fn an_expired_fence_cannot_be_held(subject: Subject) {
     let current = subject.claim_suspected(LONG).await.expect("the job");
     let mut tx = subject.store.begin().await.expect("begun");
     let held = subject.backend.hold(&mut tx, expired.fence).await;
-    assert_eq!(held.expect("an answer"), Verdict::Lost);
+    assert_eq!(held.expect("a result"), Verdict::Lost);
     let held = subject.backend.hold(&mut tx, current.fence).await;
-    assert_eq!(held.expect("an answer"), Verdict::Held);
+    assert_eq!(held.expect("a result"), Verdict::Held);
     tx.rollback().await.expect("undone");
     subject.end(current.fence, Outcome::Completed).await;
     let mut tx = subject.store.begin().await.expect("begun");
     let held = subject.backend.hold(&mut tx, current.fence).await;
-    assert_eq!(held.expect("an answer"), Verdict::Lost);
+    assert_eq!(held.expect("a result"), Verdict::Lost);
     tx.rollback().await.expect("undone");
 }
 
@@ -144,7 +144,7 @@ impl Subject {
         for _ in 0..500 {
             // A write waits for the rollback.
             let probe = self.backend.cancel(self.id()).await;
-            probe.expect("an answer");
+            probe.expect("a result");
             if self.state(id).await == state {
                 return;
             }

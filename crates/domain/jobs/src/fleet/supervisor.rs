@@ -87,7 +87,7 @@ impl Supervisor {
         }
     }
 
-    /// Returns the number of jobs that each worker holds; empty if the database does not answer.
+    /// Returns the number of jobs that each worker holds; empty if the database does not respond.
     async fn holders(&self) -> HashMap<Worker, u64> {
         let holders = tokio::time::timeout(HOLDERS_TIMEOUT, self.job_store.holders()).await;
         match holders {

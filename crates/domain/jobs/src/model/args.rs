@@ -19,7 +19,7 @@ const MAX_PATCH_DEPTH: u32 = 128;
 pub struct Args(String);
 
 impl Args {
-    /// Serialises a value.
+    /// Serializes a value.
     ///
     /// # Errors
     /// [`Invalid::ArgsTooLarge`]; [`Invalid::Args`] if the value cannot be written as JSON.
@@ -81,7 +81,7 @@ impl Args {
         &self.0
     }
 
-    /// Deserialises the arguments.
+    /// Deserializes the arguments.
     ///
     /// # Errors
     /// The error of `serde_json` if the arguments do not match the type.
@@ -90,7 +90,7 @@ impl Args {
     }
 }
 
-/// Merges texts, because `serde_json::Value` rounds numbers to 64 bits.
+/// Merges raw JSON, because `serde_json::Value` rounds numbers to 64 bits.
 fn merge(target: &str, patch: &RawValue, depth: u32) -> serde_json::Result<Box<RawValue>> {
     if !patch.get().starts_with('{') {
         return Ok(patch.to_owned());
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_patch_changes_only_its_members() {
+    fn a_patch_changes_only_its_fields() {
         for (args, patch, expected) in [
             (r#"{"a":1.10,"b":2}"#, r#"{"b": null}"#, r#"{"a":1.10}"#),
             (

@@ -17,7 +17,7 @@ pub(super) struct QueueState {
 impl QueueState {
     pub(super) fn new(queue: &QueueName, config: &RemoteConfig, now: Duration) -> Self {
         Self {
-            shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.ageing)),
+            shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.aging)),
             patience: config.patience,
             unparked_at: Mutex::new(now),
         }

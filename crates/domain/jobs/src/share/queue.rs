@@ -63,11 +63,11 @@ impl QueueShares {
         all.filter(|(_, state)| state.waiting)
     }
 
-    /// Returns the priority that gets the additional share: the most urgent one after ageing, and the older one of equals.
-    pub(super) fn favoured(&self, now: Duration, ageing: Duration) -> Option<usize> {
+    /// Returns the priority that gets the additional share: the most urgent one after aging, and the older one of equals.
+    pub(super) fn favoured(&self, now: Duration, aging: Duration) -> Option<usize> {
         let urgency = |(priority, state): &(Priority, &QueuePriority)| {
             let age = state.age(now);
-            let steps = usize::try_from(age.as_nanos() / ageing.as_nanos()).unwrap_or(usize::MAX);
+            let steps = usize::try_from(age.as_nanos() / aging.as_nanos()).unwrap_or(usize::MAX);
             (place(*priority).saturating_sub(steps), Reverse(age))
         };
         let favoured = self.expected().min_by_key(urgency);

@@ -96,8 +96,8 @@ fn count(claimed: &[Source], source: &Source) -> u64 {
 }
 
 /// Creates shares after some claims, in which some priorities were empty and others had more than their share.
-fn used(queues: usize, past: &[(u8, u8, u16)], ageing: Duration) -> (Shares, Duration) {
-    let mut shares = Shares::new(&names(queues), ageing);
+fn used(queues: usize, past: &[(u8, u8, u16)], aging: Duration) -> (Shares, Duration) {
+    let mut shares = Shares::new(&names(queues), aging);
     let mut world = Queues::default();
     for (queue, level, jobs) in past {
         let source = source(usize::from(*queue) % queues, level % 10);
@@ -216,8 +216,8 @@ fn a_job_of_an_idle_priority_is_next() {
 }
 
 /// Number of jobs in a thousand from the least urgent priority, if only its jobs have waited for an hour.
-fn aged_jobs(ageing: Duration) -> u64 {
-    let mut shares = Shares::new(&names(1), ageing);
+fn aged_jobs(aging: Duration) -> u64 {
+    let mut shares = Shares::new(&names(1), aging);
     let mut world = Queues {
         now: Duration::from_hours(1),
         ..Queues::default()

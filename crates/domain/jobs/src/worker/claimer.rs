@@ -50,7 +50,7 @@ impl Claimer {
         let config = shared.config();
         Self {
             listener: shared.job_store().listen(),
-            shares: Mutex::new(Shares::new(&config.queues, config.ageing)),
+            shares: Mutex::new(Shares::new(&config.queues, config.aging)),
             waiting: VecDeque::new(),
             running: JoinSet::new(),
             failures: 0,
@@ -137,7 +137,7 @@ impl Claimer {
             clock: &shared.runner.clock,
             shares: &self.shares,
             queues: &shared.config().open_queues(),
-            ageing: shared.config().ageing,
+            aging: shared.config().aging,
             rules: shared.config().rules,
         };
         if shared.now() >= self.next_search_at {

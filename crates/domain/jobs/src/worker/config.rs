@@ -37,7 +37,7 @@ pub struct WorkerConfig {
     /// Time after a stop request until the handler is dropped.
     pub cancel_grace: Duration,
     /// Time after which a waiting job counts as one priority more urgent.
-    pub ageing: Duration,
+    pub aging: Duration,
     /// Rules for jobs whose lease has expired.
     pub rules: RescueRules,
     /// Whether the worker also ends expired leases of other queues. Switch it off if their workers send heartbeats to another
@@ -95,7 +95,7 @@ impl WorkerConfig {
             settle_batch: 500,
             grace: Duration::from_secs(20),
             cancel_grace: Duration::from_secs(5),
-            ageing: Duration::from_mins(1),
+            aging: Duration::from_mins(1),
             rules: RescueRules::default(),
             rescues_all_queues: true,
             retention: Retention::default(),

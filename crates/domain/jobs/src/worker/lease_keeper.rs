@@ -240,7 +240,7 @@ impl Keeper {
         job_store: &dyn JobStore,
         search: &mut Search,
     ) -> Result<u64, JobsError> {
-        // The clock of this host is read first. A database that answers slowly is slow for all holders too.
+        // The clock of this host is read first. A database that responds slowly is slow for all holders too.
         let host = self.clock.monotonic();
         let database = job_store.now().await?;
         let now = Moment { database, host };
@@ -254,7 +254,7 @@ impl Keeper {
         if search.is_outage {
             return Ok(self.prolong(job_store).await?);
         }
-        // After repeated outages a slow answer is accepted, because the database may just be slow.
+        // After repeated outages a slow response is accepted, because the database may just be slow.
         let factor = 2_u32.saturating_pow(search.outages);
         let rules = RescueRules {
             patience: self.call_timeout().saturating_mul(factor),
@@ -302,7 +302,7 @@ mod tests {
         // Both clocks advance by the same time.
         assert!(!has_jumped(2000, 2000));
         assert!(!has_jumped(60_000, 60_000));
-        // A slow answer is within the tolerance.
+        // A slow response is within the tolerance.
         assert!(!has_jumped(4000, 2000));
         // The host was suspended, or the database clock was set forward.
         assert!(has_jumped(4001, 2000));

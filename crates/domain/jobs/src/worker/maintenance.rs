@@ -63,7 +63,7 @@ async fn clean_up(shared: &Shared) {
     }
 }
 
-/// Returns jobs to the queue that claims skipped. The ledger limits the cost of the search.
+/// Returns jobs to the queue that claims skipped. The job store limits the cost of the search.
 async fn requeue_skipped(shared: &Shared) {
     loop {
         let requeue = || shared.job_store().requeue_skipped(BATCH);

@@ -1,11 +1,11 @@
-//! Worker processes for tests. The test program starts itself again with the name of a single test, which runs the worker. Without
+//! Worker processes for tests. The test binary starts itself again with the name of a single test, which runs the worker. Without
 //! the variables of a worker process, this test does nothing.
 
 use stanchion_testkit::Process;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// Returns this program with the arguments to run one test.
+/// Returns this binary with the arguments to run one test.
 pub(crate) fn process(test: &str) -> Process {
     Process::new(std::env::current_exe().unwrap()).args(arguments(test))
 }

@@ -14,7 +14,7 @@ pub(super) const QUEUE_FULL: &str = "too many calls wait for the store";
 /// Result of an operation.
 pub(super) type Reply = Result<Response, LimiterError>;
 
-/// An operation whose caller waits for the answer.
+/// An operation whose caller waits for the result.
 #[derive(Debug)]
 pub(super) struct PendingCall {
     pub(super) operation: Operation,
@@ -54,10 +54,10 @@ impl CallQueue {
         (queue, waiting)
     }
 
-    /// Waits for the answer to an operation.
+    /// Waits for the result of an operation.
     ///
     /// # Errors
-    /// Errors of the store, and [`LimiterError::Unavailable`] when the queue is full or the answer is late.
+    /// Errors of the store, and [`LimiterError::Unavailable`] when the queue is full or the response is late.
     pub(super) async fn call(&self, operation: Operation) -> Reply {
         let until = self.clock.monotonic().saturating_add(self.reply_within);
         let (reply, answered) = oneshot::channel();
@@ -71,7 +71,7 @@ impl CallQueue {
         match tokio::time::timeout(self.reply_within, answered).await {
             // The timer does not notice that the process was suspended. The quarantine of Redis relies on this limit.
             Ok(Ok(reply)) if self.clock.monotonic() < until => reply,
-            _ => Err(unavailable("the store did not answer in time")),
+            _ => Err(unavailable("the store did not respond in time")),
         }
     }
 }
@@ -90,7 +90,7 @@ impl WaitingCalls {
     }
 }
 
-/// Sends the answers to the callers, or the same error to all of them.
+/// Sends the results to the callers, or the same error to all of them.
 pub(super) fn reply(calls: Vec<PendingCall>, replies: Result<Vec<Reply>, LimiterError>) {
     let replies = replies.unwrap_or_else(|error| vec![Err(error); calls.len()]);
     for (call, reply) in calls.into_iter().zip(replies) {

@@ -21,7 +21,7 @@ use crate::{LimiterError, observe};
 const MAX_WAITING: usize = 4_096;
 /// Most operations of one transaction.
 const MAX_BATCH: usize = 64;
-/// Time limit for an answer.
+/// Time limit for a response.
 const REPLY_WITHIN: Duration = Duration::from_secs(1);
 /// Attempts for a transaction that conflicts with that of another server.
 const ATTEMPTS: usize = 5;

@@ -12,7 +12,7 @@ use crate::{Check, Decision, Initial, Limit, LimiterError, ServerCount};
 ///
 /// * `Deny` returns the error of the backend.
 /// * `Share` uses buckets in this server's memory. They are empty when the outage starts, and removed when it ends: with the first
-///   answer of the backend at least 10 seconds after the last use of the shares. A backend can fail for a part of its keys only.
+///   response from the backend at least 10 seconds after the last use of the shares. A backend can fail for a part of its keys only.
 ///   A cost above the burst of a share is denied.
 ///
 /// [`LimiterError::TooManyBuckets`] counts as an outage. It gets no shares, because a flood of keys would use them up.
@@ -25,7 +25,7 @@ pub struct WithFallback {
     outage: Mutex<Option<Outage>>,
 }
 
-/// Time without a use of the shares after which an answer of the backend ends the outage.
+/// Time without a use of the shares after which a response from the backend ends the outage.
 const CALM: Duration = Duration::from_secs(10);
 /// Time until the next attempt for a cost that needs the backend.
 const RETRY: Duration = Duration::from_secs(1);

@@ -54,10 +54,10 @@ impl Default for LeasedConfig {
 /// although another server has unspent leases. [`Decision::remaining`] is an estimate when it comes from a lease.
 ///
 /// A decision is valid from the moment at which its tokens were taken, which is before the clock is read. A check is denied if
-/// its lease has expired by then, or before the store has answered for the other limits of the call. After an expired lease the
+/// its lease has expired by then, or before the store has decided the other limits of the call. After an expired lease the
 /// store waits for twice the drift before it fills the bucket in its place.
 ///
-/// Before a check asks the store, it waits for at most one second for other checks of its key, and for at most one second for a place
+/// Before a check calls the store, it waits for at most one second for other checks of its key, and for at most one second for a place
 /// among the requests for leases. Then it fails with [`LimiterError::Unavailable`].
 #[derive(Clone)]
 pub struct Leased(Arc<Inner>);
@@ -81,10 +81,10 @@ impl fmt::Debug for Leased {
     }
 }
 
-/// Longest wait for other calls that ask the store.
+/// Longest wait for other calls that go to the store.
 const WAIT: Duration = Duration::from_secs(1);
 
-/// Waits for other calls that ask the store. Without the bound, calls would fail one after the other while the store does not answer.
+/// Waits for other calls that go to the store. Without the bound, calls would fail one after the other while the store does not respond.
 async fn wait<T>(others: impl Future<Output = T>) -> Result<T, LimiterError> {
     let busy = |_| LimiterError::Unavailable("other calls still wait for the store".to_owned());
     tokio::time::timeout(WAIT, others).await.map_err(busy)
@@ -186,7 +186,7 @@ impl Leased {
         let Ok(permit) = Arc::clone(&self.0.renewals).try_acquire_owned() else {
             return;
         };
-        // If another call is already asking the store about this key, that call renews the lease.
+        // If another call is already querying the store for this key, that call renews the lease.
         let Ok(turn) = Arc::clone(&key.turn).try_lock_owned() else {
             return;
         };
@@ -257,7 +257,7 @@ impl Leased {
 }
 
 fn only(decisions: Vec<Decision>) -> Result<Decision, LimiterError> {
-    let wrong = || LimiterError::Unavailable("the store sent an invalid answer".to_owned());
+    let wrong = || LimiterError::Unavailable("the store sent an invalid response".to_owned());
     decisions.into_iter().next().ok_or_else(wrong)
 }
 

@@ -40,7 +40,7 @@ pub trait Lender: Backend {
 
 /// Default for [`Lender::drift`]: 1 %, far more than the drift of real clocks.
 pub const DRIFT: f64 = 0.01;
-/// Shortest lifetime of a lease. The drift of a shorter one would not be an integer of microseconds.
+/// Shortest lifetime of a lease. The drift of a shorter one would not be an integral number of microseconds.
 pub const MIN_LIFETIME: Duration = Duration::from_millis(10);
 /// Longest lifetime of a lease.
 pub const MAX_LIFETIME: Duration = Duration::from_secs(60);
@@ -81,7 +81,7 @@ pub struct LeaseRequest<'a> {
 }
 
 impl<'a> LeaseRequest<'a> {
-    /// Checks the bounds, and returns the request as a question.
+    /// Validates the bounds, and returns the request as a check.
     pub(crate) fn check(&self) -> Result<Check<'a>, LimiterError> {
         let is_sound = self.tokens > 0
             && (MIN_LIFETIME..=MAX_LIFETIME).contains(&self.lifetime)
@@ -105,7 +105,7 @@ pub struct Settled {
     pub unspent: u64,
 }
 
-/// Answer to a request for a lease.
+/// Response to a request for a lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LendResult {
     /// The lease is granted.

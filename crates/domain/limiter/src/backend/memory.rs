@@ -82,7 +82,7 @@ impl Memory {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Checks one question with one lock, and without an allocation for a known key.
+    /// Decides one check with one lock, and without an allocation for a known key.
     fn check_one(&self, check: &Check<'_>) -> Result<Decision, LimiterError> {
         let mut shard = self.lock(self.shard_of(check));
         let now_us = self.now_us();

@@ -31,7 +31,7 @@ impl Default for NearCacheConfig {
 const SHARDS: usize = 16;
 
 /// Caches denials until the bucket has tokens again, so that an exhausted key causes few calls to the backend. A cached denial also
-/// answers a call with several questions.
+/// decides a call with several checks.
 ///
 /// It never allows a call by itself, so it keeps the promise of the backend behind it.
 #[derive(Debug)]
@@ -81,7 +81,7 @@ impl NearCache {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The cached denial for a question.
+    /// The cached denial for a check.
     fn known(&self, check: &Check<'_>) -> Option<Decision> {
         let denial = self.shard(check).get(check)?;
         let now = self.clock.monotonic();

@@ -106,7 +106,7 @@ impl Redis {
         self.seen.get()
     }
 
-    /// Reads the time after which the Sentinels or the cluster consider a node lost; `None` for one server, or without an answer.
+    /// Reads the time after which the Sentinels or the cluster consider a node lost; `None` for one server, or without a response.
     pub async fn detection_time(&self) -> Option<Duration> {
         detection::read(&self.config).await
     }
@@ -268,7 +268,7 @@ impl Redis {
         }
     }
 
-    /// Sends an operation on buckets with the same hash tag, and waits for the answer.
+    /// Sends an operation on buckets with the same hash tag, and waits for the response.
     async fn call(&self, tag: u16, operation: Operation) -> Result<Response, LimiterError> {
         let queue = self.queues.get(usize::from(tag));
         let (queue, breaker) = queue.ok_or_else(|| unavailable("there is no such hash tag"))?;
@@ -363,7 +363,7 @@ impl Backend for Redis {
         };
         let responses = join_all((0..parts).map(charge)).await.into_iter();
         let response = batch::sum(responses.collect::<Result<_, _>>()?, check.cost());
-        let response = response.ok_or_else(|| unavailable("Redis sent an invalid answer"))?;
+        let response = response.ok_or_else(|| unavailable("Redis sent an invalid response"))?;
         fall_back_in_quarantine(&response, &[limit])?;
         Ok(response.decisions(&[limit], |limit| self.bound(limit))?[0])
     }

@@ -49,7 +49,7 @@ fn shown(check: &Check<'_>, decision: Decision) -> Decision {
     }
 }
 
-/// Applies the mode of a limit to the answer of the backend.
+/// Applies the mode of a limit to the decision of the backend.
 fn in_mode(
     check: &Check<'_>,
     response: Result<Decision, LimiterError>,

@@ -40,8 +40,8 @@ pub(super) async fn concurrent_calls_on_two_servers_get_no_more_than_the_burst(s
             let mut admitted = 0;
             for _ in 0..20 {
                 let checks = [Check::new(&first, "k", 1), Check::new(&second, "k", 1)];
-                let checks = checks.map(|check| check.expect("a question"));
-                let asked = backend.check(&checks).await.expect("an answer");
+                let checks = checks.map(|check| check.expect("a check"));
+                let asked = backend.check(&checks).await.expect("a result");
                 assert_eq!(asked[0].allowed, asked[1].allowed);
                 admitted += u64::from(asked[0].allowed);
             }
@@ -78,7 +78,7 @@ pub(super) async fn refunded_tokens_are_available_up_to_the_burst(subject: Subje
     let limit = slow("refunds", 10);
     assert!(check(&*subject.backend, &limit, "a", 10).await.allowed);
     subject.synchronize().await;
-    let four = Check::new(&limit, "a", 4).expect("a question");
+    let four = Check::new(&limit, "a", 4).expect("a check");
     subject.other.refund(four).await.expect("refunded");
     subject.synchronize().await;
     let left = check(&*subject.backend, &limit, "a", 0).await.remaining;
@@ -92,7 +92,7 @@ pub(super) async fn refunded_tokens_are_available_up_to_the_burst(subject: Subje
     // A refund to an unused bucket has no effect.
     subject
         .backend
-        .refund(Check::new(&limit, "b", 4).expect("a question"))
+        .refund(Check::new(&limit, "b", 4).expect("a check"))
         .await
         .expect("refunded");
     assert!(check(&*subject.backend, &limit, "b", 10).await.allowed);

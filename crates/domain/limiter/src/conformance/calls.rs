@@ -18,15 +18,15 @@ pub(super) async fn several_limits_take_all_tokens_or_none(subject: Subject) {
     let (wide, narrow) = (slow("wide", 10), slow("narrow", 2));
     let checks = |cost| {
         let checks = [Check::new(&wide, "a", cost), Check::new(&narrow, "a", 1)];
-        checks.map(|check| check.expect("a question"))
+        checks.map(|check| check.expect("a check"))
     };
     for left in [(8, 1), (6, 0)] {
-        let asked = subject.backend.check(&checks(2)).await.expect("an answer");
+        let asked = subject.backend.check(&checks(2)).await.expect("a result");
         assert_eq!((asked[0].remaining, asked[1].remaining), left);
         assert!(asked.iter().all(|decision| decision.allowed));
     }
     subject.synchronize().await;
-    let refused = subject.other.check(&checks(2)).await.expect("an answer");
+    let refused = subject.other.check(&checks(2)).await.expect("a result");
     assert!(refused.iter().all(|decision| !decision.allowed));
     assert!(!refused[0].is_violated() && refused[1].is_violated());
     assert_eq!(check(&*subject.backend, &wide, "a", 0).await.remaining, 6);
@@ -35,7 +35,7 @@ pub(super) async fn several_limits_take_all_tokens_or_none(subject: Subject) {
 pub(super) async fn a_call_with_a_duplicate_bucket_is_rejected(subject: Subject) {
     let limit = slow("twice", 10);
     let checks =
-        [("a", 6), ("a", 6)].map(|(key, cost)| Check::new(&limit, key, cost).expect("a question"));
+        [("a", 6), ("a", 6)].map(|(key, cost)| Check::new(&limit, key, cost).expect("a check"));
     let refused = subject.backend.check(&checks).await;
     assert_eq!(refused, Err(LimiterError::DuplicateBucket));
     assert_eq!(check(&*subject.backend, &limit, "a", 0).await.remaining, 10);

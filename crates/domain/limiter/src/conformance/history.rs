@@ -12,7 +12,7 @@ pub struct History(Mutex<Vec<Admission>>);
 pub struct Admission {
     /// Time before the request.
     pub sent: Duration,
-    /// Time after the answer.
+    /// Time after the response.
     pub decided: Duration,
     /// Number of tokens.
     pub cost: u64,
@@ -91,7 +91,7 @@ fn nanos(time: Duration) -> i128 {
     i128::try_from(time.as_nanos()).unwrap_or(i128::MAX)
 }
 
-/// Time between each answer and the previous one.
+/// Time between each response and the previous one.
 fn gaps(all: &[Admission]) -> impl Iterator<Item = i128> {
     let before = std::iter::once(Duration::ZERO).chain(all.iter().map(|one| one.decided));
     all.iter()

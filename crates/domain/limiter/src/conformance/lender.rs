@@ -51,7 +51,7 @@ async fn lend(
             assert!(!decision.allowed && decision.is_violated(), "{decision:?}");
             None
         }
-        Err(error) => panic!("no answer: {error}"),
+        Err(error) => panic!("no result: {error}"),
     }
 }
 
@@ -74,6 +74,6 @@ async fn left(lender: &dyn Lender, limit: &Limit) -> u64 {
 }
 
 async fn refund(lender: &dyn Lender, limit: &Limit, tokens: u64) {
-    let check = Check::new(limit, "k", tokens).expect("a question");
+    let check = Check::new(limit, "k", tokens).expect("a check");
     lender.refund(check).await.expect("refunded");
 }

@@ -5,8 +5,8 @@ use crate::backend::Backend;
 use crate::{Check, Decision, Limit, MAX_FILL};
 
 async fn charge(backend: &dyn Backend, limit: &Limit, cost: u64) -> Decision {
-    let check = Check::postpaid(limit, "a", cost).expect("a question");
-    backend.charge(check).await.expect("an answer")
+    let check = Check::postpaid(limit, "a", cost).expect("a check");
+    backend.charge(check).await.expect("a result")
 }
 
 pub(super) async fn a_postpaid_cost_is_taken_below_zero(subject: Subject) {

@@ -41,8 +41,8 @@ pub(super) async fn retry_after_holds_for_a_changed_limit_a_debt_and_a_higher_co
     for (rate, debt) in [(60, 0), (6, 0), (6, 2)] {
         let limit = hourly("live", rate, 5);
         if debt > 0 {
-            let postpaid = Check::postpaid(&limit, "a", debt).expect("a question");
-            backend.charge(postpaid).await.expect("an answer");
+            let postpaid = Check::postpaid(&limit, "a", debt).expect("a check");
+            backend.charge(postpaid).await.expect("a result");
         }
         // A backend may cache this denial.
         assert!(!check(backend, &limit, "a", 1).await.allowed);

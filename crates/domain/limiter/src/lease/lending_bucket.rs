@@ -90,7 +90,7 @@ impl LendingBucket {
         self.bucket.refund(shape, now_us, tokens);
     }
 
-    /// Grants a lease. A repeated request with the same id takes nothing and gets the same answer.
+    /// Grants a lease. A repeated request with the same id takes nothing and gets the same result.
     pub fn lend(&mut self, shape: Shape, now_us: u64, lease: LeaseRecord) -> Level {
         self.advance(shape, now_us);
         if let Some(known) = self.leases.iter().find(|known| known.id == lease.id) {

@@ -14,7 +14,7 @@ pub struct LeaseManager {
     next: Option<HeldLease>,
     /// Finished leases that the store does not know to be finished yet.
     finished: Vec<FinishedLease>,
-    /// A request without an answer. Its repetition gets the same lease if it was granted.
+    /// A request without a response. Its repetition gets the same lease if it was granted.
     unanswered: Option<Unanswered>,
     refusal: Option<Refusal>,
     demand: Demand,
@@ -50,7 +50,7 @@ struct Refusal {
     /// Number of tokens that the bucket will hold at `held_us`. Only the store knows debts and the leases of other servers.
     asked: u64,
     held_us: u64,
-    /// The store is not asked again before this moment.
+    /// The store is not called again before this moment.
     until_us: u64,
 }
 
@@ -169,7 +169,7 @@ impl LeaseManager {
         Some(self.order(terms, limit, size, now_us, id))
     }
 
-    /// The unanswered request, if its lease would still have half of its lifetime.
+    /// The pending request, if its lease would still have half of its lifetime.
     fn repeatable(&mut self, terms: &Terms, limit: &Limit, now_us: u64) -> Option<Unanswered> {
         let half_us = super::micros(terms.lifetime / 2);
         self.unanswered.take_if(|asked| {
@@ -250,7 +250,7 @@ impl LeaseManager {
         });
     }
 
-    /// Schedules settlements again that were not answered. Each counts once in the store.
+    /// Schedules settlements again that got no response. Each counts once in the store.
     pub fn retry_settling(&mut self, terms: &Terms, settled: Vec<Settled>, now_us: u64) {
         let ends_us = now_us.saturating_add(super::micros(terms.lifetime));
         for settled in settled {

@@ -6,7 +6,7 @@ pub const MAX_KEY: usize = 256;
 /// Postpaid cost that leaves every bucket with its largest debt.
 const MAX_COST: u64 = 1 << 53;
 
-/// A question to one bucket of a limit: does it have `cost` tokens?
+/// A check whether one bucket of a limit has `cost` tokens.
 #[derive(Clone, Copy, Debug)]
 pub struct Check<'a> {
     limit: &'a Limit,
@@ -16,7 +16,7 @@ pub struct Check<'a> {
 }
 
 impl<'a> Check<'a> {
-    /// Asks for `cost` tokens of the bucket of `key`. A cost of 0 takes nothing and reads the state.
+    /// Creates a check for `cost` tokens of the bucket of `key`. A cost of 0 takes nothing and reads the state.
     ///
     /// # Errors
     /// [`LimiterError::InvalidKey`] when the key is empty or too long, [`LimiterError::CostAboveBurst`] when the cost

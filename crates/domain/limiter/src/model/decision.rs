@@ -36,7 +36,7 @@ impl Decision {
         }
     }
 
-    /// The decision of a limit that was not asked, because another one denied the call.
+    /// The decision of a limit that was not checked, because another one denied the call.
     #[must_use]
     pub fn not_asked(check: &Check<'_>) -> Self {
         Self {

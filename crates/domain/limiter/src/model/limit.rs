@@ -239,8 +239,8 @@ pub enum InvalidLimit {
     /// The rate, the period or the burst is zero.
     #[error("a limit's tokens, period and burst are 1 or more")]
     Zero,
-    /// The period is not an integer of microseconds.
-    #[error("a limit's period is an integer of microseconds")]
+    /// The period is not an integral number of microseconds.
+    #[error("a limit's period is an integral number of microseconds")]
     Period,
     /// The burst is too large for exact arithmetic at this rate.
     #[error(

@@ -38,8 +38,8 @@ pub(super) fn respond<B, R: Default>(request: &Request<B>, refusal: Refusal) -> 
     response
 }
 
-/// Status codes for HTTP and gRPC. An invalid key or cost is the client's error; other invalid questions are errors of this
-/// program.
+/// Status codes for HTTP and gRPC. An invalid key or cost is the client's error; other invalid checks are errors of this
+/// application.
 fn statuses(refusal: &Refusal) -> (StatusCode, u16) {
     match refusal {
         Refusal::Limits(_) => (StatusCode::TOO_MANY_REQUESTS, 8),

@@ -142,24 +142,24 @@ async fn most_checks_of_a_leased_limit_cost_no_write(url: &str) {
     let leased = leased(Arc::clone(&counted), &ServerCount::default());
     let limit = Limit::new("leased", Rate::per_second(1), 100_000).expect("a limit");
     for _ in 0..20_000 {
-        let check = Check::new(&limit, "k", 1).expect("a question");
-        assert!(leased.check(&[check]).await.expect("an answer")[0].allowed);
+        let check = Check::new(&limit, "k", 1).expect("a check");
+        assert!(leased.check(&[check]).await.expect("a result")[0].allowed);
     }
     let operations = counted.operations.load(Ordering::Relaxed);
     assert!(operations < 1_000, "{operations} operations");
     leased.give_back_all().await.expect("returned");
-    let check = Check::new(&limit, "k", 0).expect("a question");
-    let left = counted.check(&[check]).await.expect("an answer")[0].remaining;
+    let check = Check::new(&limit, "k", 0).expect("a check");
+    let left = counted.check(&[check]).await.expect("a result")[0].remaining;
     assert!((80_000..80_100).contains(&left), "{left}");
 }
 
 /// Lets a server take single tokens until none are left.
 async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
     let clock = Clock::system();
-    let check = Check::new(&limit, "k", 1).expect("a question");
+    let check = Check::new(&limit, "k", 1).expect("a check");
     loop {
         let sent = clock.boot();
-        if !server.check(&[check]).await.expect("an answer")[0].allowed {
+        if !server.check(&[check]).await.expect("a result")[0].allowed {
             return;
         }
         let (decided, cost) = (clock.boot(), 1);
@@ -208,13 +208,13 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
         let (database, quick) = (Arc::clone(&database), quick.clone());
         checks.spawn(async move {
             let key = key.to_string();
-            let check = Check::new(&quick, &key, 1).expect("a question");
-            database.check(&[check]).await.expect("an answer")[0].allowed
+            let check = Check::new(&quick, &key, 1).expect("a check");
+            database.check(&[check]).await.expect("a result")[0].allowed
         });
     }
     assert!(checks.join_all().await.into_iter().all(|allowed| allowed));
-    let check = Check::new(&slow, "k", 1).expect("a question");
-    assert!(database.check(&[check]).await.expect("an answer")[0].allowed);
+    let check = Check::new(&slow, "k", 1).expect("a check");
+    assert!(database.check(&[check]).await.expect("a result")[0].allowed);
     // Rows remain for some minutes after their buckets are full.
     assert_eq!(database.prune().await.expect("pruned"), 0);
     execute(
@@ -226,7 +226,7 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     for deleted in [1_200, 0] {
         assert_eq!(database.prune().await.expect("pruned"), deleted);
     }
-    let refused = database.check(&[check]).await.expect("an answer")[0];
+    let refused = database.check(&[check]).await.expect("a result")[0];
     assert!(!refused.allowed, "the row of the other bucket remains");
 }
 
@@ -344,8 +344,8 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     let store = store(database.url()).await;
     let buckets = Database::new(&store, ROOM);
     let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 10).expect("a limit");
-    let check = |cost| Check::new(&limit, "k", cost).expect("a question");
-    assert!(buckets.check(&[check(7)]).await.expect("an answer")[0].allowed);
+    let check = |cost| Check::new(&limit, "k", cost).expect("a check");
+    assert!(buckets.check(&[check(7)]).await.expect("a result")[0].allowed);
     server.kill9().await;
     let refused = buckets.check(&[check(1)]).await;
     assert!(
@@ -353,7 +353,7 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
         "{refused:?}"
     );
     server.start_again().await;
-    eventually("the database answers again", DEADLINE, || async {
+    eventually("the database responds again", DEADLINE, || async {
         let left = buckets.check(&[check(0)]).await;
         left.is_ok_and(|left| left[0].remaining == 3)
     })

@@ -140,7 +140,7 @@ async fn a_denial_is_cached_until_the_bucket_has_tokens() {
 }
 
 #[tokio::test]
-async fn a_cached_denial_answers_a_call_with_several_questions() {
+async fn a_cached_denial_decides_a_call_with_several_checks() {
     let (remote, clock, _hand) = remote();
     let near = NearCache::new(remote.clone(), NearCacheConfig::default(), clock);
     let (empty, other) = (
@@ -256,7 +256,7 @@ async fn a_cost_above_the_share_is_denied_and_takes_no_tokens() {
 }
 
 #[tokio::test]
-async fn an_answer_during_an_outage_does_not_empty_the_shares() {
+async fn a_response_during_an_outage_does_not_empty_the_shares() {
     let (remote, clock, hand) = remote();
     let (shares, servers) = (MemoryConfig::default(), ServerCount::default());
     let backend = WithFallback::new(remote.clone(), shares, servers, clock);

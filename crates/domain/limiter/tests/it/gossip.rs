@@ -99,8 +99,8 @@ async fn gossip_conforms() {
 }
 
 async fn check(node: &Gossip, limit: &Limit, cost: u64) -> Decision {
-    let check = Check::new(limit, "k", cost).expect("a question");
-    node.check(&[check]).await.expect("an answer")[0]
+    let check = Check::new(limit, "k", cost).expect("a check");
+    node.check(&[check]).await.expect("a result")[0]
 }
 
 /// Admissions of a node, the largest age of its data about other nodes, and the largest stated bound.

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_limiter::{
     Check, InvalidLimit, Limit, LimiterError, MAX_FILL, MAX_KEY, MAX_NAME, Rate,
 };
@@ -43,7 +43,7 @@ fn an_invalid_limit_is_rejected_with_the_reason() {
 }
 
 #[tokio::test]
-async fn an_invalid_question_is_rejected() {
+async fn an_invalid_check_is_rejected() {
     let limit = limit(Rate::per_second(1), 10).expect("a limit");
     for key in ["", &"k".repeat(MAX_KEY + 1)] {
         assert_eq!(
@@ -55,19 +55,19 @@ async fn an_invalid_question_is_rejected() {
         let refused = Check::new(&limit, "k", cost).expect_err("an error");
         assert_eq!(refused, LimiterError::CostAboveBurst { cost, burst: 10 });
     }
-    let keys: Vec<String> = (0..=MAX_ASKS).map(|n| n.to_string()).collect();
+    let keys: Vec<String> = (0..=MAX_CHECKS).map(|n| n.to_string()).collect();
     let checks = keys
         .iter()
-        .map(|key| Check::new(&limit, key, 1).expect("a question"));
+        .map(|key| Check::new(&limit, key, 1).expect("a check"));
     let checks: Vec<_> = checks.collect();
     let backend = memory::subject().backend;
     assert_eq!(
         backend.check(&checks).await,
-        Err(LimiterError::TooManyQuestions)
+        Err(LimiterError::TooManyChecks)
     );
-    let peek = Check::new(&limit, "0", 0).expect("a question");
+    let peek = Check::new(&limit, "0", 0).expect("a check");
     assert_eq!(
-        backend.check(&[peek]).await.expect("an answer")[0].remaining,
+        backend.check(&[peek]).await.expect("a result")[0].remaining,
         10
     );
 }

@@ -62,8 +62,8 @@ async fn assert_unused_buckets(backend: &dyn Backend, now: Timestamp) {
         ("changed often", Initial::Auto, &often, 100),
     ] {
         let limit = limit(now, versions).with_initial(initial);
-        let check = Check::new(&limit, case, 1).expect("a question");
-        let decision = backend.check(&[check]).await.expect("an answer")[0];
+        let check = Check::new(&limit, case, 1).expect("a check");
+        let decision = backend.check(&[check]).await.expect("a result")[0];
         assert_eq!(
             (decision.allowed, decision.remaining),
             (true, tokens - 1),

@@ -49,8 +49,8 @@ pub(crate) async fn age(server: &Server, prefix: &str, by: Duration) {
 /// Starts the epoch with a first call.
 async fn start_epoch(backend: &dyn Backend) {
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
-    let check = Check::new(&limit, "first", 0).expect("a question");
-    backend.check(&[check]).await.expect("an answer");
+    let check = Check::new(&limit, "first", 0).expect("a check");
+    backend.check(&[check]).await.expect("a result");
 }
 
 async fn subject(server: &Arc<Server>) -> Subject {

@@ -49,7 +49,7 @@ async fn call(app: &Router, fields: &[(&str, &str)]) -> Response {
         request.header(field.0, field.1)
     });
     let request = request.body(Body::empty()).expect("a request");
-    app.clone().oneshot(request).await.expect("an answer")
+    app.clone().oneshot(request).await.expect("a response")
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
@@ -90,7 +90,7 @@ async fn requests_beyond_a_limit_are_denied_with_the_time_to_wait() {
 }
 
 #[tokio::test]
-async fn a_request_without_a_question_is_not_limited() {
+async fn a_request_without_a_check_is_not_limited() {
     let (app, _hand) = app(Fallback::Deny, 100);
     for _ in 0..5 {
         let response = call(&app, &[]).await;

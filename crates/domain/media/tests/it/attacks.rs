@@ -189,7 +189,7 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
         MediaError::TooManyParts { max: 10_000, .. }
     ));
 
-    // Texts that become a thousand times larger when they are decompressed.
+    // Text chunks that become a thousand times larger when they are decompressed.
     let bomb = [&b"Comment\0\0"[..], &deflated_zeros(40_000_000)].concat();
     let image = png_by_hand(
         1,

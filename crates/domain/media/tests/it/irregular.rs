@@ -1,4 +1,4 @@
-//! Files that deviate from their format, and that other programs show.
+//! Files that deviate from their format, and that other viewers show.
 
 use std::path::PathBuf;
 

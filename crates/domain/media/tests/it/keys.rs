@@ -122,7 +122,7 @@ fn narrower_renditions_do_not_affect_the_bytes() {
 }
 
 #[test]
-fn a_written_key_can_be_parsed_and_other_texts_are_rejected() {
+fn a_written_key_can_be_parsed_and_other_strings_are_rejected() {
     let original = ContentHash::of(b"an original");
     for key in [
         Key::Original(original),
@@ -169,7 +169,7 @@ fn hashing_in_parts_gives_the_hash_of_the_whole() {
 }
 
 #[test]
-fn a_serialised_task_can_be_read_back() {
+fn a_serialized_task_can_be_read_back() {
     let task = RenderTask {
         original: ContentHash::of(b"an original"),
         encoding: Encoding::Webp,

@@ -1,7 +1,7 @@
 -- What a single value must be is said by its type: PostgreSQL keeps the condition of a domain at hand, and reads that of
 -- a table's CHECK anew for every statement.
 CREATE DOMAIN stanchion_stock.sku AS text COLLATE "C" CHECK (length(VALUE) BETWEEN 1 AND 64);
-CREATE DOMAIN stanchion_stock.pieces AS bigint CHECK (VALUE BETWEEN 0 AND 1000000000000);
+CREATE DOMAIN stanchion_stock.units AS bigint CHECK (VALUE BETWEEN 0 AND 1000000000000);
 CREATE DOMAIN stanchion_stock.version AS bigint CHECK (VALUE >= 1);
 CREATE DOMAIN stanchion_stock.reason AS text CHECK (length(VALUE) BETWEEN 1 AND 200);
 CREATE DOMAIN stanchion_stock.state AS text CHECK (VALUE IN ('held', 'committed', 'released', 'expired'));
@@ -17,12 +17,12 @@ CREATE DOMAIN stanchion_stock.lines AS jsonb CHECK (
 -- Counters are in no index and pages keep room, so that an update stays on its page (HOT).
 CREATE TABLE stanchion_stock.stock (
     sku stanchion_stock.sku PRIMARY KEY,
-    on_hand stanchion_stock.pieces NOT NULL,
-    reserved stanchion_stock.pieces NOT NULL,
+    on_hand stanchion_stock.units NOT NULL,
+    reserved stanchion_stock.units NOT NULL,
     -- Rises by one with each movement, and is the number of the last one.
     version stanchion_stock.version NOT NULL,
     -- What is available at or below this is announced as low; nothing at all always is.
-    low_stock stanchion_stock.pieces NOT NULL DEFAULT 0,
+    low_stock stanchion_stock.units NOT NULL DEFAULT 0,
     updated_at timestamptz NOT NULL,
     CHECK (reserved <= on_hand)
 ) WITH (fillfactor = 20);

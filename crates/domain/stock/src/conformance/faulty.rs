@@ -16,7 +16,7 @@ use crate::model::{Outcome, Reservation, StockRow};
 /// A fault of writes.
 #[derive(Debug)]
 pub enum Fault {
-    /// The answers of this many writes are lost after their commit.
+    /// The responses of this many writes are lost after their commit.
     LosesResponses(AtomicU32),
     /// This many writes are lost on the way to the database, with an unknown result.
     LosesRequests(AtomicU32),
@@ -69,7 +69,7 @@ impl Gate {
     }
 }
 
-/// A port whose writes have a fault.
+/// A backend whose writes have a fault.
 #[derive(Debug)]
 pub struct Faulty {
     inner: Arc<dyn StockStore>,
@@ -77,7 +77,7 @@ pub struct Faulty {
 }
 
 impl Faulty {
-    /// Adds a fault to a port.
+    /// Adds a fault to a backend.
     #[must_use]
     pub fn new(inner: Arc<dyn StockStore>, fault: Fault) -> Arc<Self> {
         Arc::new(Self { inner, fault })

@@ -38,7 +38,7 @@ pub(super) async fn adjustments_and_levels_are_announced_once(subject: Subject) 
     };
     subject.stock.set_low_stock(low, None).await.expect("set");
     assert_eq!(announced(&mut tail, "A").await, [(1, Kind::Created)]);
-    // Available pieces: 10, 8 and 5 are enough, 4 and 3 are low, 0 is sold out.
+    // Available units: 10, 8 and 5 are enough, 4 and 3 are low, 0 is sold out.
     subject.hold(&[("A", 2)]).await;
     subject.hold(&[("A", 3)]).await;
     assert_eq!(announced(&mut tail, "A").await, []);
@@ -47,7 +47,7 @@ pub(super) async fn adjustments_and_levels_are_announced_once(subject: Subject) 
     assert_eq!(announced(&mut tail, "A").await, [(5, Kind::Updated)]);
     let last = subject.hold(&[("A", 3)]).await;
     assert_eq!(announced(&mut tail, "A").await, [(7, Kind::Updated)]);
-    // Released pieces: 3 and 4 are low. A receipt is always announced.
+    // Released units: 3 and 4 are low. A receipt is always announced.
     subject.release(last.id).await;
     subject.release(fourth.id).await;
     assert_eq!(announced(&mut tail, "A").await, [(8, Kind::Updated)]);

@@ -6,7 +6,7 @@ use super::{Subject, adjust, config, key, over, refusal, reserve_with};
 use crate::model::Refusal;
 use crate::{Adjust, StockConfig};
 
-pub(super) async fn a_retried_key_gets_the_first_answer_and_changes_nothing(subject: Subject) {
+pub(super) async fn a_retried_key_gets_the_first_result_and_changes_nothing(subject: Subject) {
     let receipt = Adjust {
         key: key("receipt", 1),
         ..adjust("A", 10)
@@ -19,11 +19,11 @@ pub(super) async fn a_retried_key_gets_the_first_answer_and_changes_nothing(subj
     let sold = sold.expect("committed");
     for stock in [&subject.other, &subject.stock] {
         let again = stock.adjust(receipt.clone(), None).await;
-        assert_eq!(again.expect("the first answer"), row);
+        assert_eq!(again.expect("the first result"), row);
         let again = stock.reserve(request.clone(), None).await;
-        assert_eq!(again.expect("the first answer"), reserved);
+        assert_eq!(again.expect("the first result"), reserved);
         let again = stock.commit(reserved.id, None, sale(), None).await;
-        assert_eq!(again.expect("the first answer"), sold);
+        assert_eq!(again.expect("the first result"), sold);
     }
     assert_eq!(subject.counts("A").await, (6, 0));
 }
@@ -52,7 +52,7 @@ pub(super) async fn concurrent_calls_with_one_key_have_one_effect(subject: Subje
         });
         let responses = join_all(calls).await.into_iter();
         let mut reserved = responses.map(|call| call.expect("a call").expect("reserved"));
-        let first = reserved.next().expect("an answer");
+        let first = reserved.next().expect("a result");
         assert!(reserved.all(|other| other == first));
     }
     assert_eq!(subject.counts("A").await, (100, 4));

@@ -7,13 +7,13 @@ use super::{Fault, Faulty, Subject, config, is_short, over, refusal, reserve, re
 use crate::model::{Refusal, Short, State};
 use crate::{Invalid, StockConfig, StockError, Strategy};
 
-pub(super) async fn reserved_pieces_are_not_available(subject: Subject) {
+pub(super) async fn reserved_units_are_not_available(subject: Subject) {
     subject.receive("A", 5).await;
     let reserved = subject.hold(&[("A", 3)]).await;
     assert_eq!(reserved.state, State::Held);
     assert!(reserved.expires_at > reserved.created_at);
     let found = subject.other.reservation(reserved.id).await;
-    assert_eq!(found.expect("an answer"), Some(reserved));
+    assert_eq!(found.expect("a result"), Some(reserved));
     let row = subject.row("A").await;
     assert_eq!((row.on_hand, row.reserved, row.available()), (5, 3, 2));
     let refused = refusal(subject.stock.reserve(reserve(&[("A", 3)]), None).await);

@@ -5,7 +5,7 @@ use stanchion_kernel::Uuid;
 use super::{Subject, lines, refusal, reserve_for};
 use crate::model::{Refusal, Short, State};
 
-pub(super) async fn a_commit_sells_and_a_release_returns_pieces(subject: Subject) {
+pub(super) async fn a_commit_sells_and_a_release_returns_units(subject: Subject) {
     subject.receive("A", 10).await;
     let sold = subject.hold(&[("A", 3)]).await;
     let returned = subject.hold(&[("A", 4)]).await;
@@ -53,7 +53,7 @@ pub(super) async fn a_commit_cannot_exceed_the_reservation(subject: Subject) {
     assert_eq!(subject.counts("A").await, (10, 5));
 }
 
-pub(super) async fn a_repeated_commit_or_release_gets_the_same_answer(subject: Subject) {
+pub(super) async fn a_repeated_commit_or_release_gets_the_same_result(subject: Subject) {
     subject.receive("A", 10).await;
     let (stock, other) = (&subject.stock, &subject.other);
     let first = subject.hold(&[("A", 2)]).await.id;

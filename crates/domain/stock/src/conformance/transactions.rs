@@ -43,7 +43,7 @@ pub(super) async fn a_refused_command_leaves_a_shared_transaction_usable(subject
     assert!(subject.reservation(id).await.is_some());
 }
 
-pub(super) async fn pieces_are_reserved_and_sold_in_one_transaction(subject: Subject) {
+pub(super) async fn units_are_reserved_and_sold_in_one_transaction(subject: Subject) {
     subject.receive("A", 3).await;
     let stock = &subject.stock;
     let mut tx = subject.store.begin().await.expect("begun");

@@ -29,7 +29,7 @@ async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     let request = reserve_with(key("order", 1), &[("A", 3)]);
     let keyed = faulty().reserve(request.clone()).await;
     let again = subject.other.reserve(request, None).await;
-    assert_eq!(again.expect("the first answer"), keyed);
+    assert_eq!(again.expect("the first result"), keyed);
     let many = faulty().hold(&[("A", 4), ("B", 5)]).await;
     assert_eq!(subject.counts("A").await, (20, 9));
     assert_eq!(subject.counts("B").await, (20, 5));
@@ -90,9 +90,9 @@ pub(super) async fn a_single_attempt_finds_the_outcome_of_a_known_key(subject: S
     let made = stock.reserve(request.clone(), None).await;
     let row = stock.adjust(receipt.clone(), None).await;
     let same = stock.reserve(request, None).await;
-    assert_eq!(same.expect("the first answer"), made.expect("reserved"));
+    assert_eq!(same.expect("the first result"), made.expect("reserved"));
     let same = stock.adjust(receipt, None).await;
-    assert_eq!(same.expect("the first answer"), row.expect("received"));
+    assert_eq!(same.expect("the first result"), row.expect("received"));
     assert_eq!(subject.counts("A").await, (7, 4));
 }
 

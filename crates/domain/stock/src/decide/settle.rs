@@ -98,7 +98,7 @@ impl Decider {
     }
 }
 
-/// Answers a command on a settled reservation: a repeated command gets the same answer, any other is refused.
+/// Decides a command on a settled reservation: a repeated command gets the same result, any other is refused.
 fn as_before(reservation: Reservation, end: &End) -> Result<Reservation, Refusal> {
     let mut repeated = reservation.lines.clone();
     let same = match end {
@@ -124,7 +124,7 @@ fn take_all(lines: &mut [HeldLine]) {
     }
 }
 
-/// Sets the sold pieces of each line; 0 for lines that `wanted` does not contain.
+/// Sets the sold quantity of each line; 0 for lines that `wanted` does not contain.
 fn take(lines: &mut [HeldLine], wanted: &Lines) -> Result<(), Refusal> {
     let held = |sku: &str| {
         let line = lines.iter().find(|line| line.sku == sku);

@@ -15,7 +15,7 @@ pub struct Line {
     /// The SKU.
     #[schema(min_length = 1, max_length = 64, example = "TENT-1")]
     pub sku: String,
-    /// Number of pieces.
+    /// Number of units.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2)]
     pub quantity: i64,
 }
@@ -125,7 +125,7 @@ impl Lines {
     }
 }
 
-/// Whether a text is a valid SKU.
+/// Whether a string is a valid SKU.
 pub(crate) fn is_sku(text: &str) -> bool {
     (1..=MAX_SKU).contains(&text.chars().count()) && !text.contains('\0')
 }

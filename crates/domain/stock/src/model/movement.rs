@@ -3,19 +3,19 @@ use stanchion_kernel::Uuid;
 /// The kinds of movements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MovementKind {
-    /// Pieces were received.
+    /// Units were received.
     Received,
-    /// Pieces were removed: a correction, a loss or a return to the supplier.
+    /// Units were removed: a correction, a loss or a return to the supplier.
     Adjusted,
     /// The low-stock threshold was set.
     LowStockSet,
-    /// Pieces were reserved.
+    /// Units were reserved.
     Reserved,
-    /// Reserved pieces were sold. The rest of the reservation is available again.
+    /// Reserved units were sold. The rest of the reservation is available again.
     Committed,
-    /// Reserved pieces are available again, because the reservation was released.
+    /// Reserved units are available again, because the reservation was released.
     Released,
-    /// Reserved pieces are available again, because the reservation expired.
+    /// Reserved units are available again, because the reservation expired.
     Expired,
 }
 

@@ -8,7 +8,7 @@ use super::{Reservation, StockRow};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The pieces are reserved.
+    /// The units are reserved.
     Reserved(Reservation),
     /// The reservation is committed, released or expired.
     Settled(Reservation),
@@ -18,14 +18,14 @@ pub enum Outcome {
     Refused(Refusal),
 }
 
-/// A line with too few pieces.
+/// A line with too few units.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Short {
     /// The SKU.
     pub sku: String,
-    /// Number of requested pieces.
+    /// Number of requested units.
     pub requested: i64,
-    /// Number of available pieces.
+    /// Number of available units.
     pub available: i64,
 }
 
@@ -34,10 +34,10 @@ pub struct Short {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Refusal {
-    /// Too few pieces are available.
-    #[error("not enough pieces: {}", list(.lines))]
+    /// Too few units are available.
+    #[error("not enough units: {}", list(.lines))]
     Insufficient {
-        /// The lines with too few pieces.
+        /// The lines with too few units.
         lines: Vec<Short>,
     },
     /// These SKUs have no stock row.
@@ -58,7 +58,7 @@ pub enum Refusal {
         /// The reservation.
         reservation: Reservation,
     },
-    /// A commit has more pieces of a SKU than the reservation.
+    /// A commit has more units of a SKU than the reservation.
     #[error("the commit exceeds the reservation: {}", list(.lines))]
     MoreThanReserved {
         /// The lines that are too large. Their `available` is the reserved quantity.
@@ -70,8 +70,8 @@ pub enum Refusal {
         /// The current row.
         current: StockRow,
     },
-    /// The change would leave fewer pieces than are reserved, or more than [`MAX_ON_HAND`](crate::MAX_ON_HAND).
-    #[error("the change is out of bounds: {} pieces are on hand, {} of them reserved", .current.on_hand, .current.reserved)]
+    /// The change would leave fewer units than are reserved, or more than [`MAX_ON_HAND`](crate::MAX_ON_HAND).
+    #[error("the change is out of bounds: {} units are on hand, {} of them reserved", .current.on_hand, .current.reserved)]
     OutOfBounds {
         /// The current row.
         current: StockRow,

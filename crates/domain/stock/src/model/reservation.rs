@@ -11,9 +11,9 @@ use super::{Line, Lines, LinesError};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
-    /// The pieces are reserved until `expires_at`.
+    /// The units are reserved until `expires_at`.
     Held,
-    /// The pieces were sold.
+    /// The units were sold.
     Committed,
     /// The reservation was released by its owner.
     Released,
@@ -22,7 +22,7 @@ pub enum State {
 }
 
 impl State {
-    /// The stored name, which is also the name in answers.
+    /// The stored name, which is also the name in responses.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -56,14 +56,14 @@ impl FromStr for State {
 pub struct HeldLine {
     /// The SKU.
     pub sku: String,
-    /// Number of reserved pieces.
+    /// Number of reserved units.
     pub quantity: i64,
-    /// Number of sold pieces, if the reservation is committed.
+    /// Number of sold units, if the reservation is committed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub committed: Option<i64>,
 }
 
-/// A reservation of pieces.
+/// A reservation of units.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Reservation {
     /// The id, a UUIDv7.

@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 
-/// Largest number of pieces of a SKU.
+/// Largest number of units of a SKU.
 pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
 
 /// The stock of a SKU.
@@ -9,20 +9,20 @@ pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
 pub struct StockRow {
     /// The SKU.
     pub sku: String,
-    /// Pieces in the warehouse, including reserved ones; 0 to [`MAX_ON_HAND`].
+    /// Units in the warehouse, including reserved ones; 0 to [`MAX_ON_HAND`].
     pub on_hand: i64,
-    /// Reserved pieces; 0 to `on_hand`.
+    /// Reserved units; 0 to `on_hand`.
     pub reserved: i64,
     /// Number of movements of this SKU.
     pub version: i64,
-    /// Largest number of available pieces that is announced as low; 0 announces only sold-out stock.
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
     pub low_stock: i64,
     /// Time of the last movement, by the database's clock.
     pub updated_at: Timestamp,
 }
 
 impl StockRow {
-    /// Pieces that are on hand and not reserved.
+    /// Units that are on hand and not reserved.
     #[must_use]
     pub fn available(&self) -> i64 {
         self.on_hand - self.reserved

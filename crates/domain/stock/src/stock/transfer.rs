@@ -10,13 +10,13 @@ use crate::model::{Outcome, Refusal, StockRow};
 const NO_VERSION: i64 = -1;
 
 impl Stock {
-    /// Moves all pieces and the low-stock threshold of a SKU to another one, or writes the pieces off if there is none. Pieces
+    /// Moves all units and the low-stock threshold of a SKU to another one, or writes the units off if there is none. Units
     /// that an earlier product has left at the other SKU are written off.
     ///
     /// The rows stay locked until the transaction ends.
     ///
     /// # Errors
-    /// [`StockError::Reserved`] if pieces of one of the SKUs are reserved. Otherwise as for [`Stock::adjust`]. The transaction
+    /// [`StockError::Reserved`] if units of one of the SKUs are reserved. Otherwise as for [`Stock::adjust`]. The transaction
     /// must then be rolled back.
     pub async fn transfer(
         &self,
@@ -52,7 +52,7 @@ impl Stock {
         Ok(())
     }
 
-    /// Locks and reads the row of a SKU without reserved pieces. A missing row has version 0, and cannot be added by others.
+    /// Locks and reads the row of a SKU without reserved units. A missing row has version 0, and cannot be added by others.
     async fn lock_free(&self, sku: &str, tx: &mut dyn Transaction) -> Result<StockRow, StockError> {
         let mut current = self.lock_row(sku, tx).await?;
         if current.version == 0 && !self.engine.backend.lock_missing(tx, sku).await? {
@@ -79,7 +79,7 @@ impl Stock {
         }
     }
 
-    /// Adds a movement, also of 0 pieces, so that the ledger shows each change of a SKU.
+    /// Adds a movement, also of 0 units, so that the ledger shows each change of a SKU.
     async fn change(
         &self,
         sku: &str,

@@ -41,7 +41,7 @@ fn is_single_line(command: &Command) -> bool {
     matches!(&command.action, Action::Reserve { lines, .. } if lines.single().is_some())
 }
 
-/// Whether a statement without an answer may still run after its command was refused. It holds no lock before it reaches the
+/// Whether a statement without a response may still run after its command was refused. It holds no lock before it reaches the
 /// database. If the command has a key, or if a later attempt succeeds, a unique index rejects the late statement.
 fn may_run_later(error: &StoreError, batch: &Batch) -> bool {
     let is_keyed = batch.commands.iter().any(|command| command.key.is_some());

@@ -34,7 +34,7 @@ pub(crate) struct Pending {
     response: oneshot::Sender<Response>,
 }
 
-/// The answer of a queue to a caller.
+/// The reply of a queue to a caller.
 #[derive(Debug)]
 enum Response {
     Decided(Result<Outcome, StockError>),
@@ -56,7 +56,7 @@ pub(crate) struct Queues(Vec<(Mutex<BatchQueue<Pending>>, Notify)>);
 impl Queues {
     pub(crate) fn new(config: &StockConfig) -> Self {
         let bounds = Bounds {
-            queue: config.lane_queue,
+            queue: config.max_waiting,
             batch_lines: config.batch_lines,
         };
         let queue = |_| (Mutex::new(BatchQueue::new(bounds)), Notify::new());
@@ -132,7 +132,7 @@ async fn work(mut worker: Worker) {
     }
 }
 
-/// Answers the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a
+/// Rejects the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a
 /// batch for many seconds.
 async fn reject_late(engine: &Engine, queues: &Queues, at: usize) {
     loop {
@@ -164,7 +164,7 @@ impl Worker {
         }
     }
 
-    /// Removes the next batch, and answers the commands whose deadline has passed.
+    /// Removes the next batch, and rejects the commands whose deadline has passed.
     fn next(&mut self) -> Option<Vec<Pending>> {
         let now = self.engine.clock.monotonic();
         let (next, depth) = {
@@ -181,7 +181,7 @@ impl Worker {
         Some(next.batch)
     }
 
-    /// Lets callers that were just answered join the next batch with their next call. Ends when a turn of the runtime
+    /// Lets callers that just got their result join the next batch with their next call. Ends when a turn of the runtime
     /// brings no new command.
     async fn admit_callers(&self) {
         let mut waiting = self.depth();

@@ -50,7 +50,7 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
     ),
 ];
 
-/// Sells two of ten pieces, reserves three, and releases four.
+/// Sells two of ten units, reserves three, and releases four.
 async fn fill(subject: &Subject) {
     let stock = &subject.stock;
     receive(stock, "A", 10).await;

@@ -1,4 +1,4 @@
-//! Ports with deliberate errors. For each error, one case of the conformance suite must fail.
+//! Backends with deliberate errors. For each error, one case of the conformance suite must fail.
 
 mod wrong;
 
@@ -11,7 +11,7 @@ use stanchion_stock::conformance::{CASES, Subject, config, over};
 use crate::databases;
 use wrong::{Broken, Memory, Wrong};
 
-/// Whether a case rejects a wrong port.
+/// Whether a case rejects a wrong backend.
 async fn rejects(sound: Subject, wrong: Wrong, name: &str) -> bool {
     let config = config(sound.stock.config().strategy);
     let memory = Arc::new(Memory::default());
@@ -74,7 +74,7 @@ rejected! {
             Pessimistic QuantityAsVersion by a_version_detects_changes_that_restore_the_quantity,
         a_reservation_that_ends_twice:
             Pessimistic EndsTwice by exactly_one_of_commit_release_and_expiry_wins,
-        an_answer_that_changes: Pessimistic EndsTwice by a_repeated_commit_or_release_gets_the_same_answer,
+        a_response_that_changes: Pessimistic EndsTwice by a_repeated_commit_or_release_gets_the_same_result,
         an_unknown_commit_that_is_repeated:
             Pessimistic UnknownTakenForFailed by an_unknown_commit_is_looked_up_and_not_repeated,
         a_known_key_that_is_not_looked_up:

@@ -67,7 +67,7 @@ pub(crate) fn reserve(sku: &str, quantity: i64) -> Reserve {
     }
 }
 
-/// Receives the first pieces of a SKU.
+/// Receives the first units of a SKU.
 pub(crate) async fn receive(stock: &Stock, sku: &str, delta: i64) {
     let received = Adjust {
         sku: sku.to_owned(),

@@ -15,7 +15,7 @@ const CORRUPTIONS: [(&str, &str); 2] = [
     ("version = version - 3", "version = version + 3"),
 ];
 
-/// Reserves six pieces of `BAD` and then two of `GOOD`, each with its own reservation, and waits until all have expired.
+/// Reserves six units of `BAD` and then two of `GOOD`, each with its own reservation, and waits until all have expired.
 async fn fill(subject: &Subject) {
     for (sku, units) in [("BAD", 6), ("GOOD", 2)] {
         receive(&subject.stock, sku, 10).await;

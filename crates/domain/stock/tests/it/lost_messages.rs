@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_reservation_whose_answer_was_lost_is_found_on_postgres() {
+async fn a_reservation_whose_response_was_lost_is_found_on_postgres() {
     let (subject, database) = databases::postgres(Strategy::Atomic).await;
     receive(&subject.stock, "A", 100).await;
     let port = Postgres::shared().await.port();
@@ -27,7 +27,7 @@ async fn a_reservation_whose_answer_was_lost_is_found_on_postgres() {
     let listens = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'LISTEN%'";
     let is_listening = || async { database.psql(listens).await.trim() == "3" };
     eventually("all listen", PATIENCE, is_listening).await;
-    // This prepares the statement, so that the next call is a single message with its answer.
+    // This prepares the statement, so that the next call is a single message with its response.
     stock.reserve(reserve("A", 1), None).await.unwrap();
     let Backend::Postgres(postgres) = store.backend() else {
         panic!("PostgreSQL")
@@ -50,7 +50,7 @@ async fn a_reservation_whose_answer_was_lost_is_found_on_postgres() {
     assert_eq!(subject.stock.audit(10).await.unwrap(), []);
 }
 
-/// Requests two of one available piece, and loses the first statement.
+/// Requests two units when one is available, and loses the first statement.
 async fn reserve_too_many(stock: &Stock, key: Option<IdempotencyKey>) -> Result<(), StockError> {
     receive(stock, "A", 1).await;
     let backend = Faulty::new(stock.backend(), Fault::LosesRequests(AtomicU32::new(1)));

@@ -1,4 +1,4 @@
-//! The conformance suite on both databases, wrong ports that it must reject, and properties of single parts.
+//! The conformance suite on both databases, wrong backends that it must reject, and properties of single parts.
 #![expect(
     clippy::unwrap_used,
     reason = "a test that unwraps a missing value has failed"

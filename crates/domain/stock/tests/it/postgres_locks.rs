@@ -176,10 +176,10 @@ async fn an_uncommitted_new_row_delays_only_its_own_sku() {
     assert_eq!(received.await.unwrap().unwrap().on_hand, 10);
 }
 
-/// Otherwise the pieces would stay at the old SKU, where no product can sell them.
+/// Otherwise the units would stay at the old SKU, where no product can sell them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn the_first_pieces_of_a_sku_wait_for_its_transfer() {
+async fn the_first_units_of_a_sku_wait_for_its_transfer() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let mut tx = subject.store.begin().await.unwrap();
     let transfer = subject.stock.transfer("OLD", Some("NEW"), &mut tx);

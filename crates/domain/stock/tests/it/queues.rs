@@ -73,7 +73,7 @@ async fn a_full_queue_rejects_commands_at_once() {
     let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
     receive(&subject.stock, "A", 10).await;
     let bounds = StockConfig {
-        lane_queue: 1,
+        max_waiting: 1,
         ..batched()
     };
     let (stock, gate) = gated(&subject, bounds);

@@ -1,4 +1,4 @@
-//! The end of the last reservation, in the error for a SKU with reserved pieces.
+//! The end of the last reservation, in the error for a SKU with reserved units.
 
 use stanchion_stock::conformance::Subject;
 use stanchion_stock::{StockError, Strategy};

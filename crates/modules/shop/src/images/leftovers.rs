@@ -7,7 +7,7 @@ use stanchion_kernel::Timestamp;
 use super::Images;
 use super::render::TRANSFER_TIMEOUT;
 
-/// Prefix of directories with uploads. The working directory can be shared with other programs.
+/// Prefix of directories with uploads. The working directory can be shared with other processes.
 pub(super) const UPLOAD_PREFIX: &str = "stanchion-upload-";
 /// Prefix of directories with renditions.
 pub(super) const RENDER_PREFIX: &str = "stanchion-render-";
@@ -106,13 +106,13 @@ mod tests {
         std::fs::write(at("stanchion-upload-a"), b"x").unwrap();
         std::fs::create_dir(at("stanchion-render-b")).unwrap();
         std::fs::write(at("stanchion-render-b").join("original"), b"x").unwrap();
-        std::fs::write(at("another-program"), b"x").unwrap();
+        std::fs::write(at("another-process"), b"x").unwrap();
         let now = Clock::system().now();
         let hour = Duration::from_hours(1);
         let later = now.saturating_add(2 * hour);
         assert_eq!(remove(directory.path(), hour, now).unwrap(), 0);
         assert_eq!(remove(directory.path(), hour, later).unwrap(), 2);
-        assert!(at("another-program").exists());
+        assert!(at("another-process").exists());
         assert!(!at("stanchion-render-b").exists());
     }
 }

@@ -1,7 +1,7 @@
 //! Process with resource limits that decodes one image.
 //!
-//! A decoder can abort, hang or use too much memory. The worker therefore starts its own program again with the argument
-//! `render`. The program calls [`run`] for this argument, before it starts threads or reads its configuration.
+//! A decoder can abort, hang or use too much memory. The worker therefore starts its own binary again with the argument
+//! `render`. The binary calls [`run`] for this argument, before it starts threads or reads its configuration.
 
 mod process;
 
@@ -22,7 +22,7 @@ pub use process::run;
 pub(super) const ORIGINAL: &str = "original";
 /// Largest number of bytes that are kept of each output of the process.
 const MAX_OUTPUT: u64 = 64 << 10;
-/// The running program, also after its file was replaced.
+/// The running binary, also after its file was replaced.
 const OWN_BINARY: &str = "/proc/self/exe";
 
 /// Input of the process, as JSON.

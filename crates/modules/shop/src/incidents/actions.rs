@@ -49,7 +49,7 @@ impl Actions {
         (credential == active.entry.origin.credential).then_some(incident)
     }
 
-    /// Performs a command. An error contains the incident and a text for its timeline.
+    /// Performs a command. An error contains the incident and a message for its timeline.
     pub(super) async fn perform(&self, command: Command) -> Result<(), (Uuid, String)> {
         let (incident, verb, result) = match command {
             Command::Start(incident, suggestion) => {

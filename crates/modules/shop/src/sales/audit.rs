@@ -7,7 +7,7 @@ use crate::AppError;
 const PAGE: u32 = 100;
 
 impl Sales {
-    /// Audits the ledger, and finds pieces without a product. Returns up to `limit` findings.
+    /// Audits the ledger, and finds units without a product. Returns up to `limit` findings.
     ///
     /// # Errors
     /// Errors of the catalog and of the stock.

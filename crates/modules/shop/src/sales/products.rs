@@ -8,7 +8,7 @@ impl Sales {
     /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while pieces are reserved; errors of
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while units are reserved; errors of
     /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update) and of the stock.
     pub async fn update_product(
         &self,
@@ -27,7 +27,7 @@ impl Sales {
     /// Deletes a product and writes off its stock in the same transaction.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) while pieces are reserved; errors of
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) while units are reserved; errors of
     /// [`Catalog::delete`](stanchion_catalog::backend::CatalogStore::delete) and of the stock.
     pub async fn delete_product(
         &self,

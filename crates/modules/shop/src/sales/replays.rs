@@ -92,7 +92,7 @@ impl Sales {
         found.unwrap_or_else(|_| Err(StoreError::Busy("other changes take too long").into()))
     }
 
-    /// Answers the retry of a reservation of `lines`: with the first refusal, or with the reservation in its present state.
+    /// Responds to the retry of a reservation of `lines` with the first refusal, or with the reservation in its present state.
     ///
     /// # Errors
     /// Errors of the stock.

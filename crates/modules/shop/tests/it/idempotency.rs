@@ -22,7 +22,7 @@ fn respond(body: &str) -> StoredResponse {
     }
 }
 
-/// Creates a product with this SKU and answers with the SKU. Fails afterwards if `fails` is set.
+/// Creates a product with this SKU and responds with the SKU. Fails afterwards if `fails` is set.
 async fn create(
     shop: &Shop,
     fingerprint: u8,
@@ -46,7 +46,7 @@ async fn exists(shop: &Shop, sku: &str) -> bool {
 }
 
 #[tokio::test]
-async fn a_retry_gets_the_stored_answer_and_changes_nothing() {
+async fn a_retry_gets_the_stored_response_and_changes_nothing() {
     let shop = Shop::open().await;
     let first = create(&shop, 1, "A-1", false).await.unwrap();
     assert_eq!(first, KeyedResponse::First(respond("A-1")));

@@ -136,7 +136,7 @@ async fn an_archived_product_can_be_reserved_for_half_a_second() {
 
 /// Another server has deleted the product, and this one has cached its status.
 #[tokio::test]
-async fn pieces_that_arrive_after_the_product_was_deleted_are_refused() {
+async fn units_that_arrive_after_the_product_was_deleted_are_refused() {
     let shop = Shop::open().await;
     let product = shop.product("A-1", "active").await;
     add_stock(&shop, "A-1", 5).await.unwrap();

@@ -1,6 +1,6 @@
 //! Validation of `[[limiter.limits]]` and `[[limiter.envoy_rules]]`.
 
-use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_web::grpc::Rules;
 
 use super::{BackendWord, Callers, FallbackWord, LimitEntry, Per};
@@ -33,8 +33,8 @@ pub(in crate::config) fn limit_errors(tables: &[toml::Table]) -> Vec<String> {
             Err(what) => errors.push(format!("{place}: {what}")),
         }
     }
-    if entries.iter().filter(|entry| entry.is_in_front()).count() > MAX_ASKS {
-        let error = format!("`limiter.limits`: at most {MAX_ASKS} limits can apply to routes");
+    if entries.iter().filter(|entry| entry.is_in_front()).count() > MAX_CHECKS {
+        let error = format!("`limiter.limits`: at most {MAX_CHECKS} limits can apply to routes");
         errors.push(error);
     }
     errors

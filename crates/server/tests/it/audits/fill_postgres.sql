@@ -1,4 +1,4 @@
--- Creates :skus SKUs with 100 movements each: one delivery, then 49 reservations of two pieces, alternately committed and
+-- Creates :skus SKUs with 100 movements each: one delivery, then 49 reservations of two units, alternately committed and
 -- released, and one reservation that stays held.
 INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, updated_at)
 SELECT 'S-' || s, 950, 2, 100, now() FROM generate_series(1, :skus) AS s;

@@ -1,4 +1,4 @@
-//! Memory use of a program and of its database.
+//! Memory use of a process and of its database.
 
 use std::cell::Cell;
 use std::fs;
@@ -10,7 +10,7 @@ use stanchion_testkit::{Process, eventually};
 /// Timeout for the audit of the largest ledger.
 const DEADLINE: Duration = Duration::from_mins(60);
 
-/// Measures the memory of programs. The test fails if one exceeds its maximum.
+/// Measures the memory of processes. The test fails if one exceeds its maximum.
 pub(super) struct Meter {
     description: String,
     peak_bytes: u64,
@@ -34,7 +34,7 @@ impl Meter {
         }
     }
 
-    /// Runs a program. Returns whether it succeeded, and its standard output.
+    /// Runs a process. Returns whether it succeeded, and its standard output.
     pub(super) async fn run(&self, process: Process) -> (bool, String) {
         let clock = Clock::system();
         let (started, peak, postgres_peak) = (clock.monotonic(), Cell::new(0), Cell::new(0));

@@ -148,7 +148,7 @@ pub(super) struct Targets<'a, F> {
     pub(super) shop: &'a Shop,
     pub(super) postgres: &'a Postgres,
     pub(super) proxies: &'a [Proxy; 2],
-    /// The program of a server.
+    /// The command that starts a server.
     pub(super) serve: F,
 }
 

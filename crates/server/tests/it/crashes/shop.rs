@@ -46,12 +46,12 @@ impl Shop {
         assert_eq!(made.status(), 201, "{}", product("HOT"));
         let request = server.with(&shop.key, Method::POST, "/v1/stock/HOT/adjustments");
         let received = request.json(&json!({"delta": UNITS})).send().await;
-        assert_eq!(received.expect("an answer").status(), 200);
+        assert_eq!(received.expect("a response").status(), 200);
         drop(server);
         Arc::new(shop)
     }
 
-    /// Reserves a piece, with retries until a server acknowledges it.
+    /// Reserves a unit, with retries until a server acknowledges it.
     async fn reserve(&self, key: &str, first: usize) -> String {
         let body = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 3600});
         for attempt in first.. {

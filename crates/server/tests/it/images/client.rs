@@ -96,7 +96,7 @@ impl ImagesClient {
     }
 
     pub(super) async fn send(&self, method: Method, path: &str) -> Response {
-        self.request(method, path).send().await.expect("an answer")
+        self.request(method, path).send().await.expect("a response")
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
@@ -120,7 +120,7 @@ impl ImagesClient {
             "price": {"amount": 100, "currency": "EUR"},
         });
         let request = self.request(Method::POST, "/v1/products").json(&product);
-        let response = request.send().await.expect("an answer");
+        let response = request.send().await.expect("a response");
         let made: Value = response.json().await.expect("JSON");
         made["id"].as_str().expect("an id").to_owned()
     }
@@ -129,7 +129,7 @@ impl ImagesClient {
         let request = self.request(Method::DELETE, &format!("/v1/products/{id}"));
         let response = request.header("if-match", "*").send().await;
         assert_eq!(
-            response.expect("an answer").status(),
+            response.expect("a response").status(),
             StatusCode::NO_CONTENT
         );
     }
@@ -139,7 +139,7 @@ impl ImagesClient {
         let path = format!("/v1/products/{product}/images");
         let request = self.request(Method::POST, &path).body(bytes);
         let request = request.header(CONTENT_TYPE, "application/octet-stream");
-        request.send().await.expect("an answer")
+        request.send().await.expect("a response")
     }
 
     pub(super) async fn upload(&self, product: &str, bytes: Vec<u8>) -> Value {
@@ -152,7 +152,7 @@ impl ImagesClient {
         let path = format!("/v1/products/{product}/images");
         let request = self.request(Method::POST, &path).body(body);
         let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
-        accepted(request.send().await.expect("an answer")).await
+        accepted(request.send().await.expect("a response")).await
     }
 
     /// Opens the job queue directly, because the API keeps callers away from the jobs of images.
@@ -201,7 +201,7 @@ impl ImagesClient {
     pub(super) async fn assert_served(&self, rendition: &Value) {
         let url = rendition["url"].as_str().expect("a URL");
         let get = || self.server.anonymous(Method::GET, url);
-        let whole = get().send().await.expect("an answer");
+        let whole = get().send().await.expect("a response");
         assert_eq!(whole.status(), StatusCode::OK, "{rendition}");
         let headers = whole.headers().clone();
         let kind = format!("image/{}", rendition["format"].as_str().expect("a format"));
@@ -220,7 +220,7 @@ impl ImagesClient {
             .header(IF_RANGE, &tag)
             .send()
             .await;
-        let part = part.expect("an answer");
+        let part = part.expect("a response");
         assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
         let range = format!("bytes 2-5/{}", bytes.len());
         assert_eq!(part.headers()["content-range"], range.as_str());
@@ -229,7 +229,7 @@ impl ImagesClient {
             .header(RANGE, format!("bytes={}-", bytes.len()))
             .send()
             .await;
-        let beyond = beyond.expect("an answer");
+        let beyond = beyond.expect("a response");
         assert_eq!(beyond.status(), StatusCode::RANGE_NOT_SATISFIABLE);
         let size = format!("bytes */{}", bytes.len());
         assert_eq!(beyond.headers()["content-range"], size.as_str());
@@ -237,7 +237,7 @@ impl ImagesClient {
             .header(IF_NONE_MATCH, &tag)
             .send()
             .await
-            .expect("an answer");
+            .expect("a result");
         assert_eq!(known.status(), StatusCode::NOT_MODIFIED);
         let head = self
             .server
@@ -245,7 +245,7 @@ impl ImagesClient {
             .header(RANGE, "bytes=2-5")
             .send()
             .await
-            .expect("an answer");
+            .expect("a result");
         assert_eq!(head.status(), StatusCode::OK);
         assert_eq!(
             head.headers()["content-length"],

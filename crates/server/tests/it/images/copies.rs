@@ -30,7 +30,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let path = format!("/v1/products/{product}");
     let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
     let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(deleted.expect("an answer").status(), 204);
+    assert_eq!(deleted.expect("a response").status(), 204);
     let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
     let refusal = fail(adopt()).await;
     assert!(refusal.contains("--force"), "{refusal}");

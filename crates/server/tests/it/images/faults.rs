@@ -129,7 +129,7 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
     // The image is valid, so it is rendered when its job is requeued.
     let requeue = client.request(Method::POST, "/v1/dead-letters/replay");
     let requeue = requeue.json(&json!({"filter": {"queue": "renditions", "reason": "poison"}}));
-    let requeued = requeue.send().await.expect("an answer");
+    let requeued = requeue.send().await.expect("a response");
     assert!(requeued.status().is_success(), "{}", requeued.status());
     client.image_is(image, "ready").await;
     client.rendered(image, 6).await;

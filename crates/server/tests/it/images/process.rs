@@ -128,7 +128,7 @@ async fn a_process_without_its_worker_renders_nothing() {
 }
 
 #[tokio::test]
-async fn a_process_ends_when_it_exceeds_its_processor_time() {
+async fn a_process_ends_when_it_exceeds_its_cpu_time() {
     let widths: Vec<u32> = (2_393..=2_400).rev().collect();
     let request = json!({
         "pipeline": {"recipe": {"widths": widths}},

@@ -107,7 +107,7 @@ async fn a_request_without_an_image_is_rejected() {
             .header(CONTENT_TYPE, kind)
             .send()
             .await
-            .expect("an answer");
+            .expect("a result");
         assert_eq!(response.status().as_u16(), status, "{kind}");
     }
     assert_no_images(&client, &product).await;

@@ -54,7 +54,7 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
     let taken: serde_json::Value = request
         .send()
         .await
-        .expect("an answer")
+        .expect("a result")
         .json()
         .await
         .expect("JSON");

@@ -46,7 +46,7 @@ async fn a_form_creates_all_its_images_or_none() {
             .request(Method::POST, &format!("{product}/images"))
             .body(form(&parts));
         let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
-        let response = request.send().await.expect("an answer");
+        let response = request.send().await.expect("a response");
         (
             response.status(),
             response.json::<Value>().await.expect("JSON"),

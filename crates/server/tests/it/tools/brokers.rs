@@ -1,4 +1,4 @@
-//! The examples in `docs/examples/brokers`, and other programs that exchange messages and events with the server.
+//! The examples in `docs/examples/brokers`, and other applications that exchange messages and events with the server.
 
 #[cfg(all(feature = "amqp", feature = "kafka", feature = "s3", feature = "sqs"))]
 mod messages;

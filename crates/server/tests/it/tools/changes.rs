@@ -34,7 +34,7 @@ async fn the_example_copies_all_products_and_follows_their_changes() {
     let first = format!("/v1/products/{}", first["id"].as_str().expect("an id"));
     let delete = server.with(&key, Method::DELETE, &first);
     let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(deleted.expect("an answer").status(), 204);
+    assert_eq!(deleted.expect("a response").status(), 204);
     mirror.wait_for_line("removed FIRST", DEADLINE).await;
     server.stop().await;
 }

@@ -1,4 +1,4 @@
-//! Clients that are generated from the OpenAPI document without options, and the programs of `docs/clients.md`.
+//! Clients that are generated from the OpenAPI document without options, and the examples of `docs/clients.md`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::server::{Server, serve};
 const BUILD: Duration = Duration::from_mins(10);
 /// Makes short runs of Java faster.
 const JAVA_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
-/// Output of each example program.
+/// Output of each example.
 const EXPECTED: &str = "created TENT-1\nlisted 1\npatched 12900 EUR\nfiltered 1\nfiltered 0\nreserved held\nsold committed\n";
 
 /// A directory with the document of a running server.
@@ -36,7 +36,7 @@ fn example(name: &str) -> PathBuf {
 
 fn command(line: &str) -> Process {
     let mut words = line.split(' ');
-    Process::new(words.next().expect("a program")).args(words)
+    Process::new(words.next().expect("a command")).args(words)
 }
 
 /// Imports each module of a Python package, which also finds undefined names in signatures.
@@ -73,7 +73,7 @@ impl Project {
         project
     }
 
-    /// Runs a program, expects success and returns its standard output and its standard error.
+    /// Runs a process, expects success and returns its standard output and its standard error.
     async fn run(&self, process: Process) -> (String, String) {
         let process = process
             .cwd(self.directory.path())

@@ -1,4 +1,4 @@
-//! Files of `deploy/`, checked by the programs that read them, and the server that they start.
+//! Files of `deploy/`, checked by the tools that read them, and the server that they start.
 
 use std::path::Path;
 use std::process::Command;
@@ -19,7 +19,7 @@ const SYSTEMD: &str = "deploy/systemd/stanchion.service";
 /// Time of a stopping server outside of its delay and its drain timeout.
 const MARGIN: Duration = Duration::from_secs(5);
 
-/// Runs a program on a file with this text. Returns whether it accepts the file without a warning, and its output.
+/// Runs a tool on a file with this text. Returns whether it accepts the file without a warning, and its output.
 fn check(command: &[&str], name: &str, text: &str) -> (bool, String) {
     let directory = TempDir::new().expect("a directory");
     let path = directory.path().join(name);
@@ -37,7 +37,7 @@ fn check(command: &[&str], name: &str, text: &str) -> (bool, String) {
     (run.status.success() && !warns, output)
 }
 
-/// Checks that a program accepts a text, and rejects it after one replacement.
+/// Checks that a tool accepts a file, and rejects it after one replacement.
 fn accepts(command: &[&str], name: &str, text: &str, (from, to): (&str, &str)) {
     let (valid, output) = check(command, name, text);
     assert!(valid, "{output}");
@@ -57,7 +57,7 @@ fn kubernetes_accepts_the_manifest() {
 #[test]
 #[ignore = "needs the tools that check deployment files"]
 fn systemd_accepts_the_unit() {
-    // The program in the unit must exist.
+    // The binary in the systemd unit must exist.
     let unit = read(SYSTEMD).replace("/usr/local/bin/stanchion", env!("CARGO_BIN_EXE_stanchion"));
     let command = ["systemd-analyze", "verify", "--man=no"];
     accepts(
@@ -90,7 +90,7 @@ fn resource(kind: &str, name: &str) -> Value {
 
 /// The variables of a container. Those of the secret are missing.
 fn variables(container: &Value) -> Vec<(String, String)> {
-    let text = |value: &Value| value.as_str().expect("a text").to_owned();
+    let text = |value: &Value| value.as_str().expect("a string").to_owned();
     let shared = resource("ConfigMap", "stanchion");
     let shared = shared["data"].as_object().expect("data").iter();
     let own = container["env"].as_array().into_iter().flatten();
@@ -105,7 +105,7 @@ fn process(container: &Value, directory: &Path, database: &str, images: &Path) -
     let arguments = container["args"].as_array().expect("arguments").iter();
     Process::new(env!("CARGO_BIN_EXE_stanchion"))
         .cwd(directory)
-        .args(arguments.map(|argument| argument.as_str().expect("a text")))
+        .args(arguments.map(|argument| argument.as_str().expect("a string")))
         .envs(variables(container))
         .env("STANCHION_SERVER__LISTEN", "127.0.0.1:0")
         .env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0")

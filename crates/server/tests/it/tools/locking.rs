@@ -1,4 +1,4 @@
-//! The example programs of `docs/locking.md`, which change the same row as the service.
+//! The examples of `docs/locking.md`, which change the same row as the service.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -78,7 +78,7 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
         let request = server.with(&key, Method::POST, "/v1/stock/SHARED/adjustments");
         let request = request.json(&json!({"delta": delta, "reason": "test"}));
         async move {
-            let response = request.send().await.expect("an answer");
+            let response = request.send().await.expect("a response");
             assert_eq!(response.status(), 200);
         }
     };
@@ -160,7 +160,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL, Python and Java"]
-async fn both_programs_end_at_their_deadline_on_a_silent_network() {
+async fn both_examples_end_at_their_deadline_on_a_silent_network() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
     let directory = TempDir::new().expect("a directory");
@@ -190,7 +190,7 @@ async fn both_programs_end_at_their_deadline_on_a_silent_network() {
                 .parse::<i64>()
                 .expect("a number")
         };
-        eventually("the program writes", DEADLINE, || async {
+        eventually("the example writes", DEADLINE, || async {
             // On an overloaded machine, the first adjustment already reaches its deadline.
             stored().await > 0 || !running.stdout().is_empty()
         })
@@ -200,7 +200,7 @@ async fn both_programs_end_at_their_deadline_on_a_silent_network() {
         assert!(
             running
                 .stderr()
-                .contains("deadline passed without an answer"),
+                .contains("deadline passed without a response"),
             "{}",
             running.stderr()
         );

@@ -33,7 +33,7 @@ async fn slow_the_server_of_the_previous_tag_runs_on_the_new_schema() {
         .anonymous(Method::GET, "/v1/products")
         .send()
         .await
-        .expect("an answer");
+        .expect("a result");
     assert!(list.status().is_success());
 }
 

@@ -50,7 +50,7 @@ pub(crate) struct RequeueInput {
     per_second: Option<u32>,
 }
 
-/// Filter for dead letters. A missing member matches all.
+/// Filter for dead letters. A missing field matches all.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FilterInput {

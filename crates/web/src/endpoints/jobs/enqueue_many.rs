@@ -22,7 +22,7 @@ const MAX_JOBS: usize = 1000;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct JobsInput {
-    /// Jobs, with the members of `POST /v1/jobs`.
+    /// Jobs, with the fields of `POST /v1/jobs`.
     #[schema(value_type = Vec<JobInput>, min_items = 1, max_items = 1000)]
     jobs: Vec<Box<RawValue>>,
 }

@@ -73,7 +73,7 @@ fn page(items: Vec<JobView>, next: Option<JobId>) -> Json<JobPage> {
     })
 }
 
-/// Size of the texts of a job that can be large, in bytes.
+/// Size of the text fields of a job that can be large, in bytes.
 fn size(job: &JobRow) -> usize {
     let messages = job.attempts.iter().map(|attempt| attempt.message.len());
     job.args.as_str().len() + messages.sum::<usize>()

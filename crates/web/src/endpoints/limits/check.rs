@@ -5,7 +5,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
-use stanchion_limiter::backend::MAX_ASKS;
+use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_limiter::{Decision, Limit, MAX_KEY, OwnedCheck};
 use utoipa::ToSchema;
 
@@ -175,8 +175,8 @@ fn owned_checks(app: &App, input: CheckInput) -> Result<(Vec<OwnedCheck>, bool),
             postpaid: false,
             checks: Some(checks),
         } => {
-            if !(1..=MAX_ASKS).contains(&checks.len()) {
-                let message = format!("must have 1 to {MAX_ASKS} checks");
+            if !(1..=MAX_CHECKS).contains(&checks.len()) {
+                let message = format!("must have 1 to {MAX_CHECKS} checks");
                 return Err(Problem::invalid("/checks", message));
             }
             let numbered = checks.into_iter().enumerate();

@@ -18,7 +18,7 @@ use crate::problem::Problem;
 
 /// Largest number that all JSON parsers read exactly.
 const MAX_TOKENS: u64 = (1 << 53) - 1;
-/// Members that the server sets. They are ignored, so that a client can send a limit back.
+/// Fields that the server sets. They are ignored, so that a client can send a limit back.
 const READ_ONLY: &[&str] = &["name", "source", "version", "updated_at"];
 
 /// Settings of a rate limit.

@@ -10,7 +10,7 @@ use crate::problem::Problem;
 
 /// Delete a product
 ///
-/// Its SKU can be used again. Its stock is written off, so a product with reserved pieces cannot be deleted.
+/// Its SKU can be used again. Its stock is written off, so a product with reserved units cannot be deleted.
 #[utoipa::path(delete, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),

@@ -20,7 +20,7 @@ use crate::problem::Problem;
 /// database fails during the export, the connection is closed, so that the client can detect an incomplete export.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
-        `GET /v1/products/{id}`. An import ignores the additional members")),
+        `GET /v1/products/{id}`. An import ignores the additional fields")),
     responses(
         (status = 200, description = "One `ProductInput` or `Product` per line", body = JsonLines, content_type = "application/x-ndjson"),
     ))]

@@ -53,16 +53,16 @@ type Outcome = Result<ImportSummary, ImportError>;
 /// Import products
 ///
 /// The body has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
-/// changes only the members that it contains. A line with a new SKU creates a product. The response is a stream: read it while
+/// changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
 /// sending the request. It has one line for each rejected line and ends with a line that contains the `summary`.
 #[utoipa::path(post, path = "/v1/products/import", tag = "catalog",
     request_body(
         content((JsonLines = "application/x-ndjson"), (JsonLines = "application/octet-stream")),
-        description = "Members of one `ProductInput` per line",
+        description = "Fields of one `ProductInput` per line",
     ),
     params(
         ("replace" = Option<bool>, Query, description = "Whether each line is the complete product, as in an export. Missing \
-            members then get their default values"),
+            fields then get their default values"),
         ("allow_duplicates" = Option<bool>, Query, description = "Whether several lines can have the same SKU. The last one \
             wins. By default, only the first one is imported"),
     ),

@@ -34,21 +34,20 @@ impl ToSchema for ProductPatch {
     }
 }
 
-/// Returns the schema of a struct without required members.
+/// Returns the schema of a struct without required fields.
 fn patch_of<T: PartialSchema>() -> ObjectBuilder {
     let RefOr::T(Schema::Object(mut object)) = T::schema() else {
         return ObjectBuilder::new();
     };
     object.required.clear();
-    ObjectBuilder::from(object).description(Some(
-        "Members to change. Missing members keep their values.",
-    ))
+    ObjectBuilder::from(object)
+        .description(Some("Fields to change. Missing fields keep their values."))
 }
 
 /// Update some fields of a product
 ///
 /// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
-/// this SKU, unless pieces are reserved.
+/// this SKU, unless units are reserved.
 #[utoipa::path(patch, path = "/v1/products/{id}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),

@@ -13,7 +13,7 @@ use crate::problem::Problem;
 /// Replace a product
 ///
 /// Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-/// pieces are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+/// units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
 #[utoipa::path(put, path = "/v1/products/{id}", tag = "catalog", request_body = ProductInput,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),

@@ -13,7 +13,7 @@ use crate::extract::{Id, Optional};
 use crate::idempotency;
 use crate::problem::Problem;
 
-/// The sold pieces of a reservation.
+/// The sold units of a reservation.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Commit)]
@@ -26,7 +26,7 @@ pub(crate) struct CommitInput {
 
 /// Commit a reservation
 ///
-/// Sells all reserved pieces, or only the `lines` of the body; the remaining pieces are released. Repeating the same request is
+/// Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
 /// safe. A reservation that was settled in another way returns 409.
 #[utoipa::path(post, path = "/v1/reservations/{id}/commit", tag = "stock", request_body = Option<CommitInput>,
     params(

@@ -20,7 +20,7 @@ use crate::problem::Problem;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReservationInput {
-    /// The pieces, with at most one line for each SKU.
+    /// The units, with at most one line for each SKU.
     #[schema(min_items = 1, max_items = 100)]
     lines: Vec<Line>,
     /// Lifetime of the reservation, from 1 second to 7 days. The default is 15 minutes.
@@ -31,7 +31,7 @@ pub(crate) struct ReservationInput {
 
 /// Create a reservation
 ///
-/// Reserves all lines or none. The pieces stay reserved until the reservation is committed, released or expired (`expires_at`).
+/// Reserves all lines or none. The units stay reserved until the reservation is committed, released or expired (`expires_at`).
 /// With an `Idempotency-Key`, a retry gets the first status code, including a refusal, and the reservation in its present state.
 #[utoipa::path(post, path = "/v1/reservations", tag = "stock", request_body = ReservationInput,
     params(IdempotencyKey),

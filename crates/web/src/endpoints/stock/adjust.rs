@@ -13,12 +13,12 @@ use crate::extract::{Sku, Strict};
 use crate::idempotency;
 use crate::problem::Problem;
 
-/// A change of the number of pieces on hand.
+/// A change of the quantity on hand.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Adjustment)]
 pub(crate) struct AdjustmentInput {
-    /// Pieces to add, or to remove if negative; not 0.
+    /// Units to add, or to remove if negative; not 0.
     #[schema(
         minimum = -1_000_000_000_000_i64,
         maximum = 1_000_000_000_000_i64,
@@ -33,7 +33,7 @@ pub(crate) struct AdjustmentInput {
 
 /// Adjust the stock level of a SKU
 ///
-/// Adds received pieces or corrects `on_hand`, which cannot be lower than the number of reserved pieces. With `If-Match`, the stock
+/// Adds received units or corrects `on_hand`, which cannot be lower than the number of reserved units. With `If-Match`, the stock
 /// is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/adjustments", tag = "stock", request_body = AdjustmentInput,
     params(

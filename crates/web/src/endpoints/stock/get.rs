@@ -20,7 +20,7 @@ use crate::problem::{Problem, ProblemKind};
     ))]
 pub(crate) async fn get_stock(State(app): State<App>, Sku(sku): Sku) -> Result<Response, Problem> {
     let view = match app.stock.row(&sku).await? {
-        // The row of an earlier product remains without pieces.
+        // The row of an earlier product remains without units.
         Some(row) if row.on_hand > 0 || app.sales.has_product(&sku).await? => StockView::from(row),
         Some(_) => return Err(Problem::new(ProblemKind::NotFound)),
         None if app.sales.has_product(&sku).await? => StockView::none(sku.clone()),

@@ -15,7 +15,7 @@ use crate::problem::{Problem, ProblemKind};
 #[serde(deny_unknown_fields)]
 #[schema(as = LowStock)]
 pub(crate) struct LowStockInput {
-    /// Largest number of available pieces that is announced as low; 0 announces only sold-out stock.
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
     #[schema(minimum = 0, maximum = 1_000_000_000_000_i64, example = 5)]
     threshold: i64,
 }

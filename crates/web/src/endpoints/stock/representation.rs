@@ -21,15 +21,15 @@ const NO_VERSION: i64 = -1;
 pub(crate) struct StockView {
     /// The SKU.
     sku: String,
-    /// Pieces in the warehouse, including reserved ones.
+    /// Units in the warehouse, including reserved ones.
     on_hand: i64,
-    /// Reserved pieces.
+    /// Reserved units.
     reserved: i64,
-    /// Pieces that are on hand and not reserved.
+    /// Units that are on hand and not reserved.
     available: i64,
     /// Number of movements of this SKU.
     version: i64,
-    /// Largest number of available pieces that is announced as low; 0 announces only sold-out stock.
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
     low_stock: i64,
     /// Time of the last movement, by the database's clock.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -13,7 +13,7 @@ use crate::world::{Fetch as _, SOON, client};
 
 const CONFIGURATION: &str = include_str!("../../../../../docs/examples/envoy/envoy.yaml");
 
-/// Envoy in front of a web server. It asks `service` about every request.
+/// Envoy in front of a web server. It calls `service` for every request.
 struct EnvoyProxy {
     envoy: Envoy,
     url: String,
@@ -21,7 +21,7 @@ struct EnvoyProxy {
     _page: AbortOnDropHandle<Drained>,
 }
 
-/// Replaces a text that the configuration contains exactly once.
+/// Replaces a string that the configuration contains exactly once.
 fn with(configuration: &str, old: &str, new: &str) -> String {
     assert_eq!(configuration.matches(old).count(), 1, "{old}");
     configuration.replace(old, new)

@@ -9,7 +9,7 @@ on_both_databases! {
     an_invalid_fence_changes_nothing
 }
 
-/// Invalid members of a job, with the pointer in the error.
+/// Invalid fields of a job, with the pointer in the error.
 fn wrong_jobs() -> Vec<(Value, &'static str)> {
     vec![
         (json!({"kind": "Greet"}), "/kind"),

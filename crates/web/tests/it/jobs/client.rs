@@ -20,12 +20,12 @@ pub(super) fn fence(job: &Value) -> Value {
     json!({"attempt": job["attempt"], "lease": job["lease"]})
 }
 
-/// Returns the fence with further members.
+/// Returns the fence with further fields.
 pub(super) fn fence_with(job: &Value, more: &Value) -> Value {
     merged(fence(job), more)
 }
 
-/// Returns an object with further members.
+/// Returns an object with further fields.
 pub(super) fn merged(mut body: Value, more: &Value) -> Value {
     for (name, value) in more.as_object().unwrap() {
         body[name] = value.clone();
@@ -66,7 +66,7 @@ impl Client {
         response.json().await.unwrap()
     }
 
-    /// Enqueues a job of the kind `greet` in the queue `mail`, with further members. Returns its id.
+    /// Enqueues a job of the kind `greet` in the queue `mail`, with further fields. Returns its id.
     pub(super) async fn enqueue(&self, more: Value) -> String {
         let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}});
         let response = self.post("/v1/jobs", merged(body, &more)).await;
@@ -75,7 +75,7 @@ impl Client {
         made["id"].as_str().unwrap().to_owned()
     }
 
-    /// Claims jobs from the queue `mail`, with further members.
+    /// Claims jobs from the queue `mail`, with further fields.
     pub(super) async fn claim(&self, more: Value) -> Vec<Value> {
         let body = merged(json!({"worker": "test"}), &more);
         let response = self.post("/v1/queues/mail/claim", body).await;

@@ -123,7 +123,7 @@ fn add_calibration(report: &mut Report, results: &[Ranked]) {
             .filter(|result| result.place == Some(0))
             .count();
         let name = format!(
-            "answers with a confidence from {} to {}, all onsets",
+            "results with a confidence from {} to {}, all onsets",
             band.start, band.end
         );
         report.row(
@@ -139,7 +139,7 @@ fn add_calibration(report: &mut Report, results: &[Ranked]) {
         .filter(|result| result.confidence.is_none())
         .count();
     report.row(
-        "answers \"none of these\", all onsets",
+        "results \"none of these\", all onsets",
         format!("{none} of {}", results.len()),
         String::new(),
         "",

@@ -94,7 +94,7 @@ fn happened_once(history: &History) -> Result<(), String> {
 /// Longer than any simulation.
 const LONG_RETENTION: std::time::Duration = std::time::Duration::from_secs(3600);
 
-/// Checks that an operation has no effect if all its answers say so.
+/// Checks that an operation has no effect if all its responses say so.
 fn did_not_happen(history: &History) -> Result<(), String> {
     let mut operations: BTreeMap<usize, u64> = BTreeMap::new();
     let mut possible: BTreeSet<u64> = BTreeSet::new();

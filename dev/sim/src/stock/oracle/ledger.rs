@@ -34,7 +34,7 @@ fn in_order(movements: &[Movement]) -> Vec<&Movement> {
     movements
 }
 
-/// Checks that receipts equal stock and sales, that no piece is reserved, and that versions have no gap.
+/// Checks that receipts equal stock and sales, that no unit is reserved, and that versions have no gap.
 fn sums(left: &Left) -> Result<(), String> {
     let mut sold: BTreeMap<&str, i64> = BTreeMap::new();
     for line in left.reservations.iter().flat_map(|one| &one.lines) {
@@ -51,7 +51,7 @@ fn sums(left: &Left) -> Result<(), String> {
             .sum();
         let sold = sold.get(row.sku.as_str()).copied().unwrap_or(0);
         require_equal("net received", &received, &(row.on_hand + sold))?;
-        require_equal("reserved pieces at the end", &row.reserved, &0)?;
+        require_equal("reserved units at the end", &row.reserved, &0)?;
         let mut versions: Vec<i64> = of_row.map(|one| one.version).collect();
         versions.sort_unstable();
         require_equal("the versions", &versions, &(1..=row.version).collect())?;

@@ -21,7 +21,7 @@ pub(super) struct Model {
     responses: BTreeMap<(String, String), First>,
 }
 
-/// The first answer to a key.
+/// The first result for a key.
 #[derive(Debug)]
 struct First {
     fingerprint: [u8; 32],
@@ -177,7 +177,7 @@ impl Model {
         }
     }
 
-    /// Ends a reservation. Sold pieces leave the stock, and the rest is available again.
+    /// Ends a reservation. Sold units leave the stock, and the rest is available again.
     fn end(
         &mut self,
         at: Timestamp,
@@ -305,7 +305,7 @@ fn short(sku: &str, requested: i64, available: i64) -> Short {
     }
 }
 
-/// The quantities to sell: all pieces, or those of `lines`.
+/// The quantities to sell: all units, or those of `lines`.
 fn wanted(hold: &Reservation, lines: Option<&Lines>) -> Vec<i64> {
     let each = hold.lines.iter();
     let each = each.map(|line| lines.map_or(line.quantity, |lines| lines.quantity_of(&line.sku)));

@@ -1,4 +1,4 @@
-//! Checks that every answer was decided for its request while the client waited.
+//! Checks that every response was decided for its request while the client waited.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub(super) fn check(history: &History) -> Result<(), Found> {
             }
             Event::Answered { call, response } => {
                 let Some((since, request)) = asked.remove(call) else {
-                    return Err(format!("call {call} has an answer but no request").into());
+                    return Err(format!("call {call} has a response but no request").into());
                 };
                 let right = if quiet && !matches!(response, Response::Row(_)) {
                     Err("a server without faults must succeed")
@@ -30,7 +30,7 @@ pub(super) fn check(history: &History) -> Result<(), Found> {
                 };
                 right.map_err(|why| Found {
                     at: at + 1,
-                    what: format!("call {call}, {request:?}, answer {response:?}: {why}"),
+                    what: format!("call {call}, {request:?}, response {response:?}: {why}"),
                 })?;
             }
             _ => {}

@@ -11,7 +11,7 @@ const EVENTS: [&str; 15] = [
     "crash",
     "denied",
     "failed",
-    "lost answer",
+    "lost response",
     "lost request",
     "partition",
     "partition alone",

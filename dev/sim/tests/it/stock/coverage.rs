@@ -16,13 +16,13 @@ const EVENTS: [&str; 29] = [
     "contended",
     "crash",
     "full queue",
-    "answer nothing",
+    "no response",
     "insufficient",
     "key reused",
     "late commit",
     "late statement",
     "locked row",
-    "lost answer",
+    "lost response",
     "lost commit",
     "lost statement",
     "low stock set",
@@ -61,7 +61,7 @@ fn the_seeds_cover_all_events() {
 
 fn answered(response: &Response) -> Option<&'static str> {
     Some(match response {
-        Response::Nothing => "answer nothing",
+        Response::Nothing => "no response",
         Response::Error(StockError::Contended { .. }) => "contended",
         Response::Error(StockError::Busy { .. }) => "full queue",
         Response::Error(StockError::Store(StoreError::CommitUnknown(_))) => "unknown commit",

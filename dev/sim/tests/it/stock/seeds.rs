@@ -6,7 +6,7 @@ use crate::seeds::{on_each, seeds};
 const SEEDS: u64 = 200;
 
 #[test]
-fn every_answer_matches_the_oracle_with_every_seed() {
+fn every_response_matches_the_oracle_with_every_seed() {
     on_each(seeds(SEEDS), |seed| {
         let history = Simulation { seed, wrong: None }.run();
         if let Err(breach) = check(&history) {

@@ -160,7 +160,7 @@ fn record(line: &LogLine) -> LogRecord {
     }
 }
 
-/// Creates attributes, without empty texts and without a weight of 1.
+/// Creates attributes, without empty strings and without a weight of 1.
 fn attributes<'a>(
     texts: impl IntoIterator<Item = (&'static str, &'a str)>,
     weight: f32,

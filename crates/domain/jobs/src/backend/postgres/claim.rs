@@ -157,11 +157,11 @@ fn position_columns<'a>(
 pub(super) async fn has_suspected(
     connection: &mut PgConnection,
     queues: &[QueueName],
-    ageing: Duration,
+    aging: Duration,
 ) -> Result<bool, StoreError> {
     let queues: Vec<&str> = queues.iter().map(QueueName::as_str).collect();
     let query = sqlx::query_scalar(HAS_SUSPECTED).bind(queues);
-    Ok(query.bind(micros(ageing)).fetch_one(connection).await?)
+    Ok(query.bind(micros(aging)).fetch_one(connection).await?)
 }
 
 pub(super) async fn claim_suspected(

@@ -149,7 +149,7 @@ async fn every_statement_is_served_by_an_index() {
     // the present size of the tables.
     is_served(&database, "empty", &[Plan::Generic]).await;
     database.psql("VACUUM ANALYZE").await;
-    is_served(&database, "empty and analysed", &[Plan::Generic]).await;
+    is_served(&database, "empty and analyzed", &[Plan::Generic]).await;
     database
         .psql(
             &FILL
@@ -159,5 +159,5 @@ async fn every_statement_is_served_by_an_index() {
         .await;
     is_served(&database, "full", &[Plan::Generic, ONE, BATCH]).await;
     database.psql("VACUUM ANALYZE").await;
-    is_served(&database, "full and analysed", &[Plan::Generic, ONE, BATCH]).await;
+    is_served(&database, "full and analyzed", &[Plan::Generic, ONE, BATCH]).await;
 }

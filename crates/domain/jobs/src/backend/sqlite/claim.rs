@@ -91,11 +91,11 @@ pub(super) fn has_suspected(
     connection: &Connection,
     now: Timestamp,
     queues: &[QueueName],
-    ageing: Duration,
+    aging: Duration,
 ) -> Result<bool, StoreError> {
     let mut suspected = connection.prepare_cached(HAS_SUSPECTED)?;
     for queue in queues {
-        if suspected.exists((queue.as_str(), now.as_micros(), micros(ageing)))? {
+        if suspected.exists((queue.as_str(), now.as_micros(), micros(aging)))? {
             return Ok(true);
         }
     }

@@ -277,9 +277,9 @@ impl JobStore for Broken {
     async fn has_suspected(
         &self,
         queues: Vec<QueueName>,
-        ageing: Duration,
+        aging: Duration,
     ) -> Result<bool, StoreError> {
-        self.inner.has_suspected(queues, ageing).await
+        self.inner.has_suspected(queues, aging).await
     }
 
     async fn claim_suspected(

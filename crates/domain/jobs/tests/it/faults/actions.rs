@@ -132,7 +132,7 @@ impl Setup {
                 self.workers.process(worker).resume();
                 let has_dropped = || async { proxy.dropped_bytes(direction) > 0 };
                 eventually("bytes are lost", LONG, has_dropped).await;
-                hold("a worker gets no answers", OUTAGE).await;
+                hold("a worker gets no responses", OUTAGE).await;
                 proxy.heal();
             }
             (

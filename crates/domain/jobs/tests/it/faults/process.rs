@@ -18,7 +18,7 @@ const MAX_BYTES: &str = "STANCHION_TEST_JOBS_MAX_BYTES";
 /// Lease of the jobs.
 pub(super) const LEASE: Duration = Duration::from_secs(2);
 
-/// Returns the program of a worker with this name.
+/// Returns the process of a worker with this name.
 pub(super) fn process(url: &str, name: &str, max_bytes: u64) -> Process {
     processes::process("faults::process::a_worker_process")
         .env(URL, url)

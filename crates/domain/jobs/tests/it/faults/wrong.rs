@@ -24,7 +24,7 @@ const PAUSED: u64 = 101;
 /// implementation could block there.
 const OTHERS: [u64; 7] = [1, 3, 5, 7, 49, 149, 199];
 
-/// Synchronises two attempts of one job.
+/// Synchronizes two attempts of one job.
 struct Attempts {
     has_started: AtomicBool,
     first: Arc<Gate>,

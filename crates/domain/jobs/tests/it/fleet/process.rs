@@ -99,7 +99,7 @@ fn name(index: u32) -> Worker {
     Worker::new(&format!("worker-{index}")).unwrap()
 }
 
-/// Returns a program that runs a fleet of two workers.
+/// Returns a process that runs a fleet of two workers.
 pub(super) fn supervisor(url: &str, directory: &Path) -> Process {
     processes::process("fleet::process::a_supervisor_process")
         .env(URL, url)

@@ -73,7 +73,7 @@ pub(super) async fn a_panic_does_not_affect_other_jobs(subject: Subject) {
     worker.stop().await;
 }
 
-/// Seconds. The deserialisation of a negative number panics.
+/// Seconds. The deserialization of a negative number panics.
 #[derive(Serialize, Deserialize)]
 #[serde(from = "f64")]
 struct Seconds(f64);

@@ -13,9 +13,9 @@ use tokio_util::sync::CancellationToken;
 use super::alone::{AT_ONCE, crash, rescued};
 use super::bench::{LONG, Work, enqueue, enqueue_several, jobs, queue, row};
 
-fn server(subject: &Subject, ageing: Duration) -> RemoteWorkers {
+fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
     let config = RemoteConfig {
-        ageing,
+        aging,
         ..RemoteConfig::default()
     };
     let (job_store, stop) = (Arc::clone(&subject.backend), CancellationToken::new());
@@ -90,8 +90,8 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
         job.priority = Priority::new(level).unwrap();
         subject.backend.enqueue(vec![job]).await.unwrap();
     }
-    let levels = async |ageing, worker, most| -> Vec<u8> {
-        let claimed = claim(&server(&subject, ageing), worker, most).await;
+    let levels = async |aging, worker, most| -> Vec<u8> {
+        let claimed = claim(&server(&subject, aging), worker, most).await;
         claimed.iter().map(|job| job.priority.level()).collect()
     };
     let (never, normal) = (Duration::MAX, Priority::NORMAL.level());

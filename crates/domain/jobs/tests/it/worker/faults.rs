@@ -69,7 +69,7 @@ pub(super) fn faulty(subject: &Subject) -> Arc<Broken> {
     Arc::new(Broken::new(job_store, store, Wrong::Nothing))
 }
 
-/// Starts a worker on a faulty ledger.
+/// Starts a worker on a faulty job store.
 fn start(faulty: &Arc<Broken>, handler: impl Handler<Work>) -> Working {
     let config = WorkerConfig {
         lease: Duration::from_millis(800),

@@ -13,9 +13,9 @@ use crate::{Check, Decision, Limit, observe};
 #[derive(Debug)]
 pub(super) struct LeasedKey {
     pub(super) leased: LeasedTokens,
-    /// Remaining tokens in the last answer of the store.
+    /// Remaining tokens in the last response from the store.
     remaining: AtomicU64,
-    /// Bound in the last answer of the store.
+    /// Bound in the last response from the store.
     bound: AtomicU64,
     pub(super) limit: Limit,
     pub(super) key: Box<str>,
@@ -46,13 +46,13 @@ impl LeasedKey {
         done
     }
 
-    /// Remembers the last answer of the store, for estimates.
+    /// Remembers the last response from the store, for estimates.
     pub(super) fn answered(&self, decision: &Decision) {
         self.remaining.store(decision.remaining, Ordering::Relaxed);
         self.bound.store(decision.bound, Ordering::Relaxed);
     }
 
-    /// Decision on tokens of a lease. The remaining tokens are those of the lease and of the last answer of the store: an
+    /// Decision on tokens of a lease. The remaining tokens are those of the lease and of the last response from the store: an
     /// estimate, because time and other servers change the bucket.
     pub(super) fn local(&self, check: &Check<'_>, left: u64, allowed: bool) -> Decision {
         let remaining = left.saturating_add(self.remaining.load(Ordering::Relaxed));

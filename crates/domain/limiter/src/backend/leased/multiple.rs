@@ -8,11 +8,11 @@ use super::{Leased, Obtained, only, wait};
 use crate::lease::{TakeResult, Ticket};
 use crate::{Check, Decision, LimiterError, observe};
 
-/// One of several questions, with its leases and the tokens that were taken from them.
+/// One of several checks, with its leases and the tokens that were taken from them.
 struct Part<'a> {
     check: Check<'a>,
     key: Option<Arc<LeasedKey>>,
-    /// The `turn` of the key, while the store is asked about it.
+    /// The `turn` of the key, while the store is queried for it.
     turn: Option<OwnedMutexGuard<()>>,
     taken: Option<Taken>,
 }
@@ -44,7 +44,7 @@ impl Leased {
             parts.iter_mut().for_each(Part::put_back);
         }
         wait(lock_turns(&mut parts)).await?;
-        let asked = self.ask_in_turn(&mut parts).await;
+        let asked = self.check_in_turn(&mut parts).await;
         if !matches!(&asked, Ok(decisions) if decisions.iter().all(|decision| decision.allowed)) {
             parts.iter_mut().for_each(Part::put_back);
         }
@@ -85,11 +85,11 @@ impl Leased {
         }
     }
 
-    /// Takes tokens from leases, and lets the store check the other questions. The caller holds the `turn` of all keys.
+    /// Takes tokens from leases, and lets the store decide the other checks. The caller holds the `turn` of all keys.
     ///
     /// The turn of a key ends as soon as a lease has paid. Otherwise all calls about a popular key would wait for each other while
     /// the store checks another limit.
-    async fn ask_in_turn(&self, parts: &mut [Part<'_>]) -> Result<Vec<Decision>, LimiterError> {
+    async fn check_in_turn(&self, parts: &mut [Part<'_>]) -> Result<Vec<Decision>, LimiterError> {
         let inner = &*self.0;
         for at in 0..parts.len() {
             let part = &mut parts[at];
@@ -191,7 +191,7 @@ impl Part<'_> {
     }
 }
 
-/// Decisions on a call that one of its questions denies without a request to the store.
+/// Decisions on a call that one of its checks denies without a request to the store.
 fn denied_by(parts: &[Part<'_>], denying: usize, denied: Decision) -> Vec<Decision> {
     let decide = |(at, part): (usize, &Part<'_>)| match part.local(false) {
         _ if at == denying => denied,

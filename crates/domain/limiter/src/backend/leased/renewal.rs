@@ -142,7 +142,7 @@ impl Inner {
         asked
     }
 
-    /// Lets the store check a question.
+    /// Lets the store decide a check.
     pub(super) async fn check_in_store(
         &self,
         key: Option<&LeasedKey>,
@@ -159,7 +159,7 @@ impl Inner {
         Ok(asked)
     }
 
-    /// Handles the store's decision on a question.
+    /// Handles the store's decision on a check.
     pub(super) fn decided(&self, key: &LeasedKey, check: &Check<'_>, said: &Decision) {
         let now_us = self.now_us();
         key.answered(said);

@@ -37,7 +37,7 @@ impl Shard {
         }
     }
 
-    /// The stored bucket of a question, after the changes of its limit.
+    /// The stored bucket of a check, after the changes of its limit.
     fn known(&mut self, check: &Check<'_>, now_us: u64) -> Option<&mut LendingBucket> {
         let limit = check.limit();
         let bucket = self.limits.get_mut(limit.name())?.get_mut(check.key())?;
@@ -115,7 +115,7 @@ impl Shard {
         }
     }
 
-    /// Ensures that the bucket of a question can be stored. The questions of one call can exceed the limit slightly.
+    /// Ensures that the bucket of a check can be stored. The checks of one call can exceed the limit slightly.
     pub(super) fn make_room(&mut self, check: &Check<'_>, now_us: u64) -> Result<(), LimiterError> {
         let known = self.limits.get(check.limit().name());
         if check.cost() == 0

@@ -1,4 +1,4 @@
-//! Encoding of operations for the script, and decoding of its answers. Pure.
+//! Encoding of operations for the script, and decoding of its replies. Pure.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -154,7 +154,7 @@ impl Arguments {
     }
 }
 
-/// Reads the script's answers to a number of operations.
+/// Reads the script's replies to a number of operations.
 ///
 /// # Errors
 /// [`LimiterError::Unavailable`] when the value is invalid.
@@ -171,7 +171,7 @@ pub(super) fn decode(value: &Value, count: usize) -> Result<Vec<Response>, Limit
             .collect()
     };
     let responses = read().filter(|responses| responses.len() == count);
-    responses.ok_or_else(|| LimiterError::Unavailable("Redis sent an invalid answer".to_owned()))
+    responses.ok_or_else(|| LimiterError::Unavailable("Redis sent an invalid response".to_owned()))
 }
 
 fn list(value: &Value) -> Option<&[Value]> {
@@ -210,7 +210,7 @@ fn one(response: &Value, epoch: &Epoch) -> Option<Response> {
     })
 }
 
-/// Combines the answers of all parts of a bucket to their shares of a postpaid cost; `None` if one is invalid.
+/// Combines the replies of all parts of a bucket to their shares of a postpaid cost; `None` if one is invalid.
 pub(super) fn sum(mut responses: Vec<Response>, cost: u64) -> Option<Response> {
     let mut sum = responses.pop()?;
     let level = sum.levels.first_mut()?;

@@ -13,7 +13,7 @@ use crate::backend::calls::{PendingCall, WaitingCalls, reply, unavailable};
 use crate::observe;
 use crate::operation::Response;
 
-/// `WAIT` gets this fraction (1/n) of the time limit for the answer.
+/// `WAIT` gets this fraction (1/n) of the time limit for the response.
 const WAIT_PART: u32 = 2;
 
 /// Calls for the buckets of a hash tag, which several senders share.

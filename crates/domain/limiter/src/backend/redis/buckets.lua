@@ -299,12 +299,12 @@ local function until_held(bucket, cost)
 end
 
 -- Appends the whole tokens, the microseconds until the bucket holds the cost and until it is full, and the owed tokens.
-local function level(answer, bucket, cost)
+local function level(reply, bucket, cost)
     local tokens = math.floor(bucket.units / bucket.per_token)
-    table.insert(answer, math.max(0, tokens))
-    table.insert(answer, cost > 0 and until_held(bucket, cost) or 0)
-    table.insert(answer, micros(bucket, bucket.burst * bucket.per_token - bucket.units))
-    table.insert(answer, math.max(0, -tokens))
+    table.insert(reply, math.max(0, tokens))
+    table.insert(reply, cost > 0 and until_held(bucket, cost) or 0)
+    table.insert(reply, micros(bucket, bucket.burst * bucket.per_token - bucket.units))
+    table.insert(reply, math.max(0, -tokens))
 end
 
 local function settle(bucket, place)
@@ -324,25 +324,25 @@ end
 local calls = {}
 
 function calls.check()
-    local asks, answer = {}, { GRANTED }
+    local asks, reply = {}, { GRANTED }
     for n = 1, number() do
         local bucket, place = take_bucket()
         asks[n] = { bucket = bucket, place = place, cost = number() }
         local is_short = asks[n].cost > 0 and bucket.units < asks[n].cost * bucket.per_token
         -- An exhausted bucket denies the call also if another one is in quarantine.
-        if is_short and answer[1] ~= DENIED then
-            answer[1] = denial(bucket)
+        if is_short and reply[1] ~= DENIED then
+            reply[1] = denial(bucket)
         end
     end
-    local granted = answer[1] == GRANTED
+    local granted = reply[1] == GRANTED
     for _, ask in ipairs(asks) do
         if granted and ask.cost > 0 then
             ask.bucket.units = ask.bucket.units - ask.cost * ask.bucket.per_token
             changed[ask.place] = true
         end
-        level(answer, ask.bucket, granted and 0 or ask.cost)
+        level(reply, ask.bucket, granted and 0 or ask.cost)
     end
-    return answer
+    return reply
 end
 
 function calls.charge()
@@ -352,9 +352,9 @@ function calls.charge()
         set_units(bucket, bucket.units - cost * bucket.per_token)
         changed[place] = true
     end
-    local answer = { granted and GRANTED or denial(bucket) }
-    level(answer, bucket, granted and 0 or 1)
-    return answer
+    local reply = { granted and GRANTED or denial(bucket) }
+    level(reply, bucket, granted and 0 or 1)
+    return reply
 end
 
 function calls.refund()
@@ -382,32 +382,32 @@ function calls.lend()
     for _, lease in ipairs(bucket.leases) do
         known = lease.id == id and lease or known
     end
-    local answer = { GRANTED }
+    local reply = { GRANTED }
     if known then
         -- A request with the same id and another number of tokens is refused.
-        answer[1] = known.tokens == tokens and GRANTED or DENIED
+        reply[1] = known.tokens == tokens and GRANTED or DENIED
     elseif bucket.units >= tokens * bucket.per_token and #bucket.leases < MAX_LEASES then
         bucket.units = bucket.units - tokens * bucket.per_token
         bucket.lent = bucket.lent + tokens
         table.insert(bucket.leases, { id = id, tokens = tokens, ends = now + lifetime })
         changed[place] = true
     else
-        answer[1] = denial(bucket)
+        reply[1] = denial(bucket)
     end
-    level(answer, bucket, answer[1] == GRANTED and 0 or tokens)
-    if answer[1] == DENIED and answer[3] == 0 then
+    level(reply, bucket, reply[1] == GRANTED and 0 or tokens)
+    if reply[1] == DENIED and reply[3] == 0 then
         -- The bucket has the largest number of leases.
-        answer[3] = 1
+        reply[3] = 1
         for _, lease in ipairs(bucket.leases) do
-            answer[3] = answer[3] == 1 and lease.ends - now or math.min(answer[3], lease.ends - now)
+            reply[3] = reply[3] == 1 and lease.ends - now or math.min(reply[3], lease.ends - now)
         end
     end
-    return answer
+    return reply
 end
 
-local answers = { epoch }
+local replies = { epoch }
 while at_word < #ARGV do
-    table.insert(answers, calls[word()]())
+    table.insert(replies, calls[word()]())
 end
 
 -- A bucket expires when it is full and has no leases, because an unknown bucket is full too.
@@ -429,4 +429,4 @@ for place in pairs(changed) do
     local lives = string.format('%.0f', math.ceil((math.max(ends, now) - now) / 1000) + 1)
     redis.call('SET', KEYS[place], cmsgpack.pack(held), 'PX', lives)
 end
-return answers
+return replies

@@ -22,7 +22,7 @@ pub struct RedisConfig {
     pub queue: usize,
     /// Largest number of calls in one script run, 1 or more.
     pub batch: usize,
-    /// Time limit for an answer. After it, a call fails with [`LimiterError::Unavailable`], and tokens that it took count as spent.
+    /// Time limit for a response. After it, a call fails with [`LimiterError::Unavailable`], and tokens that it took count as spent.
     pub reply_within: Duration,
     /// Time limit for connecting.
     pub connect_within: Duration,
@@ -32,7 +32,7 @@ pub struct RedisConfig {
     /// calls. `None` if a promotion starts no epoch, because every replica has all data (see `acknowledged_by`). Servers that share
     /// limits need the same value.
     pub quarantine: Option<Duration>,
-    /// Number of replicas that must confirm a debit before the answer (`WAIT`).
+    /// Number of replicas that must confirm a debit before the response (`WAIT`).
     pub acknowledged_by: u32,
     /// Largest difference between the clocks of the old and the new primary.
     pub clock_error: Duration,
@@ -77,7 +77,7 @@ impl RedisConfig {
         with_drift(old_primary + self.after_last_write())
     }
 
-    /// Quarantine at the start of an epoch. With confirmations, the answers and leases of a restarted server must still expire.
+    /// Quarantine at the start of an epoch. With confirmations, the responses and leases of a restarted server must still expire.
     #[must_use]
     pub fn quarantine_after_loss(&self) -> Duration {
         match self.quarantine {
@@ -86,7 +86,7 @@ impl RedisConfig {
         }
     }
 
-    /// Time after the last write of an old primary until its answers and leases have expired.
+    /// Time after the last write of an old primary until its responses and leases have expired.
     pub(super) fn after_last_write(&self) -> Duration {
         let leases = self.longest_lease.mul_f64(1.0 + DRIFT);
         self.reply_within + self.clock_error + leases

@@ -23,7 +23,7 @@ pub(super) struct ScriptRun {
     pub(super) is_repeatable: bool,
 }
 
-/// One answer for each command.
+/// One reply for each command.
 pub(super) type Responses = Result<Vec<Value>, LimiterError>;
 
 pub(super) enum Connection {
@@ -55,7 +55,7 @@ impl Connection {
         }
     }
 
-    /// Runs the script and returns the answers.
+    /// Runs the script and returns the replies.
     pub(super) async fn run_script(&mut self, script_run: &ScriptRun) -> Responses {
         match self {
             Self::Primary(primary) => primary.run_script(script_run).await,

@@ -10,7 +10,7 @@ use super::RedisConfig;
 const OF_SENTINELS: &str = "down-after-milliseconds";
 const OF_CLUSTER: &str = "cluster-node-timeout";
 
-/// Reads the setting from the first server that answers.
+/// Reads the setting from the first server that responds.
 pub(super) async fn read(config: &RedisConfig) -> Option<Duration> {
     let (urls, [name, verb, subject], setting) = match &config.place {
         RedisAddress::Single(_) => return None,

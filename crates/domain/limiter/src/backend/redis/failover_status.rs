@@ -103,14 +103,14 @@ pub(super) struct Settings {
 pub(super) struct Setup {
     /// Quarantine; `None` when a promotion starts no epoch.
     pub quarantine: Option<Duration>,
-    /// Time after the last write of the old primary until its answers and leases have expired.
+    /// Time after the last write of the old primary until its responses and leases have expired.
     pub after_last_write: Duration,
     /// Number of replicas that must confirm a debit.
     pub acknowledged_by: u32,
 }
 
 impl Settings {
-    /// Parses the answers to `INFO` and `CONFIG GET`.
+    /// Parses the replies to `INFO` and `CONFIG GET`.
     pub(super) fn parse(info: &str, config: Option<&[(String, String)]>) -> Self {
         let field = |name: &str| {
             let mut fields = info.lines().filter_map(|line| line.split_once(':'));

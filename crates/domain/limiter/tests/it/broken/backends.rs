@@ -106,7 +106,7 @@ impl Backend for Broken {
     }
 }
 
-/// The questions with another key, and with a cost of at least `least`.
+/// The checks with another key, and with a cost of at least `least`.
 fn changed<'a>(
     checks: &[Check<'a>],
     key: Option<&'a str>,

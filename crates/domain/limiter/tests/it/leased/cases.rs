@@ -11,8 +11,8 @@ fn slow(burst: u64) -> Limit {
 }
 
 async fn check(server: &Leased, limit: &Limit, cost: u64) -> Decision {
-    let check = Check::new(limit, "k", cost).expect("a question");
-    server.check(&[check]).await.expect("an answer")[0]
+    let check = Check::new(limit, "k", cost).expect("a check");
+    server.check(&[check]).await.expect("a result")[0]
 }
 
 /// Takes ten tokens at a time until a call is denied.
@@ -81,7 +81,7 @@ async fn unspent_tokens_are_returned_before_the_lease_expires() {
 }
 
 #[tokio::test]
-async fn a_repeated_request_after_a_lost_answer_loses_no_tokens() {
+async fn a_repeated_request_after_a_lost_response_loses_no_tokens() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
     assert!(check(&server, &limit, 100).await.allowed);
@@ -92,7 +92,7 @@ async fn a_repeated_request_after_a_lost_answer_loses_no_tokens() {
     assert_eq!(world.store.left(&limit, "k").await, 650);
     assert!(check(&server, &limit, 100).await.allowed);
     assert_eq!(world.store.left(&limit, "k").await, 650);
-    // A settlement whose answer is lost is repeated, and counts once.
+    // A settlement whose response is lost is repeated, and counts once.
     world.store.lose(1);
     assert!(server.give_back_all().await.is_err());
     assert_eq!(world.store.left(&limit, "k").await, 800);
@@ -165,7 +165,7 @@ async fn a_denial_by_the_store_returns_the_tokens_of_a_lease() {
     spend(&server, &limit).await;
     let both = |cost| {
         let checks = [Check::new(&limit, "k", 20), Check::new(&narrow, "k", cost)];
-        checks.map(|check| check.expect("a question"))
+        checks.map(|check| check.expect("a check"))
     };
     assert!(server.check(&both(10)).await.unwrap()[0].allowed);
     for _ in 0..5 {
@@ -186,8 +186,8 @@ async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_lim
     world.store.gather(2);
     let call = async |key| {
         let checks = [Check::new(&limit, "k", 10), Check::new(&narrow, key, 1)];
-        let checks = checks.map(|check| check.expect("a question"));
-        server.check(&checks).await.expect("an answer")[0].allowed
+        let checks = checks.map(|check| check.expect("a check"));
+        server.check(&checks).await.expect("a result")[0].allowed
     };
     let calls = async { tokio::join!(call("a"), call("b")) };
     let allowed = tokio::time::timeout(Duration::from_secs(10), calls).await;
@@ -204,7 +204,7 @@ async fn all_calls_for_a_lease_fail_within_two_seconds_while_the_store_is_silent
     for _ in 0..10 {
         let (server, limit) = (server.clone(), limit.clone());
         calls.spawn(async move {
-            let check = Check::new(&limit, "k", 100).expect("a question");
+            let check = Check::new(&limit, "k", 100).expect("a check");
             server.check(&[check]).await
         });
     }

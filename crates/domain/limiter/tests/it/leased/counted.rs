@@ -7,7 +7,7 @@ use stanchion_limiter::backend::{Backend, LeaseRequest, LendResult, Lender, Memo
 use stanchion_limiter::{Check, Decision, Limit, LimiterError};
 use tokio::sync::Barrier;
 
-/// A store that counts its calls, answers asynchronously, and can lose answers.
+/// A store that counts its calls, responds asynchronously, and can lose responses.
 #[derive(Debug)]
 pub(super) struct Counted {
     inner: Memory,
@@ -40,25 +40,25 @@ impl Counted {
         self.granted.load(Ordering::SeqCst)
     }
 
-    /// Loses the next answers to lease requests and settlements.
+    /// Loses the next responses to lease requests and settlements.
     pub(super) fn lose(&self, responses: u64) {
         self.lose.store(responses, Ordering::SeqCst);
     }
 
-    /// Answers checks only together with others, until `calls` of them have arrived.
+    /// Responds to checks only together with others, until `calls` of them have arrived.
     pub(super) fn gather(&self, calls: usize) {
         self.gather.set(Barrier::new(calls)).expect("called once");
     }
 
-    /// Lets requests for leases fail after a second without an answer.
+    /// Lets requests for leases fail after a second without a response.
     pub(super) fn fall_silent(&self) {
         self.is_silent.store(true, Ordering::SeqCst);
     }
 
     /// Remaining tokens of a bucket.
     pub(super) async fn left(&self, limit: &Limit, key: &str) -> u64 {
-        let check = Check::new(limit, key, 0).expect("a question");
-        self.inner.check(&[check]).await.expect("an answer")[0].remaining
+        let check = Check::new(limit, key, 0).expect("a check");
+        self.inner.check(&[check]).await.expect("a result")[0].remaining
     }
 
     async fn called(&self) {

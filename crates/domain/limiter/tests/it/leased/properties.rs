@@ -1,4 +1,4 @@
-//! Servers that lease tokens, with clock drift and lost answers. The limit is checked over all time windows in exact arithmetic.
+//! Servers that lease tokens, with clock drift and lost responses. The limit is checked over all time windows in exact arithmetic.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -21,9 +21,9 @@ struct Server {
     manager: LeaseManager,
     /// Speed of its clock in [`UNITS`].
     speed: u64,
-    /// The request without an answer.
+    /// The request without a response.
     request: Option<Order>,
-    /// The answer of the store, which has not arrived yet.
+    /// The response from the store, which has not arrived yet.
     response: Option<Level>,
 }
 
@@ -47,11 +47,11 @@ enum Act {
     Ahead(usize),
     /// The request arrives at the store.
     Arrive(usize),
-    /// The answer arrives at the server.
+    /// The response arrives at the server.
     Response(usize),
-    /// The request or its answer is lost.
+    /// The request or its response is lost.
     Lose(usize),
-    /// A server returns its leases. The flag tells whether it gets the answer.
+    /// A server returns its leases. The flag tells whether it gets the response.
     Withdraw(usize, bool),
     /// The store checks a cost.
     Central(usize, u64),
@@ -347,7 +347,7 @@ fn demand_above_the_rate_gets_at_least_95_percent_of_it() {
                 for _ in 0..*share {
                     world.spend(at, 3);
                 }
-                // The answer arrives after a millisecond.
+                // The response arrives after a millisecond.
                 world.respond(at);
                 world.arrive(at);
             }

@@ -46,8 +46,8 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
     for n in 0..200 {
         let key = n.to_string();
-        let check = Check::new(&limit, &key, 0).expect("a question");
-        backend.check(&[check]).await.expect("an answer");
+        let check = Check::new(&limit, &key, 0).expect("a check");
+        backend.check(&[check]).await.expect("a result");
     }
     age(cluster, &old, Duration::from_hours(24)).await;
     let aged = Arc::clone(cluster);
@@ -83,18 +83,18 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
     let limit = Limit::new("hot", Rate::new(1, Duration::from_mins(10)), 50)
         .and_then(|limit| limit.in_parts(8))
         .expect("a limit");
-    let check = Check::new(&limit, "hot", 1).expect("a question");
+    let check = Check::new(&limit, "hot", 1).expect("a check");
     let mut admitted = 0;
     for _ in 0..200 {
-        let decisions = subject.backend.check(&[check]).await.expect("an answer");
+        let decisions = subject.backend.check(&[check]).await.expect("a result");
         admitted += u64::from(decisions[0].allowed);
     }
     assert_eq!(admitted, 50);
     // The next part may have been used last, so the caller must wait for a whole token of a part.
     (subject.pass)(Duration::from_mins(70)).await;
-    let denied = subject.backend.check(&[check]).await.expect("an answer")[0];
+    let denied = subject.backend.check(&[check]).await.expect("a result")[0];
     assert_eq!(denied.retry_after, Duration::from_mins(80));
-    let large = Check::new(&limit, "hot", 20).expect("a question");
+    let large = Check::new(&limit, "hot", 20).expect("a check");
     let refused = subject.backend.check(&[large]).await;
     // Parts have six tokens or seven.
     assert!(
@@ -113,15 +113,15 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
     let subject = subject(cluster).await;
     let limit = Limit::new("pairs", Rate::new(1, Duration::from_mins(10)), 5).expect("a limit");
     let keys: Vec<String> = (0..8).map(|n| format!("key-{n}")).collect();
-    let check = |key, cost| Check::new(&limit, key, cost).expect("a question");
+    let check = |key, cost| Check::new(&limit, key, cost).expect("a check");
     // One bucket is empty, so no token is taken from the others.
     subject
         .backend
         .check(&[check(&keys[5], 5)])
         .await
-        .expect("an answer");
+        .expect("a result");
     let all: Vec<_> = keys.iter().map(|key| check(key, 1)).collect();
-    let decisions = subject.backend.check(&all).await.expect("an answer");
+    let decisions = subject.backend.check(&all).await.expect("a result");
     assert!(
         decisions.iter().all(|decision| !decision.allowed),
         "{decisions:?}"
@@ -131,7 +131,7 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
             .backend
             .check(&[check(key, 0)])
             .await
-            .expect("an answer");
+            .expect("a result");
         assert_eq!(decisions[0].remaining, if n == 5 { 0 } else { 5 }, "{key}");
     }
 }
@@ -216,7 +216,7 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     let limit = Limit::new("spread", Rate::per_second(1_000), 1_000).expect("a limit");
     let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();
     let check = async |key: &str| {
-        let request = Check::new(&limit, key, 1).expect("a question");
+        let request = Check::new(&limit, key, 1).expect("a check");
         redis.check(&[request]).await
     };
     eventually("all buckets have tokens", DEADLINE, || async {
@@ -262,20 +262,20 @@ async fn calls_continue_after_the_nodes_have_closed_their_connections() {
     .await;
     let limit = Limit::new("closed", Rate::per_second(1), 1).expect("a limit");
     let responses = || async { redis.start_epochs().await.is_ok() };
-    eventually("all hash tags answer", DEADLINE, responses).await;
+    eventually("all hash tags respond", DEADLINE, responses).await;
     for round in 0..20 {
         for node in cluster.nodes() {
             node.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
         }
         if round % 2 == 0 {
             let key = round.to_string();
-            let check = Check::new(&limit, &key, 0).expect("a question");
-            eventually("one bucket answers again", DEADLINE, || async {
+            let check = Check::new(&limit, &key, 0).expect("a check");
+            eventually("one bucket responds again", DEADLINE, || async {
                 redis.check(&[check]).await.is_ok()
             })
             .await;
         }
-        eventually("all hash tags answer again", DEADLINE, responses).await;
+        eventually("all hash tags respond again", DEADLINE, responses).await;
     }
 }
 
@@ -291,7 +291,7 @@ async fn an_unreachable_cluster_is_unavailable() {
     };
     let redis: Redis = connect(unreachable).await;
     let limit = Limit::new("none", Rate::per_second(1), 1).expect("a limit");
-    let check = Check::new(&limit, "none", 1).expect("a question");
+    let check = Check::new(&limit, "none", 1).expect("a check");
     let response = redis.check(&[check]).await;
     assert!(
         matches!(response, Err(LimiterError::Unavailable(_))),

@@ -1,4 +1,4 @@
-//! Servers that are unreachable, reject the credentials, send invalid answers or are overloaded.
+//! Servers that are unreachable, reject the credentials, send invalid responses or are overloaded.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ fn limit() -> Limit {
 
 async fn check(redis: &Redis) -> Result<bool, LimiterError> {
     let limit = limit();
-    let check = Check::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a check");
     redis
         .check(&[check])
         .await
@@ -87,7 +87,7 @@ async fn a_server_can_start_after_the_limiter() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn a_server_with_invalid_answers_is_unavailable() {
+async fn a_server_with_invalid_responses_is_unavailable() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let server = tokio::spawn(async move {

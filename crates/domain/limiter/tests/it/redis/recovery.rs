@@ -40,8 +40,8 @@ async fn new_limit(redis: &Redis) -> Limit {
 }
 
 async fn allows(backend: &dyn Backend, limit: &Limit, key: &str) -> bool {
-    let check = Check::new(limit, key, 1).expect("a question");
-    backend.check(&[check]).await.expect("an answer")[0].allowed
+    let check = Check::new(limit, key, 1).expect("a check");
+    backend.check(&[check]).await.expect("a result")[0].allowed
 }
 
 async fn replica(primary: &Server) -> Server {

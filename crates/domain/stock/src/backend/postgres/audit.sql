@@ -62,7 +62,7 @@ SELECT 'reservation', id::text,
 FROM off
 UNION ALL
 SELECT 'blocked_reservation', r.id::text,
-    format('%s pieces of %s cannot be released, because fewer are reserved', l.quantity, l.sku)
+    format('%s units of %s cannot be released, because fewer are reserved', l.quantity, l.sku)
 FROM stanchion_stock.reservations AS r
 CROSS JOIN LATERAL jsonb_to_recordset(r.lines) AS l (sku text, quantity bigint)
 LEFT JOIN stanchion_stock.stock AS s ON s.sku = l.sku

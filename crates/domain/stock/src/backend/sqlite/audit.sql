@@ -42,7 +42,7 @@ WITH combined AS (
         ELSE format('the movement %s of %s is unexpected', kind, sku) END AS detail
     FROM off
     UNION ALL
-    SELECT 'blocked_reservation', r.id, format('%d pieces of %s cannot be released, because fewer are reserved',
+    SELECT 'blocked_reservation', r.id, format('%d units of %s cannot be released, because fewer are reserved',
         l.value ->> '$.quantity', l.value ->> '$.sku')
     FROM stanchion_stock_reservations AS r, json_each(r.lines) AS l
     WHERE r.state = 'held' AND l.value ->> '$.quantity' > coalesce(

@@ -26,7 +26,7 @@ enum Next {
     Fail,
 }
 
-/// Decides the commands of a batch and answers their callers. The parts of a split batch share one deadline.
+/// Decides the commands of a batch and replies to their callers. The parts of a split batch share one deadline.
 pub(super) async fn decide(
     engine: &Arc<Engine>,
     connection: &mut StickyConnection,

@@ -31,7 +31,7 @@ pub(super) enum Wrong {
     ClockOfTheServer,
 }
 
-/// The memory that the wrong ports of both servers share.
+/// The memory that the wrong backends of both servers share.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     outcomes: Mutex<HashMap<String, Outcome>>,

@@ -1,4 +1,4 @@
-//! Messages of other programs become jobs.
+//! Messages of other applications become jobs.
 
 use std::fs;
 

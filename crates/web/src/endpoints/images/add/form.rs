@@ -92,7 +92,7 @@ impl Form {
 
 /// Stream of a form, which ends with an error if the parser returns nothing for [`FORM_BYTES`].
 ///
-/// The parser buffers all data before the content of a part, and searches it again for every piece.
+/// The parser buffers all data before the content of a part, and searches it again for every chunk.
 fn limited(
     body: &Drainable,
     has_progress: Arc<AtomicBool>,
@@ -101,7 +101,7 @@ fn limited(
     stream::unfold(start, move |(mut chunks, mut searched, mut recent)| {
         let has_progress = Arc::clone(&has_progress);
         async move {
-            // The parser reads all available pieces before it searches them. The yield limits this to two pieces.
+            // The parser reads all available chunks before it searches them. The yield limits this to two chunks.
             tokio::task::yield_now().await;
             if has_progress.swap(false, Ordering::AcqRel) {
                 (searched, recent) = (0, [0; 2]);
@@ -156,7 +156,7 @@ mod tests {
     const SOON: Duration = Duration::from_secs(10);
     const MAX_BYTES: u64 = 8 << 20;
 
-    /// Parses a form whose pieces are all available immediately. Returns the image and the number of bytes that were read.
+    /// Parses a form whose chunks are all available immediately. Returns the image and the number of bytes that were read.
     async fn found(whole: &[u8], chunk_bytes: usize) -> (Result<Vec<u8>, ProblemKind>, u64) {
         let kind = HeaderValue::from_static("multipart/form-data; boundary=border");
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, kind)]);
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_image_after_small_fields_is_found_with_any_size_of_pieces() {
+    async fn an_image_after_small_fields_is_found_with_any_chunk_size() {
         let image: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
         let title = part("title", &[b'a'; 40_000]);
         let whole = [
@@ -203,7 +203,7 @@ mod tests {
             let (found, _) = found(&whole, chunk_bytes).await;
             assert!(
                 found.is_ok_and(|found| found == image),
-                "in pieces of {chunk_bytes} bytes"
+                "in chunks of {chunk_bytes} bytes"
             );
         }
     }

@@ -121,11 +121,11 @@ impl Cluster {
         let read = async {
             let mut connection = self.connections().await?.following;
             let infos: HashMap<String, String> =
-                ask_all(&mut connection, redis::cmd("INFO")).await?;
+                check_all(&mut connection, redis::cmd("INFO")).await?;
             let mut command = redis::cmd("CONFIG");
             command.arg("GET").arg(SETTINGS);
             let configs: RedisResult<HashMap<String, Vec<(String, String)>>> =
-                ask_all(&mut connection, command).await;
+                check_all(&mut connection, command).await;
             let configs = configs.unwrap_or_default();
             let settings = infos.iter();
             let settings = settings
@@ -158,8 +158,8 @@ async fn is_stuck(connection: ClusterConnection) -> bool {
     true
 }
 
-/// Answers of all primaries, by address.
-async fn ask_all<T: FromRedisValue>(
+/// Replies of all primaries, by address.
+async fn check_all<T: FromRedisValue>(
     connection: &mut ClusterConnection,
     command: Cmd,
 ) -> RedisResult<HashMap<String, T>> {

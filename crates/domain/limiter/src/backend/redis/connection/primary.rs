@@ -31,7 +31,7 @@ pub(in crate::backend::redis) struct Primary {
     ping_within: Duration,
 }
 
-/// Reason for a missing answer.
+/// Reason for a missing reply.
 enum Missed {
     Redis(RedisError),
     /// The connection was closed before the command.

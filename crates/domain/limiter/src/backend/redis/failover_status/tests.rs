@@ -161,7 +161,7 @@ fn acknowledgement_is_not_exact_with_snapshots() {
 }
 
 #[test]
-fn acknowledgement_with_epochs_needs_a_quarantine_for_leases_and_answers() {
+fn acknowledgement_with_epochs_needs_a_quarantine_for_leases_and_responses() {
     assert_eq!(
         settings().assess(&setup(Some(510), 2)).promise,
         Promise::Exact

@@ -55,8 +55,8 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     };
     // Opens both connections and loads the script before the partition.
     for redis in [&first, &second] {
-        let check = Check::new(&limit, "key", 0).expect("a question");
-        redis.check(&[check]).await.expect("an answer");
+        let check = Check::new(&limit, "key", 0).expect("a check");
+        redis.check(&[check]).await.expect("a result");
     }
     proxy.drop_bytes(Direction::Both);
     for redis in [&first, &second] {

@@ -181,7 +181,7 @@ impl Fleet {
 }
 
 async fn client(redis: Arc<Redis>, limit: Limit, history: Arc<History>, clock: Clock) {
-    let check = Check::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a check");
     let mut pace = tokio::time::interval(PACE);
     loop {
         pace.tick().await;

@@ -1,6 +1,6 @@
-//! Servers that are suspended while they have leases, or while they wait for an answer.
+//! Servers that are suspended while they have leases, or while they wait for a response.
 //!
-//! Each server is a process: this program, which runs only the test `a_server`. In a normal run that test does nothing.
+//! Each server is a process: this test binary, which runs only the test `a_server`. In a normal run that test does nothing.
 
 use std::io::Write as _;
 use std::num::NonZeroU16;
@@ -69,7 +69,7 @@ async fn a_server() {
     let mut out = std::io::stdout();
     let backend = backend(url, std::env::var(IS_LEASED).is_ok(), &clock).await;
     let limit = limit();
-    let check = Check::new(&limit, "key", 1).expect("a question");
+    let check = Check::new(&limit, "key", 1).expect("a check");
     let mut pace = tokio::time::interval(Duration::from_millis(1));
     loop {
         pace.tick().await;
@@ -85,7 +85,7 @@ async fn a_server() {
 }
 
 fn start(port: u16, flag: Option<&str>) -> Running {
-    let this = std::env::current_exe().expect("this program");
+    let this = std::env::current_exe().expect("the test binary");
     let process = Process::new(this)
         .args([
             "--exact",
@@ -121,7 +121,7 @@ async fn admits(running: &Running, more: usize) {
     .await;
 }
 
-/// Suspends one of two servers repeatedly, for longer than a lease and an answer are valid. Returns the admissions of both when
+/// Suspends one of two servers repeatedly, for longer than a lease and a response are valid. Returns the admissions of both when
 /// `is_done` accepts the number of suspensions and the admissions of the suspended server.
 async fn suspend(
     flag: Option<&str>,
@@ -163,7 +163,7 @@ async fn a_suspended_server_spends_nothing_of_an_expired_lease() {
     assert_eq!(excess.tokens, 0, "{excess:?}");
 }
 
-/// Number of calls that were admitted long after the time limit for their answers.
+/// Number of calls that were admitted long after the time limit for their responses.
 fn late(admissions: &[Admission]) -> usize {
     let bound = REPLY_WITHIN + Duration::from_millis(100);
     let late = admissions.iter();
@@ -172,18 +172,18 @@ fn late(admissions: &[Admission]) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
-async fn an_answer_that_arrives_during_a_suspension_admits_nothing() {
+async fn a_response_that_arrives_during_a_suspension_admits_nothing() {
     let is_done = |suspensions, _: &[Admission]| suspensions == SUSPENSIONS;
     let (suspended, _) = suspend(None, is_done).await;
-    // A suspension can also happen just before the call or after the check of the answer, which is rare.
+    // A suspension can also happen just before the call or after the check of the response, which is rare.
     assert!(late(&suspended) < SUSPENSIONS / 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
-async fn with_a_long_timeout_an_answer_is_accepted_after_a_suspension() {
+async fn with_a_long_timeout_a_response_is_accepted_after_a_suspension() {
     let is_done = |suspensions, admissions: &[Admission]| {
-        assert!(suspensions < 10 * SUSPENSIONS, "no answer was late");
+        assert!(suspensions < 10 * SUSPENSIONS, "no response was late");
         late(admissions) >= SUSPENSIONS / 2
     };
     suspend(Some(IS_PATIENT), is_done).await;
