@@ -31,7 +31,9 @@ use std::time::Duration;
 use serde::Serialize;
 use stanchion_catalog::Catalog;
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::Store;
+use stanchion_store::{Store, StoreError};
+use stanchion_web::Host;
+use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
 
@@ -65,9 +67,20 @@ impl Session {
         }
     }
 
-    /// Opens the catalog with the configured language.
+    /// Opens the catalog with the configured language, for a command that only reads.
     pub(crate) fn catalog(&self, store: &Store) -> Catalog {
         Catalog::with_language(store, self.ids.clone(), self.config.catalog.language)
+    }
+
+    /// Opens the shared parts of a command that obeys the switches. Call [`Host::close`] at its end.
+    pub(crate) async fn host(
+        &self,
+        store: Store,
+        command: &str,
+        stop: CancellationToken,
+    ) -> Result<Host, StoreError> {
+        let role = format!("{command}-{}", std::process::id());
+        Host::open(store, self.config.host(role), stop).await
     }
 
     /// Closes a database at the end of the command, also after an error.

@@ -1,11 +1,9 @@
 //! The configuration, read from four layers.
 //!
 //! A later layer overrides an earlier one: defaults, the TOML file, the environment (`STANCHION_SECTION__KEY`) and the command
-//! line. Each section defines its keys once, with [`section!`](stanchion_kernel::section). `docs/configuration.md` is
-//! generated from these definitions.
+//! line. Each section defines its keys once, in the crate that uses them, with [`section!`](stanchion_kernel::section).
+//! `docs/configuration.md` is generated from these definitions.
 
-mod cache;
-mod catalog;
 mod conflicts;
 mod database;
 mod draft;
@@ -13,39 +11,28 @@ mod environment;
 mod error;
 mod feed;
 mod file;
-mod guard;
-mod incident;
-mod jobs;
-mod limiter;
-mod media;
+mod limits;
 pub mod reference;
-mod removed;
-mod stock;
 mod telemetry;
 mod timeouts;
 mod value;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use stanchion_events::{SourceSection, SubscriptionSection};
-use stanchion_kernel::settings::{Key, redact};
-use stanchion_web::{AuthConfig, HttpConfig};
+use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection};
+use stanchion_jobs_api::{JobsSection, OwnKinds};
+use stanchion_kernel::settings::{Key, ServerUrl, redact};
+use stanchion_limits_api::LimiterSection;
+use stanchion_ops::{Directory, IncidentSection};
+use stanchion_shop::{CacheSection, CatalogSection, MediaSection, ShopSettings, StockSection};
+use stanchion_web::{AuthConfig, GuardSection, HostConfig, HttpConfig};
 
-pub use cache::{CachePolicy, CacheSection};
-pub use catalog::CatalogSection;
 pub use database::{DatabaseSection, PoolerWord};
 pub use draft::Draft;
 pub use error::{ConfigError, Finding};
 pub use feed::FeedSection;
-pub use guard::GuardSection;
-pub use incident::IncidentSection;
-pub use jobs::JobsSection;
-pub use limiter::{
-    BackendWord, Callers, FallbackWord, InitialWord, LimitEntry, LimiterSection, Per, RateText,
-};
-pub use media::MediaSection;
-pub use stock::StockSection;
 pub use telemetry::{LogFormat, TelemetrySection};
 
 /// A valid configuration.
@@ -84,7 +71,7 @@ pub struct Config {
     pub subscriptions: BTreeMap<String, SubscriptionSection>,
     /// Logs and traces.
     pub telemetry: TelemetrySection,
-    /// Warnings about removed keys and values.
+    /// Warnings about the file, and about timeouts that were shortened.
     #[serde(skip)]
     pub warnings: Vec<Finding>,
 }
@@ -96,6 +83,54 @@ impl Config {
     /// If a value cannot be written as TOML.
     pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
         Ok(redact(&toml::to_string(self)?).into_owned())
+    }
+
+    /// Returns the settings of a process. `role` distinguishes the processes of one machine.
+    #[must_use]
+    pub fn host(&self, role: String) -> HostConfig {
+        HostConfig {
+            http: self.server.clone(),
+            guard: self.guard.clone(),
+            role,
+        }
+    }
+
+    pub(crate) fn shop(&self) -> ShopSettings {
+        ShopSettings {
+            catalog: self.catalog.clone(),
+            cache: self.cache.clone(),
+            stock: self.stock.clone(),
+            media: self.media.clone(),
+            anonymous_read: self.auth.anonymous_read,
+            format: String::new(),
+        }
+    }
+
+    pub(crate) fn events(&self, own_kinds: OwnKinds) -> PlanConfig<'_> {
+        PlanConfig {
+            sources: &self.sources,
+            subscriptions: &self.subscriptions,
+            inbox: self.media.inbox.as_ref().map(ServerUrl::reveal),
+            own_kinds,
+        }
+    }
+
+    /// Directories of the configuration. Databases and images on other machines have none.
+    pub(crate) fn directories(&self) -> Vec<Directory> {
+        let media = &self.media;
+        let database = self.database.url.reveal().strip_prefix("sqlite:");
+        let database = database.map(|path| path.strip_prefix("//").unwrap_or(path));
+        let database = database.and_then(|path| Path::new(path).parent());
+        let images = media.store.reveal().strip_prefix("file:").map(Path::new);
+        let temporary = media.directory();
+        [
+            ("database", database),
+            ("images", images),
+            ("temporary", Some(&*temporary)),
+        ]
+        .into_iter()
+        .filter_map(|(name, path)| Some((name, Path::new(".").join(path?))))
+        .collect()
     }
 }
 

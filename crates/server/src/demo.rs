@@ -1,5 +1,7 @@
 //! Generated demo products. The same seed generates the same products.
 
+pub(crate) mod fill;
+pub(crate) mod images;
 mod product;
 mod vocabulary;
 

@@ -6,9 +6,9 @@ mod shop;
 use std::time::Duration;
 
 use axum::Router;
+use stanchion_ops::DrillFault;
 use stanchion_stock::Stock;
 use stanchion_store::Store;
-use stanchion_web::DrillFault;
 use stanchion_web::keys::Keys;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};

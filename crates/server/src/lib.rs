@@ -1,12 +1,13 @@
 #![doc = include_str!("../README.md")]
 
-pub mod background;
 pub mod backup;
 pub mod cli;
 mod commands;
 pub mod config;
+mod database;
 pub mod demo;
 mod drill;
+mod listeners;
+pub mod modules;
 mod permissions;
 pub mod telemetry;
-mod wiring;

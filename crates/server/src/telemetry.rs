@@ -9,7 +9,6 @@ mod line;
 mod panics;
 mod queue;
 mod recorder;
-mod saturation;
 
 use std::time::Duration;
 
@@ -27,7 +26,6 @@ use crate::config::TelemetrySection;
 use layer::LogLayer;
 pub use line::Line;
 use queue::LogQueue;
-pub(crate) use saturation::Saturation;
 
 /// Installed telemetry. It writes logs, records metrics and exports spans until [`Telemetry::stop`].
 #[derive(Debug)]
@@ -57,6 +55,8 @@ pub enum TelemetryError {
     Export(String),
 }
 
+/// Maximum number of log lines that wait for a slow reader. Further lines are dropped and counted.
+const LOG_QUEUE_LINES: usize = 4_096;
 /// Timeout for the last log lines and for the last spans at exit.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -74,7 +74,7 @@ impl Telemetry {
         // Sources and subscriptions report each failure once, with its cause. These clients log every retry, and lapin its login.
         let filter = filter.with_targets(["krafka", "lapin"].map(|it| (it, LevelFilter::OFF)));
         let metrics = recorder::install()?;
-        let queue = LogQueue::start(section.log_queue_lines)?;
+        let queue = LogQueue::start(LOG_QUEUE_LINES)?;
         // Spans are kept at every log level, because warnings show the trace id of their request.
         let filter = filter.or(filter_fn(|event| {
             event.is_span() && *event.level() <= Level::INFO

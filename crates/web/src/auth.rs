@@ -17,6 +17,7 @@ use axum::http::{HeaderMap, HeaderValue};
 use stanchion_guard::ClientId;
 use stanchion_kernel::Clock;
 
+use crate::background::Background;
 use crate::config::AuthConfig;
 use crate::keys::Keys;
 use crate::limits::ClientLimits;
@@ -57,10 +58,18 @@ impl Authenticator {
         })
     }
 
-    /// Reloads the public keys periodically. Returns immediately if tokens are not configured.
-    pub async fn follow(&self) {
-        if let Some(tokens) = &self.tokens {
-            tokens.follow().await;
+    /// Starts the tasks that apply revocations of API keys, and reload the public keys of tokens.
+    pub fn follow_in(&self, background: &Background) {
+        background.run("keys", self.keys.clone(), |keys| async move {
+            let Err(error) = keys.follow().await;
+            tracing::warn!(%error, "cannot open the change feed");
+        });
+        if let Some(tokens) = self.tokens.clone() {
+            background.run(
+                "jwks",
+                tokens,
+                |tokens| async move { tokens.follow().await },
+            );
         }
     }
 
@@ -77,8 +86,22 @@ impl Authenticator {
     }
 
     /// Maximum lifetime of a new key of this caller. Tokens are valid only for minutes, so their keys must expire.
-    pub(crate) fn max_key_life(&self, creator: &Caller) -> Option<Duration> {
+    pub fn max_key_life(&self, creator: &Caller) -> Option<Duration> {
         matches!(creator.identity, Identity::Token(_)).then_some(self.max_key_life)
+    }
+
+    /// Checks the credentials of a request that does not pass the middleware.
+    ///
+    /// # Errors
+    /// `unauthenticated`, `forbidden`, and problems of the database.
+    pub async fn require(
+        &self,
+        scope: Scope,
+        headers: &HeaderMap,
+        client: IpAddr,
+    ) -> Result<(), Problem> {
+        let (_, refusal) = self.admit(Access::Key(scope), headers, client, None).await;
+        refusal.map_or(Ok(()), Err)
     }
 
     /// Authenticates the caller, and returns a problem if `access` does not allow the request.
@@ -143,7 +166,7 @@ impl Authenticator {
             && limits.are_exhausted(client).await
         {
             // The limits of the route are checked next, and their response replaces this one.
-            return Err(Problem::new(ProblemKind::QuotaExceeded).retry_after(1));
+            return Err(Problem::new(ProblemKind::QUOTA_EXCEEDED).retry_after(1));
         }
         let record = match access {
             Access::Operator => self.keys.verify_operator(key.id, &key.secret).await?,
@@ -167,7 +190,7 @@ impl Authenticator {
             return Ok(None);
         };
         let subject = tokens.verify(text).await.map_err(|pending| {
-            Problem::new(ProblemKind::Unavailable)
+            Problem::new(ProblemKind::UNAVAILABLE)
                 .detail("the public key of the token is not available yet")
                 .retry_after(pending.retry_after_seconds)
         })?;
@@ -189,18 +212,18 @@ pub(crate) fn client_id(client: IpAddr, headers: &HeaderMap) -> ClientId {
 }
 
 /// Problem for invalid credentials.
-pub(crate) fn invalid_credentials() -> Problem {
+pub fn invalid_credentials() -> Problem {
     unauthenticated("Bearer realm=\"stanchion\", error=\"invalid_token\"")
 }
 
 fn unauthenticated(challenge: &'static str) -> Problem {
-    Problem::new(ProblemKind::Unauthenticated).challenge(HeaderValue::from_static(challenge))
+    Problem::new(ProblemKind::UNAUTHENTICATED).challenge(HeaderValue::from_static(challenge))
 }
 
 fn forbidden(scope: Scope) -> Problem {
     let challenge =
         format!("Bearer realm=\"stanchion\", error=\"insufficient_scope\", scope=\"{scope}\"");
-    let problem = Problem::new(ProblemKind::Forbidden)
+    let problem = Problem::new(ProblemKind::FORBIDDEN)
         .detail(format!("the scope `{scope}` is required"))
         .with("scope", scope.as_str());
     match HeaderValue::from_str(&challenge) {

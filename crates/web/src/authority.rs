@@ -65,7 +65,7 @@ impl Authority {
                 failures += 1;
                 let is_invalid = matches!(
                     problem.kind(),
-                    ProblemKind::Unauthenticated | ProblemKind::Forbidden
+                    ProblemKind::UNAUTHENTICATED | ProblemKind::FORBIDDEN
                 );
                 if is_invalid || failures > MAX_FAILURES {
                     break problem;

@@ -13,25 +13,15 @@ use futures_util::stream::{self, BoxStream, Stream};
 use http_body_util::BodyExt as _;
 use tokio::sync::Mutex;
 
-use crate::config::HttpConfig;
 use crate::problem::{Problem, ProblemKind};
 
 /// Limits of a request body.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BodyLimits {
+pub struct BodyLimits {
     /// Maximum size in bytes.
-    pub(crate) max_bytes: usize,
+    pub max_bytes: usize,
     /// Maximum time between two chunks of data.
-    pub(crate) read_timeout: Duration,
-}
-
-impl BodyLimits {
-    pub(crate) fn of(config: &HttpConfig) -> Self {
-        Self {
-            max_bytes: config.max_body_bytes,
-            read_timeout: config.body_read_timeout(),
-        }
-    }
+    pub read_timeout: Duration,
 }
 
 /// Rejects a compressed body. Otherwise the parser of the route would report a misleading error.
@@ -42,11 +32,11 @@ pub(crate) fn check_encoding(request: &Request) -> Result<(), Problem> {
         return Ok(());
     }
     let detail = "the body must not be compressed: send it without `Content-Encoding`";
-    Err(Problem::new(ProblemKind::UnsupportedMediaType).detail(detail))
+    Err(Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(detail))
 }
 
 /// Reads the whole body.
-pub(crate) async fn read(
+pub async fn read(
     headers: &HeaderMap,
     mut body: Body,
     limits: BodyLimits,
@@ -72,17 +62,17 @@ pub(crate) async fn read(
 }
 
 /// Value of `Content-Length`.
-pub(crate) fn announced(headers: &HeaderMap) -> Option<u64> {
+pub fn announced(headers: &HeaderMap) -> Option<u64> {
     headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
 /// Problem as an I/O error, for readers that require an error type.
 #[derive(Debug, thiserror::Error)]
 #[error("{}", .0.detail_text().unwrap_or(.0.kind().title()))]
-pub(crate) struct BodyError(pub(crate) Problem);
+pub struct BodyError(pub Problem);
 
 /// Converts a body to a stream that ends after the first error.
-pub(crate) fn chunks(
+pub fn chunks(
     body: Body,
     read_timeout: Duration,
 ) -> impl Stream<Item = Result<Bytes, BodyError>> + Send {
@@ -98,17 +88,18 @@ pub(crate) fn chunks(
 /// Request body that can be read to its end after an error. If the server closed the connection while the client is sending,
 /// the client would not see the error response.
 #[derive(Clone)]
-pub(crate) struct Drainable(Arc<Mutex<BoxStream<'static, Result<Bytes, BodyError>>>>);
+pub struct Drainable(Arc<Mutex<BoxStream<'static, Result<Bytes, BodyError>>>>);
 
 impl Drainable {
-    pub(crate) fn new(body: Body, read_timeout: Duration) -> Self {
+    /// Wraps a body. `read_timeout` applies to each chunk.
+    pub fn new(body: Body, read_timeout: Duration) -> Self {
         Self(Arc::new(Mutex::new(
             chunks(body, read_timeout).fuse().boxed(),
         )))
     }
 
     /// Stream of the remaining data.
-    pub(crate) fn chunks(&self) -> impl Stream<Item = Result<Bytes, BodyError>> + Send + use<> {
+    pub fn chunks(&self) -> impl Stream<Item = Result<Bytes, BodyError>> + Send + use<> {
         stream::unfold(self.clone(), |body| async move {
             let chunk = body.0.lock().await.next().await?;
             Some((chunk, body))
@@ -116,7 +107,7 @@ impl Drainable {
     }
 
     /// Reads and drops the remaining data, up to `most` bytes.
-    pub(crate) async fn drain(&self, most: u64) {
+    pub async fn drain(&self, most: u64) {
         let mut left = most;
         let mut body = self.0.lock().await;
         while let Some(Ok(chunk)) = body.next().await {
@@ -138,14 +129,14 @@ pub(crate) async fn next_data(
 ) -> Result<Option<Bytes>, Problem> {
     loop {
         let frame = tokio::time::timeout(read_timeout, body.frame()).await;
-        let frame = frame.map_err(|_| Problem::new(ProblemKind::RequestTimeout))?;
+        let frame = frame.map_err(|_| Problem::new(ProblemKind::REQUEST_TIMEOUT))?;
         match frame {
             None => return Ok(None),
             Some(Err(error)) => {
                 return Err(match error.into_inner().downcast::<BodyError>() {
                     Ok(error) => error.0,
                     Err(_) => {
-                        Problem::new(ProblemKind::BadRequest).detail("the body is incomplete")
+                        Problem::new(ProblemKind::BAD_REQUEST).detail("the body is incomplete")
                     }
                 });
             }
@@ -164,12 +155,12 @@ pub(crate) async fn collect(body: Body) -> Result<Bytes, Problem> {
     let collected = body
         .collect()
         .await
-        .map_err(|_| Problem::new(ProblemKind::Internal))?;
+        .map_err(|_| Problem::new(ProblemKind::INTERNAL))?;
     Ok(collected.to_bytes())
 }
 
 /// Checks the size of a body.
-pub(crate) fn check(length: usize, limits: BodyLimits) -> Result<(), Problem> {
+pub fn check(length: usize, limits: BodyLimits) -> Result<(), Problem> {
     if length > limits.max_bytes {
         Err(too_large(limits))
     } else {
@@ -178,7 +169,7 @@ pub(crate) fn check(length: usize, limits: BodyLimits) -> Result<(), Problem> {
 }
 
 fn too_large(limits: BodyLimits) -> Problem {
-    Problem::new(ProblemKind::PayloadTooLarge)
+    Problem::new(ProblemKind::PAYLOAD_TOO_LARGE)
         .detail(format!(
             "the maximum size of a body is {} bytes",
             limits.max_bytes

@@ -7,9 +7,8 @@ use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse as _, Response};
-use stanchion_shop::body_hash;
 
-use crate::app::App;
+use crate::host::Host;
 use crate::problem::{Problem, ProblemKind};
 
 /// Maximum number of tags in a header.
@@ -108,7 +107,7 @@ impl Tags {
 }
 
 /// Extractor for the `If-None-Match` header.
-pub(crate) struct IfNoneMatch(pub(crate) Option<Tags>);
+pub struct IfNoneMatch(pub Option<Tags>);
 
 impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
     type Rejection = Problem;
@@ -124,17 +123,24 @@ impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
 /// `precondition-required` if it is missing, `bad-request` if it is invalid.
 pub fn required_if_match(headers: &HeaderMap) -> Result<Tags, Problem> {
     Tags::read(headers, &axum::http::header::IF_MATCH)?.ok_or_else(|| {
-        Problem::new(ProblemKind::PreconditionRequired)
+        Problem::new(ProblemKind::PRECONDITION_REQUIRED)
             .detail("send `If-Match` with the `ETag` of the version that you read")
     })
 }
 
+/// Hashes a response body for its `ETag`. The result is the same on all servers.
+#[must_use]
+pub fn body_hash(body: &[u8]) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = *blake3::hash(body).as_bytes();
+    u64::from_le_bytes([a, b, c, d, e, f, g, h])
+}
+
 /// Creates a private JSON response. With a version, its tag has the incarnation of the database, the version and the hash of the body.
-pub(crate) fn versioned(app: &App, version: Option<i64>, view: &impl serde::Serialize) -> Response {
+pub fn versioned(host: &Host, version: Option<i64>, view: &impl serde::Serialize) -> Response {
     let Ok(body) = serde_json::to_vec(view) else {
-        return Problem::new(ProblemKind::Internal).into_response();
+        return Problem::new(ProblemKind::INTERNAL).into_response();
     };
-    let (incarnation, hash) = (app.store.incarnation(), body_hash(&body));
+    let (incarnation, hash) = (host.store.incarnation(), body_hash(&body));
     let tag =
         version.map(|version| ETag::new(format_args!("{incarnation:x}.{version:x}.{hash:x}")));
     let headers = [
@@ -145,16 +151,16 @@ pub(crate) fn versioned(app: &App, version: Option<i64>, view: &impl serde::Seri
 }
 
 /// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another incarnation of the database.
-pub(crate) fn version(app: &App, opaque: &str) -> Option<i64> {
+pub fn version(host: &Host, opaque: &str) -> Option<i64> {
     let (incarnation, rest) = opaque.split_once('.')?;
     let (version, _hash) = rest.split_once('.')?;
     let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
     let version = i64::from_str_radix(version, 16).ok()?;
-    (incarnation == app.store.incarnation()).then_some(version)
+    (incarnation == host.store.incarnation()).then_some(version)
 }
 
 fn malformed(name: &HeaderName) -> Problem {
-    Problem::new(ProblemKind::BadRequest)
+    Problem::new(ProblemKind::BAD_REQUEST)
         .detail(format!("`{name}` must be `*` or a list of entity tags"))
 }
 
@@ -229,11 +235,11 @@ mod tests {
             "w/\"a\"",
             "\"a b\"",
         ] {
-            assert_eq!(read(&[field]), Err(ProblemKind::BadRequest), "{field:?}");
+            assert_eq!(read(&[field]), Err(ProblemKind::BAD_REQUEST), "{field:?}");
         }
-        assert_eq!(read(&["*", "\"a\""]), Err(ProblemKind::BadRequest));
+        assert_eq!(read(&["*", "\"a\""]), Err(ProblemKind::BAD_REQUEST));
         let many = vec!["\"a\""; MAX_TAGS + 1].join(",");
-        assert_eq!(read(&[&many]), Err(ProblemKind::BadRequest));
+        assert_eq!(read(&[&many]), Err(ProblemKind::BAD_REQUEST));
     }
 
     proptest! {

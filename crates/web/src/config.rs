@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::section;
 use stanchion_kernel::settings::{Secret, ServerUrl};
 
+use crate::body::BodyLimits;
+
 section! {
     /// `[server]`: listeners, and the limits of connections and requests.
     [server] HttpConfig {
@@ -28,8 +30,6 @@ section! {
         forwarded_header: ForwardedHeader = ForwardedHeader::XForwardedFor, Choice(&["x-forwarded-for", "forwarded"]);
         /// Web origins that may call the API from a browser; `*` allows all.
         cors_origins: Vec<String> = Vec::new(), Origins;
-        /// Time for which a browser may cache the response to a preflight request.
-        cors_max_age_seconds: u64 = 600, Integer(0..=86_400);
         /// `max-age` of `Strict-Transport-Security`, which is sent over TLS only; 0 disables the header.
         hsts_seconds: u64 = 31_536_000, Integer(0..=63_072_000);
         /// Maximum number of open connections. A further connection replaces the one that has waited longest for its client. If all are
@@ -55,8 +55,6 @@ section! {
         max_header_bytes: usize = 16 << 10, Integer(8_192..=1 << 20);
         /// Maximum number of header fields of a request.
         max_headers: usize = 64, Integer(10..=1_000);
-        /// Maximum number of concurrent streams of an HTTP/2 connection.
-        http2_max_streams: u32 = 128, Integer(1..=10_000);
         /// Timeout for the header block of a request, for the first request of a connection, and for the next request of an
         /// HTTP/1.1 connection.
         header_read_timeout_ms: u64 = 15_000, Integer(10..=3_600_000);
@@ -125,8 +123,19 @@ impl HttpConfig {
         Duration::from_millis(self.request_timeout_ms)
     }
 
-    pub(crate) fn body_read_timeout(&self) -> Duration {
-        Duration::from_millis(self.body_read_timeout_ms)
+    /// Longest time for which a handler may wait for an event. It is shorter than the request timeout, so that the response still arrives.
+    #[must_use]
+    pub fn max_wait(&self) -> Duration {
+        self.request_timeout() * 3 / 4
+    }
+
+    /// Limits of a request body.
+    #[must_use]
+    pub fn body_limits(&self) -> BodyLimits {
+        BodyLimits {
+            max_bytes: self.max_body_bytes,
+            read_timeout: Duration::from_millis(self.body_read_timeout_ms),
+        }
     }
 
     pub(crate) fn slow_request(&self) -> Duration {

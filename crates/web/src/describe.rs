@@ -11,26 +11,19 @@ use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, Secur
 use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, Server};
 
 use crate::auth::Access;
-use crate::endpoints::products::import::ImportLine;
-use crate::middleware::RouteKind;
 use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
+use crate::route::RouteKind;
 
 pub(crate) use generators::adapt_to_generators;
-pub(crate) use headers::{IdempotencyKey, IfMatch};
-pub(crate) use problems::{
-    CancelProblems, ChangeFeedProblems, ChangeProblems, CheckProblems, ClaimProblems,
-    ContentProblems, CreateProblems, DeleteProblems, EnqueueProblems, HeldProblems,
-    ImageNameProblems, ImageProblems, ImportProblems, JobProblems, LimitProblems, MediaProblems,
-    MitigationProblems, PageProblems, ReserveProblems, RetryProblems, SettleProblems,
-    StockProblems, SubscriptionProblems, ViewProblems,
-};
+pub use headers::{IdempotencyKey, IfMatch};
+pub use problems::{ContentProblems, Responses, add_problem};
 
 const SCHEME: &str = "bearer";
 const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
      an explanation. All responses have the header `X-Request-Id`.";
 
 #[derive(utoipa::OpenApi)]
-#[openapi(components(schemas(ProblemSchema, FieldProblem, ImportLine)))]
+#[openapi(components(schemas(ProblemSchema, FieldProblem)))]
 struct Base;
 
 /// Creates the document without operations.
@@ -66,26 +59,26 @@ pub(crate) fn operation(operation: &mut Operation, access: Access, route_kind: R
         .get_or_insert_default()
         .merge(extension);
     operation.security = Some(security(access));
-    let mut problems = vec![ProblemKind::BadRequest, ProblemKind::Internal];
+    let mut problems = vec![ProblemKind::BAD_REQUEST, ProblemKind::INTERNAL];
     if route_kind != RouteKind::Probe {
         problems.extend([
-            ProblemKind::QuotaExceeded,
-            ProblemKind::Overloaded,
-            ProblemKind::SwitchedOff,
-            ProblemKind::DeadlineExceeded,
-            ProblemKind::Unavailable,
-            ProblemKind::RequestTimeout,
+            ProblemKind::QUOTA_EXCEEDED,
+            ProblemKind::OVERLOADED,
+            ProblemKind::SWITCHED_OFF,
+            ProblemKind::DEADLINE_EXCEEDED,
+            ProblemKind::UNAVAILABLE,
+            ProblemKind::REQUEST_TIMEOUT,
         ]);
     }
     if access != Access::Open {
         problems.extend([
-            ProblemKind::Unauthenticated,
-            ProblemKind::Forbidden,
-            ProblemKind::StorageFull,
+            ProblemKind::UNAUTHENTICATED,
+            ProblemKind::FORBIDDEN,
+            ProblemKind::STORAGE_FULL,
         ]);
     }
     for kind in problems {
-        problems::add(&mut operation.responses.responses, kind);
+        add_problem(&mut operation.responses.responses, kind);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Extractors for bodies, path parameters and query parameters.
 
 use std::str::FromStr;
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
@@ -10,23 +11,30 @@ use axum::http::request::Parts;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use stanchion_kernel::Uuid;
-use stanchion_stock::MAX_SKU;
 
-use crate::app::App;
+use crate::body::{self, BodyLimits};
+use crate::json;
+use crate::module::Module;
 use crate::problem::{Problem, ProblemKind};
-use crate::{body, json};
 
 /// JSON body, parsed strictly, with its original bytes.
-pub(crate) struct Strict<T> {
-    pub(crate) value: T,
-    pub(crate) bytes: Bytes,
+pub struct Strict<T> {
+    /// The parsed body.
+    pub value: T,
+    /// The body as it was sent.
+    pub bytes: Bytes,
 }
 
-impl<T: DeserializeOwned> FromRequest<App> for Strict<T> {
+impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Strict<T> {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
-        let bytes = json_body(request, app, &["application/json"]).await?;
+    async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
+        let bytes = json_body(
+            request,
+            module.host().http.body_limits(),
+            &["application/json"],
+        )
+        .await?;
         Ok(Self {
             value: json::parse(&bytes)?,
             bytes,
@@ -35,17 +43,19 @@ impl<T: DeserializeOwned> FromRequest<App> for Strict<T> {
 }
 
 /// Optional JSON body, parsed like [`Strict`].
-pub(crate) struct Optional<T> {
-    pub(crate) value: Option<T>,
-    pub(crate) bytes: Bytes,
+pub struct Optional<T> {
+    /// The parsed body; `None` if it is empty.
+    pub value: Option<T>,
+    /// The body as it was sent.
+    pub bytes: Bytes,
 }
 
-impl<T: DeserializeOwned> FromRequest<App> for Optional<T> {
+impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Optional<T> {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
+    async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
         let (parts, body): (Parts, Body) = request.into_parts();
-        let bytes = body::read(&parts.headers, body, app.surface.body_limits).await?;
+        let bytes = body::read(&parts.headers, body, module.host().http.body_limits()).await?;
         if bytes.is_empty() {
             return Ok(Self { value: None, bytes });
         }
@@ -58,29 +68,30 @@ impl<T: DeserializeOwned> FromRequest<App> for Optional<T> {
 }
 
 /// JSON Merge Patch (RFC 7396).
-pub(crate) struct MergePatch(pub(crate) serde_json::Value);
+pub struct MergePatch(pub serde_json::Value);
 
-impl FromRequest<App> for MergePatch {
+impl<M: Module> FromRequest<Arc<M>> for MergePatch {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
+    async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
         let types = ["application/merge-patch+json", "application/json"];
-        let bytes = json_body(request, app, &types).await?;
+        let bytes = json_body(request, module.host().http.body_limits(), &types).await?;
         Ok(Self(json::parse(&bytes)?))
     }
 }
 
-async fn json_body(request: Request, app: &App, types: &[&'static str]) -> Result<Bytes, Problem> {
+async fn json_body(
+    request: Request,
+    limits: BodyLimits,
+    types: &[&'static str],
+) -> Result<Bytes, Problem> {
     let (parts, body): (Parts, Body) = request.into_parts();
     require_media_type(&parts.headers, types)?;
-    body::read(&parts.headers, body, app.surface.body_limits).await
+    body::read(&parts.headers, body, limits).await
 }
 
 /// Rejects a body with another media type.
-pub(crate) fn require_media_type(
-    headers: &HeaderMap,
-    types: &[&'static str],
-) -> Result<(), Problem> {
+pub fn require_media_type(headers: &HeaderMap, types: &[&'static str]) -> Result<(), Problem> {
     let (essence, parameters) = media_type(headers);
     let utf8 = parameters
         .split(';')
@@ -91,7 +102,7 @@ pub(crate) fn require_media_type(
         return Ok(());
     }
     Err(
-        Problem::new(ProblemKind::UnsupportedMediaType).detail(format!(
+        Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(format!(
             "the media type must be {} with UTF-8",
             types.join(" or ")
         )),
@@ -99,7 +110,7 @@ pub(crate) fn require_media_type(
 }
 
 /// Media type of the body in lower case, and its parameters.
-pub(crate) fn media_type(headers: &HeaderMap) -> (String, &str) {
+pub fn media_type(headers: &HeaderMap) -> (String, &str) {
     let given = headers
         .get(CONTENT_TYPE)
         .and_then(|value| value.to_str().ok())
@@ -109,7 +120,7 @@ pub(crate) fn media_type(headers: &HeaderMap) -> (String, &str) {
 }
 
 /// Id in a path. An invalid id returns `not-found`.
-pub(crate) struct Id(pub(crate) Uuid);
+pub struct Id(pub Uuid);
 
 impl<S: Send + Sync> FromRequestParts<S> for Id {
     type Rejection = Problem;
@@ -117,25 +128,12 @@ impl<S: Send + Sync> FromRequestParts<S> for Id {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let id = Path::<Uuid>::from_request_parts(parts, state).await;
         id.map(|Path(id)| Self(id))
-            .map_err(|_| Problem::new(ProblemKind::NotFound))
-    }
-}
-
-/// SKU in a path. An invalid SKU returns `not-found`.
-pub(crate) struct Sku(pub(crate) String);
-
-impl<S: Send + Sync> FromRequestParts<S> for Sku {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let can_be = |sku: &str| sku.chars().count() <= MAX_SKU && !sku.contains('\0');
-        let sku = named(parts, state, |sku| can_be(&sku).then_some(sku));
-        sku.await.map(Self)
+            .map_err(|_| Problem::new(ProblemKind::NOT_FOUND))
     }
 }
 
 /// Name in a path, for example of a queue. An invalid name returns `not-found`.
-pub(crate) struct Named<T>(pub(crate) T);
+pub struct Named<T>(pub T);
 
 impl<T: FromStr, S: Send + Sync> FromRequestParts<S> for Named<T> {
     type Rejection = Problem;
@@ -146,26 +144,8 @@ impl<T: FromStr, S: Send + Sync> FromRequestParts<S> for Named<T> {
     }
 }
 
-/// File name of a rendition in a path. An invalid name returns `not-found`.
-pub(crate) struct RenditionName(pub(crate) String);
-
-/// Maximum length of the file name of a rendition.
-const MAX_RENDITION_NAME: usize = 100;
-
-impl<S: Send + Sync> FromRequestParts<S> for RenditionName {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let is_plain =
-            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b".-".contains(&byte);
-        let can_be = |name: &str| name.len() <= MAX_RENDITION_NAME && name.bytes().all(is_plain);
-        let name = named(parts, state, |name| can_be(&name).then_some(name));
-        name.await.map(Self)
-    }
-}
-
 /// Parses the text in a path; `not-found` if it is invalid.
-async fn named<S: Send + Sync, T>(
+pub async fn named<S: Send + Sync, T>(
     parts: &mut Parts,
     state: &S,
     read: impl FnOnce(String) -> Option<T>,
@@ -173,17 +153,17 @@ async fn named<S: Send + Sync, T>(
     let text = Path::<String>::from_request_parts(parts, state).await;
     text.ok()
         .and_then(|Path(text)| read(text))
-        .ok_or_else(|| Problem::new(ProblemKind::NotFound))
+        .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
 /// Query parameters in their original order.
-pub(crate) struct Parameters(Vec<(String, String)>);
+pub struct Parameters(Vec<(String, String)>);
 
 impl<S: Send + Sync> FromRequestParts<S> for Parameters {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let bad = |why: &str| Problem::new(ProblemKind::BadRequest).detail(why);
+        let bad = |why: &str| Problem::new(ProblemKind::BAD_REQUEST).detail(why);
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
             .map_err(|_| bad("the query string is invalid"))?;
         // PostgreSQL cannot store NUL characters. It gets only the words of a search text.
@@ -207,32 +187,33 @@ impl IntoIterator for Parameters {
 }
 
 /// Sets a parameter, and rejects duplicates.
-pub(crate) fn once<T>(place: &mut Option<T>, name: &str, value: T) -> Result<(), Problem> {
+pub fn once<T>(place: &mut Option<T>, name: &str, value: T) -> Result<(), Problem> {
     match place.replace(value) {
         None => Ok(()),
         Some(_) => {
-            Err(Problem::new(ProblemKind::BadRequest)
+            Err(Problem::new(ProblemKind::BAD_REQUEST)
                 .detail(format!("duplicate parameter `{name}`")))
         }
     }
 }
 
 /// Parses a numeric parameter.
-pub(crate) fn number(name: &str, value: &str) -> Result<u32, Problem> {
+pub fn number(name: &str, value: &str) -> Result<u32, Problem> {
     value.parse().map_err(|_| {
-        Problem::new(ProblemKind::BadRequest).detail(format!("`{name}` must be a positive integer"))
+        Problem::new(ProblemKind::BAD_REQUEST)
+            .detail(format!("`{name}` must be a positive integer"))
     })
 }
 
 /// Parses a boolean parameter.
-pub(crate) fn boolean(name: &str, value: &str) -> Result<bool, Problem> {
+pub fn boolean(name: &str, value: &str) -> Result<bool, Problem> {
     value.parse().map_err(|_| {
-        Problem::new(ProblemKind::BadRequest).detail(format!("`{name}` must be `true` or `false`"))
+        Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`{name}` must be `true` or `false`"))
     })
 }
 
 /// Error for an unknown parameter.
-pub(crate) fn unknown(name: &str) -> Problem {
+pub fn unknown(name: &str) -> Problem {
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
-    Problem::new(ProblemKind::BadRequest).detail(format!("unknown parameter `{shown}`"))
+    Problem::new(ProblemKind::BAD_REQUEST).detail(format!("unknown parameter `{shown}`"))
 }

@@ -3,16 +3,55 @@
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use stanchion_guard::{Class, Mitigations, Request, Route, Shedder, Slot, Switch};
+use stanchion_guard::{
+    Class, Mitigations, MitigationsConfig, Overloaded, Request, Route, Shedder, ShedderConfig,
+    Slot, Switch,
+};
 use stanchion_incident::Tag;
 use stanchion_kernel::calls::{self, CallKind};
-use stanchion_shop::{Cached, Source};
+use stanchion_kernel::settings::millis;
 
 use crate::auth::{Caller, Identity};
 use crate::problem::{Problem, ProblemKind};
 
 /// Largest `Retry-After` of a disabled feature, because an operator can enable it at any time.
 const MAX_RETRY_SECONDS: u64 = 30;
+
+stanchion_kernel::section! {
+    /// `[guard]`: load shedding and mitigations.
+    [guard] GuardSection {
+        /// Whether reads, writes and lists have adaptive concurrency limits. `server.max_in_flight` applies in any case.
+        adaptive: bool = ShedderConfig::default().enabled, Boolean;
+        /// Expected wait in the queue from which lists are rejected. It is four times as long for writes, and six times for reads.
+        max_wait_ms: u64 = millis(ShedderConfig::default().max_wait), Integer(1..=60_000);
+        /// Longest time to live of a mitigation.
+        max_ttl_seconds: u64 = MitigationsConfig::new("").max_ttl.as_secs(), Integer(1..=604_800);
+    }
+}
+
+/// Error of an operation that an operator has stopped with a switch.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("an operator has {} the switch `{switch}`", if *.is_enabled { "enabled" } else { "disabled" })]
+pub struct SwitchedOff {
+    switch: Switch,
+    is_enabled: bool,
+    retry_seconds: u32,
+}
+
+impl From<SwitchedOff> for Problem {
+    fn from(error: SwitchedOff) -> Self {
+        Self::new(ProblemKind::SWITCHED_OFF)
+            .detail(error.to_string())
+            .with("switch", error.switch.to_string())
+            .retry_after(error.retry_seconds)
+    }
+}
+
+impl From<Overloaded> for Problem {
+    fn from(Overloaded: Overloaded) -> Self {
+        Self::new(ProblemKind::OVERLOADED)
+    }
+}
 
 /// Protection from overload. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -24,8 +63,11 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// Rejects a request unless a switch has its normal value.
-    pub(crate) fn require_default(&self, switch: &Switch) -> Result<(), Problem> {
+    /// Checks that a switch has its normal value.
+    ///
+    /// # Errors
+    /// If an operator or a mitigation has changed it.
+    pub fn require_default(&self, switch: &Switch) -> Result<(), SwitchedOff> {
         if switch.is_enabled_by_default() {
             calls::tag(Tag::Feature.attribute(), switch);
         }
@@ -36,15 +78,11 @@ impl Guard {
         let left = state
             .mitigation
             .map_or(u64::MAX, |(_, left)| left.as_secs() + 1);
-        let value = if state.is_enabled {
-            "enabled"
-        } else {
-            "disabled"
-        };
-        Err(Problem::new(ProblemKind::SwitchedOff)
-            .detail(format!("an operator has {value} the switch `{switch}`"))
-            .with("switch", switch.to_string())
-            .retry_after(left.min(MAX_RETRY_SECONDS) as u32))
+        Err(SwitchedOff {
+            switch: switch.clone(),
+            is_enabled: state.is_enabled,
+            retry_seconds: left.min(MAX_RETRY_SECONDS) as u32,
+        })
     }
 
     /// Rejects a request that exceeds the limit of a mitigation.
@@ -59,39 +97,24 @@ impl Guard {
             key,
         };
         self.mitigations.check_limits(&request).map_err(|name| {
-            let problem = Problem::new(ProblemKind::Overloaded)
+            let problem = Problem::new(ProblemKind::OVERLOADED)
                 .detail("an operator has limited these requests");
             problem.with("mitigation", name.to_string())
         })
     }
 
-    /// Waits for a slot of the adaptive limit.
-    pub(crate) async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot<'_>, Problem> {
+    /// Waits for a slot of the adaptive limit. Release it with [`finish`].
+    ///
+    /// # Errors
+    /// `overloaded`.
+    pub async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot<'_>, Problem> {
         let _wait = calls::begin(CallKind::Queue, "admission");
         Ok(self.shedder.admit(class, caller.id).await?)
-    }
-
-    /// Runs a load of the cache within the concurrency limit of its class.
-    pub(crate) async fn load<T, E: Into<Problem>>(
-        &self,
-        class: Class,
-        caller: &Caller,
-        load: impl Future<Output = Result<Cached<T>, E>>,
-    ) -> Result<Cached<T>, Problem> {
-        let slot = self.admit(class, caller).await?;
-        let loaded = load.await.map_err(Into::into);
-        match loaded.as_ref().map(|found| found.source) {
-            Ok(Source::Loaded | Source::Bypassed) => slot.finish(true),
-            // The value did not come from the database, so that its latency would distort the limit.
-            Ok(_) => {}
-            Err(problem) => finish(slot, problem.kind().status()),
-        }
-        loaded
     }
 }
 
 /// Releases a slot. Other errors than 503 do not depend on the load.
-pub(crate) fn finish(slot: Slot<'_>, status: StatusCode) {
+pub fn finish(slot: Slot<'_>, status: StatusCode) {
     if status.is_success() || status == StatusCode::SERVICE_UNAVAILABLE {
         slot.finish(status.is_success());
     }

@@ -29,8 +29,8 @@ pub(crate) struct Threads(Arc<Semaphore>);
 impl Threads {
     /// Uses at most half of the CPUs.
     pub(crate) fn new() -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        Self(Arc::new(Semaphore::new((processors / 2).max(1))))
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        Self(Arc::new(Semaphore::new((cpus / 2).max(1))))
     }
 
     async fn run<T: Send + 'static>(
@@ -56,7 +56,7 @@ impl Threads {
         });
         let compressed = compressed.await;
         compressed.map_or_else(
-            |_| Err(ProblemKind::Internal.into()),
+            |_| Err(ProblemKind::INTERNAL.into()),
             |gzip| Ok(gzip.into()),
         )
     }

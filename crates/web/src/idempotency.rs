@@ -1,21 +1,22 @@
 //! Idempotency keys of requests: a retry gets the stored response to the first request.
 
 mod fingerprint;
+mod once;
 
 use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use axum::response::{IntoResponse as _, Response};
-use stanchion_shop::{KeyLookup, KeyedResponse, run_once};
-use stanchion_stock::{Outcome, Refusal};
+use axum::response::Response;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_store::{StoreError, Tx};
 
-use crate::app::App;
 use crate::auth::Caller;
 use crate::body::collect;
+use crate::host::Host;
 use crate::problem::{Problem, ProblemKind};
+
+pub use once::{KeyedResponse, OnceError, run_once};
 
 const FIELD: HeaderName = HeaderName::from_static("idempotency-key");
 /// Header of a response that was stored by an earlier request.
@@ -28,7 +29,7 @@ const MAX_LENGTH: usize = 255;
 ///
 /// # Errors
 /// `bad-request` if the key does not have 1 to 255 visible ASCII characters, or occurs twice.
-pub(crate) fn key(
+pub fn key(
     caller: &Caller,
     route: &str,
     target: Option<&str>,
@@ -43,7 +44,7 @@ pub(crate) fn key(
         (1..=MAX_LENGTH).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic())
     });
     let (Some(text), None) = (text, fields.next()) else {
-        return Err(Problem::new(ProblemKind::BadRequest).detail(
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(
             "`Idempotency-Key` must have 1 to 255 visible ASCII characters and occur once",
         ));
     };
@@ -58,61 +59,66 @@ pub(crate) fn key(
 /// Runs `write`, and with a key at most once: a retry gets the stored response.
 ///
 /// `write` gets a transaction if there is a key, and must then write in it.
-pub(crate) async fn once(
-    app: &App,
+///
+/// # Errors
+/// Those of `write`, `idempotency-key-reused`, `idempotency-in-progress`, and problems of the database.
+pub async fn once(
+    host: &Host,
     key: Option<IdempotencyKey>,
     write: impl AsyncFnOnce(Option<&mut Tx>) -> Result<Response, Problem>,
 ) -> Result<Response, Problem> {
     let Some(key) = key else {
         return write(None).await;
     };
-    let write = async |tx: &mut Tx| stored(write(Some(tx)).await?).await;
-    match run_once(&app.store, &key, app.surface.idempotency_keep, write).await? {
-        KeyedResponse::First(reply) => response(reply),
-        KeyedResponse::Repeated(reply) => response(reply).map(replayed),
-    }
-}
-
-/// Runs a change of stock, unless its key has an outcome. A retry gets the response of `replay`.
-pub(crate) async fn once_in_stock(
-    app: &App,
-    key: Option<IdempotencyKey>,
-    change: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<Response, Problem>,
-    replay: impl AsyncFnOnce(Outcome) -> Result<Response, Problem>,
-) -> Result<Response, Problem> {
-    let Some(key) = key else {
-        return change(None).await;
+    let write = async |tx: &mut Tx| {
+        let (parts, body) = write(Some(tx)).await?.into_parts();
+        Ok::<_, Problem>(stored(parts.status, &parts.headers, &collect(body).await?))
     };
-    match app.sales.look_up(&key).await? {
-        KeyLookup::New(_guard) => change(Some(key)).await,
-        KeyLookup::Known(Outcome::Refused(Refusal::KeyReused)) => {
-            Err(ProblemKind::IdempotencyKeyReused.into())
-        }
-        KeyLookup::Known(refusal @ Outcome::Refused(_)) => {
-            Ok(replayed(replay(refusal).await.into_response()))
-        }
-        KeyLookup::Known(outcome) => replay(outcome).await.map(replayed),
+    respond(run_once(host, &key, write).await?)
+}
+
+/// Returns the first response, which is marked if the request was a retry.
+///
+/// # Errors
+/// `internal` if the stored response is damaged.
+pub fn respond(keyed: KeyedResponse) -> Result<Response, Problem> {
+    match keyed {
+        KeyedResponse::First(first) => response(first),
+        KeyedResponse::Repeated(first) => response(first).map(replayed),
     }
 }
 
-fn replayed(mut response: Response) -> Response {
+impl From<OnceError> for Problem {
+    fn from(error: OnceError) -> Self {
+        match error {
+            OnceError::KeyReused => Self::new(ProblemKind::IDEMPOTENCY_KEY_REUSED),
+            OnceError::KeyInUse => Self::new(ProblemKind::IDEMPOTENCY_IN_PROGRESS),
+            OnceError::Store(error) => error.into(),
+        }
+    }
+}
+
+/// Marks a response as the stored one of an earlier request.
+#[must_use]
+pub fn replayed(mut response: Response) -> Response {
     response
         .headers_mut()
         .insert(REPLAYED, HeaderValue::from_static("true"));
     response
 }
 
-async fn stored(response: Response) -> Result<StoredResponse, Problem> {
-    let (parts, body) = response.into_parts();
-    let headers = parts.headers.iter();
+/// Converts the parts of a response to their stored form.
+#[must_use]
+pub fn stored(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> StoredResponse {
     let headers: BTreeMap<&str, &str> = headers
+        .iter()
         .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)))
         .collect();
-    Ok(StoredResponse {
-        status: parts.status.as_u16(),
+    StoredResponse {
+        status: status.as_u16(),
         headers: serde_json::to_string(&headers).unwrap_or_default(),
-        body: collect(body).await?.to_vec(),
-    })
+        body: body.to_vec(),
+    }
 }
 
 fn response(reply: StoredResponse) -> Result<Response, Problem> {

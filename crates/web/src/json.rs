@@ -12,7 +12,7 @@ use crate::problem::{Problem, ProblemKind};
 /// # Errors
 /// `invalid-json` for invalid syntax, more than 127 levels of nesting or duplicate fields; `validation` with a JSON Pointer
 /// for a document that does not match `T`.
-pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
+pub fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     unique::check(body)?;
     json::from_slice(body).map_err(Problem::from)
 }
@@ -25,7 +25,7 @@ impl From<JsonError> for Problem {
                 message,
                 line,
                 column,
-            } => Self::new(ProblemKind::InvalidJson)
+            } => Self::new(ProblemKind::INVALID_JSON)
                 .detail(message)
                 .with("line", line)
                 .with("column", column),
@@ -123,7 +123,7 @@ mod tests {
             assert!(problem["line"].is_u64() && problem["column"].is_u64());
         }
         let not_utf8 = parse::<Value>(b"{\"name\":\"\xff\"}").unwrap_err();
-        assert_eq!(not_utf8.kind(), ProblemKind::InvalidJson);
+        assert_eq!(not_utf8.kind(), ProblemKind::INVALID_JSON);
     }
 
     #[test]
@@ -132,13 +132,13 @@ mod tests {
         assert!(parse::<Value>(deep(127).as_bytes()).is_ok());
         assert_eq!(
             parse::<Value>(deep(128).as_bytes()).unwrap_err().kind(),
-            ProblemKind::InvalidJson
+            ProblemKind::INVALID_JSON
         );
         assert_eq!(
             parse::<Value>("[".repeat(500_000).as_bytes())
                 .unwrap_err()
                 .kind(),
-            ProblemKind::InvalidJson
+            ProblemKind::INVALID_JSON
         );
     }
 

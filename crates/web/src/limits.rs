@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderValue, Response, Uri};
+use serde::{Deserialize, Serialize};
 use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::tower::{POLICY, STATE};
 use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
@@ -45,13 +46,15 @@ pub enum Per {
 }
 
 /// Callers that are limited.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Callers {
     /// Callers without valid credentials.
     Anonymous,
     /// Callers with valid credentials.
     Authenticated,
     /// All callers.
+    #[default]
     All,
 }
 
@@ -121,7 +124,7 @@ impl ClientLimits<'_> {
 
 /// `RateLimit-Policy` and `RateLimit` headers of a response.
 #[derive(Default)]
-pub(crate) struct LimitHeaders {
+pub struct LimitHeaders {
     policy: Option<HeaderValue>,
     state: Option<HeaderValue>,
 }
@@ -205,7 +208,8 @@ impl CallerLimits {
 }
 
 impl LimitHeaders {
-    pub(crate) fn new(verdict: &Verdict) -> Self {
+    /// Creates the headers for the result of a check.
+    pub fn new(verdict: &Verdict) -> Self {
         Self::of(verdict, None)
     }
 
@@ -218,7 +222,7 @@ impl LimitHeaders {
     }
 
     /// Appends the headers to a response.
-    pub(crate) fn add<B>(self, response: &mut Response<B>) {
+    pub fn add<B>(self, response: &mut Response<B>) {
         let headers: &mut HeaderMap = response.headers_mut();
         if let Some(policy) = self.policy {
             headers.append(POLICY, policy);

@@ -19,8 +19,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::app::Draining;
 use crate::config::HttpConfig;
+use crate::draining::Draining;
 use connection::{Ending, Settings};
 use connections::{Connections, Open};
 

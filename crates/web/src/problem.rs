@@ -1,14 +1,9 @@
 //! Error responses in the format of RFC 9457.
 
-mod app;
-mod catalog;
-mod guard;
-mod jobs;
 mod kind;
 mod limiter;
 mod nested;
 mod schema;
-mod stock;
 mod store;
 
 use axum::body::Body;
@@ -19,8 +14,8 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 pub use kind::ProblemKind;
-pub(crate) use nested::NestedProblem;
-pub(crate) use schema::{FieldProblem, ProblemSchema};
+pub use nested::NestedProblem;
+pub use schema::{FieldProblem, ProblemSchema};
 
 /// Media type of error responses.
 pub const MEDIA_TYPE: &str = "application/problem+json";
@@ -87,7 +82,7 @@ impl Problem {
     /// Creates a `validation` problem for one field.
     #[must_use]
     pub fn invalid(pointer: impl Into<String>, why: impl std::fmt::Display) -> Self {
-        Self::new(ProblemKind::Validation).errors([(pointer.into(), why.to_string())])
+        Self::new(ProblemKind::VALIDATION).errors([(pointer.into(), why.to_string())])
     }
 
     /// Adds the invalid fields as `errors`.
@@ -183,9 +178,9 @@ pub(crate) fn of_status(status: StatusCode) -> ProblemKind {
         .copied()
         .find(|kind| kind.status() == status)
         .unwrap_or(if status.is_server_error() {
-            ProblemKind::Internal
+            ProblemKind::INTERNAL
         } else {
-            ProblemKind::BadRequest
+            ProblemKind::BAD_REQUEST
         })
 }
 

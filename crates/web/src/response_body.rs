@@ -1,3 +1,5 @@
+//! Response bodies that hold a permit, and that end when their client stalls.
+
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll, Waker, ready};
@@ -9,13 +11,14 @@ use http_body::{Body as HttpBody, Frame, SizeHint};
 use tokio_util::task::AbortOnDropHandle;
 
 /// Response body that holds a guard, such as a permit, until it is sent or dropped.
-pub(crate) struct GuardedBody<T> {
+pub struct GuardedBody<T> {
     body: Body,
     _guard: T,
 }
 
 impl<T: Send + Unpin + 'static> GuardedBody<T> {
-    pub(crate) fn attach(response: Response, guard: T) -> Response {
+    /// Keeps `guard` until the body of the response has been sent or dropped.
+    pub fn attach(response: Response, guard: T) -> Response {
         response.map(|body| {
             Body::new(Self {
                 body,

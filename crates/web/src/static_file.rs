@@ -16,7 +16,7 @@ use crate::gzip::accepts_gzip;
 use crate::problem::{Problem, ProblemKind};
 
 /// File that is sent from memory. It is converted to the other encoding once, at the first request for it.
-pub(crate) struct StaticFile {
+pub struct StaticFile {
     media_type: HeaderValue,
     plain: OnceCell<Bytes>,
     gzip: OnceCell<Bytes>,
@@ -24,7 +24,7 @@ pub(crate) struct StaticFile {
 
 impl StaticFile {
     /// Creates a file from its content.
-    pub(crate) fn plain(media_type: HeaderValue, content: Bytes) -> Self {
+    pub fn plain(media_type: HeaderValue, content: Bytes) -> Self {
         Self {
             media_type,
             plain: OnceCell::new_with(Some(content)),
@@ -33,7 +33,7 @@ impl StaticFile {
     }
 
     /// Creates a file from its compressed content.
-    pub(crate) fn gzip(media_type: HeaderValue, compressed: Bytes) -> Self {
+    pub fn gzip(media_type: HeaderValue, compressed: Bytes) -> Self {
         Self {
             media_type,
             plain: OnceCell::new(),
@@ -42,7 +42,7 @@ impl StaticFile {
     }
 
     /// Creates a response in an encoding that the client accepts.
-    pub(crate) async fn response(&self, request: &HeaderMap) -> Result<Response, Problem> {
+    pub async fn response(&self, request: &HeaderMap) -> Result<Response, Problem> {
         let accepts_gzip = accepts_gzip(request);
         let (wanted, other, convert): (_, _, Convert) = if accepts_gzip {
             (&self.gzip, &self.plain, compress)
@@ -69,7 +69,7 @@ async fn on_another_thread(convert: Convert, file: Bytes) -> Result<Bytes, Probl
     let converted = tokio::task::spawn_blocking(move || convert(&file)).await;
     match converted {
         Ok(Ok(bytes)) => Ok(bytes.into()),
-        Ok(Err(_)) | Err(_) => Err(Problem::new(ProblemKind::Internal)),
+        Ok(Err(_)) | Err(_) => Err(Problem::new(ProblemKind::INTERNAL)),
     }
 }
 

@@ -24,7 +24,7 @@ pub struct TraceContext {
 
 /// Trace context as text, without an allocation.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct TraceText([u8; TEXT]);
+pub struct TraceText([u8; TEXT]);
 
 impl TraceContext {
     /// Reads the trace context from the headers.
@@ -72,7 +72,8 @@ impl TraceContext {
 }
 
 impl TraceText {
-    pub(crate) fn text(&self) -> &str {
+    /// Returns the value of `traceparent`.
+    pub fn text(&self) -> &str {
         std::str::from_utf8(&self.0).unwrap_or_default()
     }
 

@@ -1,9 +1,9 @@
 //! Databases that benchmarks compare.
 
-use std::path::Path;
+use std::path::{Path};
 
-use serde::Serialize;
-use stanchion_testkit::Postgres;
+use serde::{Serialize};
+use stanchion_testkit::{Postgres};
 
 /// Kind of a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

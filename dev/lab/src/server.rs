@@ -1,11 +1,11 @@
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::Arc;
-use std::time::Duration;
+use std::process::{Command};
+use std::sync::{Arc};
+use std::time::{Duration};
 
 use anyhow::{Context as _, ensure};
 use stanchion_testkit::{Process, Running};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
 /// The released binary.
 pub(crate) struct Binary {

@@ -5,10 +5,10 @@ use crate::shell;
 pub(crate) fn run() -> anyhow::Result<()> {
     let mut command = shell::cargo();
     command
-        .args(["test", "--locked", "--package", "stanchion-web"])
+        .args(["test", "--locked", "--package", "stanchion"])
         .args([
             "--test",
-            "it",
+            "api",
             "documents::the_document_is_the_one_in_the_repository",
         ])
         .env("STANCHION_BLESS", "1");

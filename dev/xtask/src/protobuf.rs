@@ -47,7 +47,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
 }
 
 fn directory() -> PathBuf {
-    shell::root().join("crates/web/src/grpc")
+    shell::root().join("crates/modules/limits-api/src/grpc")
 }
 
 /// First line of the generated file, with the hash of the definition.

@@ -133,6 +133,31 @@ impl Serialize for Secret {
     }
 }
 
+/// A key that conflicts with another one, and the reason.
+pub type Conflict = (&'static str, &'static str);
+
+/// Returns the first conflict whose condition is true.
+pub fn first(found: impl IntoIterator<Item = (bool, Conflict)>) -> Option<Conflict> {
+    let mut found = found.into_iter().filter(|(is_so, _)| *is_so);
+    found.next().map(|(_, conflict)| conflict)
+}
+
+/// Returns the environment variables, which contain the credentials of a cloud.
+#[must_use]
+pub fn variables() -> Vec<(String, String)> {
+    let variables = std::env::vars_os();
+    let read = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
+        Some((name.into_string().ok()?, value.into_string().ok()?))
+    };
+    variables.filter_map(read).collect()
+}
+
+/// Converts a default of a library to the value of a key that ends with `_ms`.
+#[must_use]
+pub fn millis(duration: std::time::Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
 /// Defines a section of the configuration: a struct, its defaults and its table of [`Key`](crate::settings::Key)s.
 ///
 /// Each key has a documentation comment, a name, a type, a default and a [`Kind`](crate::settings::Kind).

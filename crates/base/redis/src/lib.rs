@@ -10,6 +10,7 @@ use redis::{
     AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, ErrorKind,
     IntoConnectionInfo as _, RedisError, RedisResult, TlsMode,
 };
+use stanchion_kernel::settings::ServerUrl;
 
 /// Longest pause between two attempts of a client of a cluster.
 const LONGEST_WAIT_MS: u64 = 100;
@@ -35,6 +36,24 @@ pub enum RedisAddress {
         /// Addresses of some nodes.
         urls: Vec<String>,
     },
+}
+
+impl RedisAddress {
+    /// Returns the address for the keys of a configuration: the nodes of a cluster, the Sentinels of a named primary, or one server.
+    #[must_use]
+    pub fn new(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> Self {
+        let mut urls: Vec<String> = urls.iter().map(|url| url.reveal().to_owned()).collect();
+        match sentinel {
+            _ if is_cluster => Self::Cluster { urls },
+            Some(name) => Self::Sentinel {
+                urls,
+                name: name.to_owned(),
+                username: None,
+                password: None,
+            },
+            None => Self::Single(urls.pop().unwrap_or_default()),
+        }
+    }
 }
 
 /// Hides the addresses, because they can contain passwords.

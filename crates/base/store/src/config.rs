@@ -46,7 +46,7 @@ impl StoreConfig {
             max_connections: 8,
             acquire_timeout: Duration::from_secs(5),
             lock_timeout: Duration::from_secs(5),
-            statement_timeout: Duration::from_secs(10),
+            statement_timeout: Duration::from_secs(8),
             idle_transaction_timeout: Duration::from_secs(10),
             write_queue: 1024,
             max_bytes: 0,

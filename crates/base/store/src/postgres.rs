@@ -19,12 +19,11 @@ use stanchion_kernel::breaker::BreakerConfig;
 use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::error::Unreachable;
+use crate::{StoreConfig, StoreError, observe};
 use hosts::Hosts;
 use reachability::Reachability;
 use timeouts::Timeouts;
-
-use crate::error::Unreachable;
-use crate::{StoreConfig, StoreError, observe};
 
 pub use connection::Connection;
 pub use pool::Pool;

@@ -87,7 +87,7 @@ mod tests {
             ..ListQuery::default()
         };
         let text =
-            "YBbHQPwSFwbg4TGyYqycE3sia2V5Ijp7IlByaWNlIjpbIkVVUiIsMTJdfSwicm93Ijp7Ik51bWJlciI6M319";
+            "y6_nM-fUgf22Deeu4rZ9q3sia2V5Ijp7IlByaWNlIjpbIkVVUiIsMTJdfSwicm93Ijp7Ik51bWJlciI6M319";
         let expected = position(SortKey::Price("EUR".into(), 12), RowKey::Number(3));
         let fingerprint = query.fingerprint(Sort::Price);
         assert_eq!(cursors().write(&fingerprint, &expected), text);

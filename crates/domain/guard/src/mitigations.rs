@@ -114,6 +114,12 @@ impl Mitigations {
         &self.0.config.server
     }
 
+    /// Returns the longest time to live of a mitigation.
+    #[must_use]
+    pub fn max_ttl(&self) -> Duration {
+        self.0.config.max_ttl
+    }
+
     /// Registers a route, for example `GET /v1/products`. Returns `None` for [`Class::Control`], which cannot be limited.
     #[must_use]
     pub fn route(&self, name: String, class: Class) -> Option<Arc<Route>> {

@@ -44,7 +44,7 @@ impl Default for ShedderConfig {
         Self {
             enabled: true,
             max_in_flight: 1_024,
-            max_lists: 6,
+            max_lists: 5,
             max_wait: Duration::from_millis(250),
         }
     }

@@ -21,7 +21,7 @@ pub(crate) fn batch(size: usize) {
 
 /// `stanchion_stock_batch_queue_depth`: commands that wait for the next batch, by queue.
 pub(crate) fn queue_depth(queue: usize, depth: usize) {
-    gauge!("stanchion_stock_batch_queue_depth", "lane" => queue.to_string()).set(number(depth));
+    gauge!("stanchion_stock_batch_queue_depth", "queue" => queue.to_string()).set(number(depth));
 }
 
 /// `stanchion_stock_locked_skus`: SKUs that are kept out of the queues, because another client has locked their rows.

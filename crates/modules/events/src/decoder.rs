@@ -10,9 +10,9 @@ use stanchion_brokers::Message;
 use stanchion_jobs::{
     Job as _, JobId, Kind, NewJob, Priority, QueueName, Traceparent, Unique, UniqueScope,
 };
+use stanchion_jobs_api::{JobRequest, OwnKinds, PolicyInput};
 use stanchion_kernel::{Ids, Timestamp};
 use stanchion_shop::images::ImportImage;
-use stanchion_shop::job_input::{JobRequest, PolicyInput, check_kind};
 
 use crate::status::clip;
 use crate::{Format, SettingsError, SourceSection};
@@ -32,6 +32,7 @@ pub struct Decoder {
     /// The allowed kinds. The formats `json` and `s3` have one.
     kinds: Vec<Kind>,
     inbox: s3::Inbox,
+    own_kinds: OwnKinds,
 }
 
 /// Body of a message in the format `job`.
@@ -61,6 +62,7 @@ impl Decoder {
         name: &str,
         section: &SourceSection,
         inbox: Option<&str>,
+        own_kinds: OwnKinds,
     ) -> Result<Self, SettingsError> {
         let error = SettingsError::new;
         let (key, names) = match (section.format, &section.kind, section.kinds.as_slice()) {
@@ -88,7 +90,9 @@ impl Decoder {
             QueueName::new(&section.queue).map_err(|why| SettingsError::new("queue", why))?;
         let kind = |name: &String| {
             let kind = Kind::new(name).map_err(|why| SettingsError::new(key, why))?;
-            check_kind(&kind, &queue).map_err(|why| SettingsError::new(key, why))?;
+            own_kinds
+                .check_kind(&kind, &queue)
+                .map_err(|why| SettingsError::new(key, why))?;
             Ok(kind)
         };
         Ok(Self {
@@ -99,6 +103,7 @@ impl Decoder {
             priority: Priority::new(section.priority)
                 .map_err(|why| SettingsError::new("priority", why))?,
             inbox: s3::Inbox::new(inbox.unwrap_or_default()),
+            own_kinds,
         })
     }
 
@@ -171,14 +176,14 @@ impl Decoder {
                 job.args.unwrap_or(RawValue::NULL),
             )
         };
-        let job = request.into_job(JobId(ids.next()));
+        let job = request.into_job(JobId(ids.next()), &self.own_kinds);
         Ok((job.map_err(|why| why.to_string())?, id))
     }
 
     fn plain(&self, args: &RawValue, ids: &Ids) -> Result<NewJob, String> {
         let request = JobRequest::new(self.kinds[0].clone(), self.queue.clone(), args);
         request
-            .into_job(JobId(ids.next()))
+            .into_job(JobId(ids.next()), &self.own_kinds)
             .map_err(|why| why.to_string())
     }
 

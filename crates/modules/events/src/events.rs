@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_brokers::{BrokerError, Settings, SigningKey};
-use stanchion_guard::{Mitigations, Name, Switch};
-use stanchion_jobs::Jobs;
-use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Store, StoreError};
+use stanchion_guard::{Name, Switch};
+use stanchion_jobs_api::{JobsApi, OwnKinds};
+use stanchion_kernel::Clock;
+use stanchion_kernel::settings::variables;
+use stanchion_store::StoreError;
+use stanchion_web::Host;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -37,31 +39,37 @@ pub struct Plan {
     subscriptions: Vec<Subscription>,
 }
 
+/// The settings that a [`Plan`] depends on.
+pub struct PlanConfig<'a> {
+    /// `[sources]`.
+    pub sources: &'a BTreeMap<String, SourceSection>,
+    /// `[subscriptions]`.
+    pub subscriptions: &'a BTreeMap<String, SubscriptionSection>,
+    /// The URL in `media.inbox`.
+    pub inbox: Option<&'a str>,
+    /// The kinds of jobs that the binary runs itself.
+    pub own_kinds: OwnKinds,
+}
+
 impl Plan {
-    /// Checks the settings without connecting. `inbox` is the URL in `media.inbox`, and `variables` is the environment.
+    /// Checks the settings without connecting. The credentials of SQS come from the environment.
     ///
     /// # Errors
     /// The first setting that cannot work, also a broker that this build lacks.
-    pub fn new(
-        sources: &BTreeMap<String, SourceSection>,
-        subscriptions: &BTreeMap<String, SubscriptionSection>,
-        inbox: Option<&str>,
-        variables: &[(String, String)],
-        clock: &Clock,
-    ) -> Result<Self, SettingsError> {
+    pub fn new(config: &PlanConfig<'_>, clock: &Clock) -> Result<Self, SettingsError> {
         let settings = |name: &str| Settings {
             name: name.to_owned(),
-            variables: variables.to_vec(),
+            variables: variables(),
             signing_keys: Vec::new(),
             clock: clock.clone(),
         };
         let mut plan = Self::default();
-        for (name, section) in sources {
-            let source = source(section, settings(name), inbox);
+        for (name, section) in config.sources {
+            let source = source(section, settings(name), config);
             plan.sources
                 .push(source.map_err(|error| error.within("sources", name))?);
         }
-        for (name, section) in subscriptions {
+        for (name, section) in config.subscriptions {
             let subscription = subscription(section, settings(name));
             plan.subscriptions
                 .push(subscription.map_err(|error| error.within("subscriptions", name))?);
@@ -108,12 +116,17 @@ fn name(settings: &Settings) -> Result<Name, SettingsError> {
 fn source(
     section: &SourceSection,
     settings: Settings,
-    inbox: Option<&str>,
+    config: &PlanConfig<'_>,
 ) -> Result<Source, SettingsError> {
     Ok(Source {
         name: name(&settings)?,
         endpoint: endpoint(section.url.as_ref())?,
-        decoder: Decoder::new(&settings.name, section, inbox)?,
+        decoder: Decoder::new(
+            &settings.name,
+            section,
+            config.inbox,
+            config.own_kinds.clone(),
+        )?,
         max_backlog: section.max_backlog,
         settings,
         state: Default::default(),
@@ -149,26 +162,18 @@ fn subscription(
 }
 
 /// The parts of the server that sources and subscriptions use.
-pub struct Services {
-    /// Database, with the schema of [`MIGRATIONS`](crate::MIGRATIONS).
-    pub store: Store,
-    /// Job queue.
-    pub jobs: Jobs,
-    /// Switches that pause.
-    pub mitigations: Mitigations,
-    /// Source of ids.
-    pub ids: Ids,
-    /// Source of jitter.
-    pub entropy: Entropy,
+pub(crate) struct Services {
+    pub(crate) host: Host,
+    pub(crate) jobs_api: Arc<JobsApi>,
     /// Name that no other process has, for leases.
-    pub process: String,
+    pub(crate) process: String,
 }
 
 impl Services {
     pub(crate) fn is_disabled(&self, switches: &[Switch]) -> bool {
         switches
             .iter()
-            .any(|switch| !self.mitigations.switch(switch).is_enabled)
+            .any(|switch| !self.host.guard.mitigations.switch(switch).is_enabled)
     }
 
     /// Waits for a stop or a pause.
@@ -178,7 +183,7 @@ impl Services {
 
     /// Returns a random number for jitter.
     pub(crate) fn random(&self) -> u64 {
-        u64::from_le_bytes(self.entropy.bytes())
+        u64::from_le_bytes(self.host.entropy.bytes())
     }
 }
 
@@ -191,7 +196,16 @@ impl Events {
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn open(plan: Plan, services: Services) -> Result<Self, StoreError> {
+    pub async fn open(
+        host: &Host,
+        jobs_api: &Arc<JobsApi>,
+        plan: Plan,
+    ) -> Result<Self, StoreError> {
+        let services = Services {
+            host: host.clone(),
+            jobs_api: Arc::clone(jobs_api),
+            process: jobs_api.worker_name("serve"),
+        };
         for subscription in &plan.subscriptions {
             subscription.create(&services).await?;
         }
@@ -199,13 +213,12 @@ impl Events {
     }
 
     /// Whether neither a source nor a subscription is configured.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.plan().sources.is_empty() && self.plan().subscriptions.is_empty()
     }
 
     /// Runs each source and subscription in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
-    pub async fn run(self, stop: CancellationToken) {
+    pub(crate) async fn run(self, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan().sources.len() {
             let (events, stop) = (self.clone(), stop.clone());

@@ -10,13 +10,25 @@ use stanchion_brokers::{Event, Message};
 use stanchion_jobs::{
     Context, Failure, Handlers, Invalid, Job, JobId, JobsError, NewJob, UniqueScope,
 };
-use stanchion_shop::job_input::{DELIVER_EVENT, EVENTS_QUEUE, INVALID_MESSAGE};
+use stanchion_jobs_api::OwnKind;
 
 use crate::cloud_event::JOB_DEAD;
 use crate::source::Source;
 use crate::status::clip;
 use crate::subscription::Subscription;
 use crate::{Events, Services};
+
+/// Queue of the jobs of this module.
+pub(crate) const EVENTS_QUEUE: &str = "stanchion.events";
+
+/// Returns the kinds of jobs of this module.
+#[must_use]
+pub fn job_kinds() -> Vec<OwnKind> {
+    vec![
+        OwnKind::internal::<DeliverEvent>(),
+        OwnKind::internal::<InvalidMessage>(),
+    ]
+}
 
 /// Part of an invalid message that its dead letter keeps.
 const KEPT_BYTES: usize = 32 * 1024;
@@ -35,7 +47,7 @@ struct DeliverArgs {
 }
 
 impl Job for DeliverEvent {
-    const KIND: &'static str = DELIVER_EVENT;
+    const KIND: &'static str = "event.deliver";
     type Args = DeliverArgs;
 
     fn queue() -> &'static str {
@@ -72,7 +84,7 @@ enum KeptBody {
 }
 
 impl Job for InvalidMessage {
-    const KIND: &'static str = INVALID_MESSAGE;
+    const KIND: &'static str = "message.invalid";
     type Args = InvalidArgs;
 
     fn queue() -> &'static str {
@@ -89,12 +101,12 @@ pub(crate) async fn set_aside(
     // Otherwise each undeliverable `job.dead` would die and cause the next one.
     if event.r#type == JOB_DEAD
         && let Ok(id) = event.key.parse()
-        && let Some(job) = services.jobs.job_store().job(JobId(id)).await?
+        && let Some(job) = services.jobs_api.jobs.job_store().job(JobId(id)).await?
         && job
             .args
             .read()
             .is_ok_and(|args: DeliverArgs| args.r#type == JOB_DEAD)
-        && job.kind.as_str() == DELIVER_EVENT
+        && job.kind.as_str() == "event.deliver"
     {
         tracing::warn!(subscription = %subscription.name, job = %id, "dropped the `job.dead` of an undeliverable `job.dead`");
         return Ok(());
@@ -107,6 +119,7 @@ pub(crate) async fn set_aside(
         event: RawValue::from_string(event.body.clone()).unwrap_or_default(),
     };
     let job = services
+        .jobs_api
         .jobs
         .enqueue::<DeliverEvent>(None, &args)
         .await?
@@ -140,6 +153,7 @@ pub(crate) fn dead_letter(
         },
     };
     let job = services
+        .jobs_api
         .jobs
         .job::<InvalidMessage>(&args)
         .expect("all fields are bounded");
@@ -155,7 +169,7 @@ impl Events {
     ///
     /// # Errors
     /// Those of [`Handlers::with`].
-    pub fn handlers(&self) -> Result<Handlers, Invalid> {
+    pub(crate) fn handlers(&self) -> Result<Handlers, Invalid> {
         let (deliver, decode) = (self.clone(), self.clone());
         Handlers::new()
             .with::<DeliverEvent>(move |args, _: Context| deliver.clone().deliver(args))?
@@ -209,10 +223,13 @@ impl Events {
             ..Message::default()
         };
         let services = self.services();
-        let jobs = source
-            .decoder
-            .decode(&message, &services.ids, services.store.clock().now());
+        let jobs = source.decoder.decode(
+            &message,
+            &services.host.ids,
+            services.host.store.clock().now(),
+        );
         services
+            .jobs_api
             .jobs
             .enqueue_all(None, jobs.map_err(Failure::permanent)?)
             .await?;

@@ -11,12 +11,12 @@ use stanchion_guard::{Name, Switch};
 use stanchion_jobs::backend::QueueDepth;
 use stanchion_jobs::{Backoff, Enqueued, Jitter, NewJob};
 use stanchion_kernel::Timestamp;
-use stanchion_shop::job_input::EVENTS_QUEUE;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::decoder::published_at;
 use crate::events::PAUSE_POLL;
+use crate::handlers::EVENTS_QUEUE;
 use crate::status::clip;
 use crate::{ConnectionState, Decoder, LastError, Services, SourceStatus, handlers};
 
@@ -174,7 +174,13 @@ impl Source {
     /// It is at most a tenth of `max_backlog`, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
         let most = u64::from(self.max_backlog);
-        let room = match services.jobs.job_store().depth(self.max_backlog).await {
+        let room = match services
+            .jobs_api
+            .jobs
+            .job_store()
+            .depth(self.max_backlog)
+            .await
+        {
             Ok(depths) => {
                 let waiting = |depth: &QueueDepth| match (&depth.queue, depth.priority) {
                     ours if ours == (&self.decoder.queue, self.decoder.priority) => {
@@ -212,7 +218,7 @@ impl Source {
         drop(state);
         let mut jobs = Vec::with_capacity(messages.len());
         for message in messages {
-            match self.decoder.decode(message, &services.ids, now) {
+            match self.decoder.decode(message, &services.host.ids, now) {
                 Ok(decoded) if decoded.is_empty() => self.count("ignored", 1),
                 Ok(decoded) => jobs.extend(decoded),
                 Err(reason) => jobs.push(handlers::dead_letter(self, services, message, reason)),
@@ -260,7 +266,12 @@ impl Source {
     ) -> bool {
         let mut failures = 0_u32;
         loop {
-            match services.jobs.enqueue_all(None, jobs.to_vec()).await {
+            match services
+                .jobs_api
+                .jobs
+                .enqueue_all(None, jobs.to_vec())
+                .await
+            {
                 Ok(results) => {
                     self.count_results(jobs, &results);
                     return true;

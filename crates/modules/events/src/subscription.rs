@@ -115,7 +115,7 @@ impl Subscription {
     pub(crate) async fn skip(&self, services: &Services) -> Result<(), StoreError> {
         let row = self.row(services);
         let state = State {
-            cursor: Cursor::after_gap(&services.store).await?,
+            cursor: Cursor::after_gap(&services.host.store).await?,
             ..row.read().await?
         };
         row.replace(&state).await
@@ -131,6 +131,7 @@ impl Subscription {
             last_error,
         } = self.row(services).read().await?;
         let page = services
+            .host
             .store
             .changes(&cursor.position, COUNTED_CHANGES)
             .await?;
@@ -175,7 +176,7 @@ impl Subscription {
             Ok(status) => {
                 gauge!("stanchion_subscription_backlog", &labels).set(status.backlog as f64);
                 // Changes that have left the feed are at least as old as its retention, or were lost with the database.
-                let retention = services.store.config().feed_retention;
+                let retention = services.host.store.config().feed_retention;
                 lag.set(status.lag_seconds.unwrap_or(retention.as_secs_f64()));
             }
             // Without its row, the subscription sends nothing.
@@ -196,7 +197,7 @@ impl Subscription {
 
     fn row<'a>(&self, services: &'a Services) -> Row<'a> {
         Row {
-            store: &services.store,
+            store: &services.host.store,
             name: self.name.to_string(),
             holder: &services.process,
         }

@@ -15,7 +15,9 @@ use stanchion_catalog::{
 use stanchion_kernel::{Entropy, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind, append};
 use stanchion_store::{Store, StoreError};
+use stanchion_web::conditional::body_hash;
 
+use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
 
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
@@ -23,46 +25,15 @@ const PURGE: &str = "cache";
 const ALL: &str = "*";
 /// Share of the memory that lists get: one part of this number.
 const LIST_SHARE: u64 = 4;
-
-/// Settings of a [`CatalogCache`].
-#[derive(Clone, Debug)]
-pub struct CatalogCacheConfig {
-    /// Maximum size of all entries in bytes; 0 disables the cache.
-    pub max_bytes: u64,
-    /// Time after which an entry is loaded again.
-    pub ttl: Duration,
-    /// Maximum age of a list after a change of any product, for [`Freshness::Recent`].
-    pub max_list_age: Duration,
-    /// Time for which entries are returned while the database is unavailable.
-    pub stale_if_error: Duration,
-    /// Maximum number of concurrent loads of products, and of lists.
-    pub max_loads: usize,
-    /// Whether a changed product is loaded immediately, and not by its next reader.
-    pub write_through: bool,
-    /// Redis in which servers share products and lists. The store must be a PostgreSQL database.
-    pub redis: Option<Redis>,
-}
-
-impl Default for CatalogCacheConfig {
-    fn default() -> Self {
-        Self {
-            max_bytes: 64 << 20,
-            ttl: Duration::from_hours(1),
-            max_list_age: Duration::from_secs(1),
-            stale_if_error: Duration::from_mins(5),
-            max_loads: 64,
-            write_through: false,
-            redis: None,
-        }
-    }
-}
+/// Maximum number of concurrent loads of products, and of lists.
+const MAX_LOADS: usize = 64;
 
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
     /// A list can be up to one minute old.
     Stale,
-    /// A list can be up to [`CatalogCacheConfig::max_list_age`] old.
+    /// A list can be up to `cache.list_ms` old.
     Recent,
     /// The result contains all changes that this server knows.
     Known,
@@ -111,13 +82,6 @@ impl CachedProduct {
     }
 }
 
-/// Hashes a response body for its `ETag`. The result is the same on all servers.
-#[must_use]
-pub fn body_hash(body: &[u8]) -> u64 {
-    let [a, b, c, d, e, f, g, h, ..] = *blake3::hash(body).as_bytes();
-    u64::from_le_bytes([a, b, c, d, e, f, g, h])
-}
-
 /// Writes a value of the catalog as JSON.
 ///
 /// # Errors
@@ -154,29 +118,31 @@ pub struct CatalogCache {
 }
 
 impl CatalogCache {
-    /// Creates an empty cache for the catalog in `store`. `entropy` is not used for secrets.
+    /// Creates an empty cache for the catalog in `store`. `entropy` is not used for secrets. `redis` needs PostgreSQL.
     #[must_use]
     pub fn new(
         store: &Store,
         catalog: Catalog,
         entropy: &Entropy,
-        config: &CatalogCacheConfig,
+        config: &CacheSection,
+        redis: Option<&Redis>,
     ) -> Self {
-        let follower = match config.redis {
-            Some(_) => Follower::sharing(store, config.stale_if_error),
-            None => Follower::new(store, config.stale_if_error),
+        let stale_if_error = Duration::from_secs(config.stale_if_error_seconds);
+        let follower = match redis {
+            Some(_) => Follower::sharing(store, stale_if_error),
+            None => Follower::new(store, stale_if_error),
         };
-        let list_bytes = config.max_bytes / LIST_SHARE;
+        let list_bytes = config.l1_bytes / LIST_SHARE;
         let cache = |name, max_bytes, max_outdated| CacheConfig {
             name,
             max_bytes,
-            ttl: config.ttl,
+            ttl: Duration::from_secs(config.ttl_seconds),
             max_outdated,
-            max_loads: config.max_loads,
+            max_loads: MAX_LOADS,
         };
         let (clock, age) = (store.clock(), follower.age());
-        let products = cache("products", config.max_bytes - list_bytes, Duration::ZERO);
-        let lists = cache("lists", list_bytes, config.max_list_age);
+        let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
+        let lists = cache("lists", list_bytes, Duration::from_millis(config.list_ms));
         let mut products: Products = Cache::new(
             products,
             |_, product| product.as_ref().map_or(0, |product| product.json.len()),
@@ -191,7 +157,7 @@ impl CatalogCache {
             clock.clone(),
             entropy.clone(),
         );
-        if let Some(redis) = &config.redis {
+        if let Some(redis) = redis {
             products = products.share(store, redis.clone(), codec::PRODUCTS);
             lists = lists.share(store, redis.clone(), codec::LISTS);
         }
@@ -201,7 +167,7 @@ impl CatalogCache {
             catalog,
             follower,
             auditor: Arc::new(Auditor::new(store.clone())),
-            write_through: config.write_through,
+            write_through: config.policy == CachePolicy::Through,
         }
     }
 

@@ -4,23 +4,25 @@ use stanchion_media::MediaError;
 use stanchion_stock::StockError;
 use stanchion_store::StoreError;
 use stanchion_store::objects::ObjectsError;
+use stanchion_web::guard::SwitchedOff;
+use stanchion_web::idempotency::OnceError;
 
 /// Error of a use case. Nothing was changed, except after [`StoreError::CommitUnknown`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum AppError {
+pub enum ShopError {
     /// SKUs without a product.
     #[error("no product has the SKUs {}", .0.join(", "))]
     UnknownSkus(Vec<String>),
     /// SKUs of products that are not active.
     #[error("the products with the SKUs {} are not active", .0.join(", "))]
     NotForSale(Vec<String>),
-    /// The idempotency key was used with another request.
-    #[error("the idempotency key belongs to another request")]
-    KeyReused,
-    /// The first request with the idempotency key is still running.
-    #[error("the first request with this idempotency key is still running")]
-    KeyInUse,
+    /// An operator has stopped this kind of write, for example with `read-only`.
+    #[error(transparent)]
+    SwitchedOff(#[from] SwitchedOff),
+    /// The idempotency key cannot be used.
+    #[error(transparent)]
+    Once(#[from] OnceError),
     /// The product has the largest number of images.
     #[error("a product can have at most {max} images")]
     TooManyImages {
@@ -54,4 +56,38 @@ pub enum AppError {
     /// Error of the database.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl ShopError {
+    /// Whether the transaction was rolled back because of a deadlock, for example with an import.
+    pub(crate) fn is_conflict(&self) -> bool {
+        matches!(self.of_store(), Some(StoreError::Conflict(_)))
+    }
+
+    /// Whether the connection was lost during the commit.
+    pub(crate) fn is_lost(&self) -> bool {
+        matches!(self.of_store(), Some(StoreError::CommitUnknown(_)))
+    }
+
+    /// Whether the present state of a product has rejected the write. The client then reads this state and tries again.
+    pub(crate) fn depends_on_state(&self) -> bool {
+        matches!(
+            self,
+            Self::Catalog(
+                CatalogError::NotFound
+                    | CatalogError::RevisionConflict { .. }
+                    | CatalogError::SkuTaken { .. }
+            ) | Self::Stock(StockError::Reserved { .. })
+                | Self::TooManyImages { .. }
+        )
+    }
+
+    fn of_store(&self) -> Option<&StoreError> {
+        match self {
+            Self::Catalog(CatalogError::Store(error))
+            | Self::Stock(StockError::Store(error))
+            | Self::Store(error) => Some(error),
+            _ => None,
+        }
+    }
 }

@@ -14,69 +14,37 @@ mod leftovers;
 mod memory;
 mod render;
 pub mod sandbox;
+mod settings;
 mod sweep;
 mod upload;
 
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use stanchion_catalog::Catalog;
+use stanchion_guard::Switch;
 use stanchion_jobs::Jobs;
-use stanchion_media::{Encoding, Key, Pipeline};
-use stanchion_store::objects::{Found, Inbox, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
+use stanchion_jobs_api::OwnKind;
+use stanchion_media::Key;
+use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
 use stanchion_store::{Store, StoreError};
+use stanchion_web::auth::Scope;
 
-use crate::AppError;
+use crate::error::ShopError;
+use crate::products::Products;
 use memory::MemoryBudget;
 
 pub use import::{IMPORT_QUEUE, ImportArgs, ImportImage};
 pub use render::{QUEUE, RenderArgs, RenderImage};
+pub use settings::ImageSettings;
 pub use upload::Upload;
 
-/// Settings of images.
-#[derive(Clone, Debug)]
-pub struct ImageSettings {
-    /// Limits for uploads, and the sizes and qualities of renditions.
-    pub pipeline: Pipeline,
-    /// Encodings of renditions, in the order of rendering.
-    pub encodings: Vec<Encoding>,
-    /// Working directory for uploads and renditions.
-    pub directory: PathBuf,
-    /// Time limit for an upload.
-    pub upload_timeout: Duration,
-    /// Time limit for the process that renders an image in one encoding.
-    pub render_timeout: Duration,
-    /// Memory for the concurrent renderings of this process. An image that needs more is rendered alone.
-    pub memory_bytes: u64,
-    /// Whether an upload is decoded before it is accepted. The application must then call [`sandbox::run`], also without a worker.
-    pub decode_uploads: bool,
-    /// Largest number of images of a product.
-    pub max_per_product: usize,
-    /// Time between the last use of a stored file and its deletion.
-    pub grace: Duration,
-    /// Whether unused files are deleted.
-    pub collect: bool,
-    /// Files for [`ImportImage`].
-    pub inbox: Option<Inbox>,
-}
-
-impl Default for ImageSettings {
-    fn default() -> Self {
-        Self {
-            pipeline: Pipeline::default(),
-            encodings: Encoding::ALL.to_vec(),
-            directory: std::env::temp_dir(),
-            upload_timeout: Duration::from_secs(60),
-            render_timeout: Duration::from_secs(30),
-            memory_bytes: 1 << 30,
-            decode_uploads: false,
-            max_per_product: 50,
-            grace: Duration::from_hours(1),
-            collect: true,
-            inbox: None,
-        }
-    }
+/// Returns the kinds of jobs of the shop.
+#[must_use]
+pub fn job_kinds() -> Vec<OwnKind> {
+    vec![
+        OwnKind::internal::<RenderImage>(),
+        OwnKind::public::<ImportImage>(Scope::CatalogWrite).stopped_by(Switch::ReadOnly),
+    ]
 }
 
 /// Images of products. Cheap to clone.
@@ -84,6 +52,7 @@ impl Default for ImageSettings {
 pub struct Images {
     store: Store,
     catalog: Catalog,
+    products: Products,
     jobs: Jobs,
     objects: Objects,
     settings: Arc<ImageSettings>,
@@ -94,17 +63,12 @@ pub struct Images {
 impl Images {
     /// Joins the catalog, the job queue and the object store of one database.
     #[must_use]
-    pub fn new(
-        store: Store,
-        catalog: Catalog,
-        jobs: Jobs,
-        objects: Objects,
-        settings: ImageSettings,
-    ) -> Self {
+    pub fn new(products: &Products, jobs: Jobs, objects: Objects, settings: ImageSettings) -> Self {
         let settings = Arc::new(settings);
         Self {
-            store,
-            catalog,
+            store: products.host().store.clone(),
+            catalog: products.catalog().clone(),
+            products: products.clone(),
             jobs,
             objects,
             renderings: MemoryBudget::new(settings.memory_bytes),
@@ -123,7 +87,7 @@ impl Images {
     ///
     /// # Errors
     /// Errors of the object store.
-    pub async fn ping(&self) -> Result<(), AppError> {
+    pub async fn ping(&self) -> Result<(), ShopError> {
         self.objects.ping().await?;
         match self.objects.check_content().await {
             // The database has its own check.
@@ -137,7 +101,7 @@ impl Images {
     ///
     /// # Errors
     /// [`ObjectsError::NotOwner`], [`ObjectsError::OtherStore`], and other errors of the object store and the database.
-    pub async fn claim(&self) -> Result<(), AppError> {
+    pub async fn claim(&self) -> Result<(), ShopError> {
         match self.objects.claim().await {
             Err(ObjectsError::NotOwner { .. }) if !self.settings.collect => Ok(()),
             claimed => Ok(claimed?),
@@ -153,7 +117,7 @@ impl Images {
     ///
     /// # Errors
     /// [`ObjectsError::NotFound`], [`ObjectsError::Range`], other errors of the object store.
-    pub async fn rendition(&self, name: &str, range: Wanted) -> Result<Found, AppError> {
+    pub async fn rendition(&self, name: &str, range: Wanted) -> Result<Found, ShopError> {
         let key: Key = name.parse().map_err(|_| ObjectsError::NotFound)?;
         if !key.is_public() {
             return Err(ObjectsError::NotFound.into());

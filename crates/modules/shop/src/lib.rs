@@ -1,19 +1,28 @@
 #![doc = include_str!("../README.md")]
 
+mod audit;
 mod catalog_cache;
 mod error;
-mod idempotency;
 pub mod images;
-mod incidents;
-pub mod job_input;
+mod module;
+mod problems;
+mod products;
+mod routes;
 mod sales;
+mod settings;
+mod shop;
+mod status_cache;
+mod tasks;
 
-pub use catalog_cache::{
-    CachedProduct, CatalogCache, CatalogCacheConfig, Freshness, ListKey, body_hash, json,
-};
-pub use error::AppError;
-pub use idempotency::{KeyedResponse, run_once};
-pub use images::{ImageSettings, Images};
-pub use incidents::{IncidentList, Incidents};
+pub use audit::audit;
+pub use catalog_cache::{CachedProduct, CatalogCache, Freshness, ListKey, json};
+pub use error::ShopError;
+pub use images::{ImageSettings, Images, job_kinds};
+pub use problems::ShopProblem;
+pub use products::Products;
 pub use sales::{KeyLookup, Sales};
+pub use settings::{
+    CachePolicy, CacheSection, CatalogSection, MediaSection, ShopSettings, StockSection,
+};
+pub use shop::Shop;
 pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

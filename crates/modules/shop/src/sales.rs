@@ -1,49 +1,39 @@
-mod audit;
-mod products;
 mod replays;
-mod status_cache;
 
 use std::sync::Arc;
 
-use stanchion_catalog::{Catalog, CatalogError, Status};
-use stanchion_kernel::Clock;
+use stanchion_catalog::{CatalogError, Status};
+use stanchion_kernel::Uuid;
 use stanchion_stock::{
-    Adjust, Lines, Refusal, Reservation, Reserve, Short, Stock, StockError, StockRow,
+    Adjust, Lines, Refusal, Reservation, Reserve, SetLowStock, Short, Stock, StockError, StockRow,
 };
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::{Store, StoreError, Tx};
 
-use crate::AppError;
+use crate::error::ShopError;
+use crate::products::{ATTEMPTS, Products};
 pub use replays::KeyLookup;
 use replays::Replays;
-use status_cache::StatusCache;
 
-/// Largest number of attempts at a transaction.
-const ATTEMPTS: u32 = 5;
-
-/// Stock operations that depend on the catalog, and changes of products that affect their stock. Cheap to clone.
+/// Changes of stock and reservations. Cheap to clone.
 ///
-/// The status of a product is cached for at most 500 ms: an archived product can be sold for this time.
+/// Every change fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. The status of a product is cached for at
+/// most 500 ms: an archived product can be sold for this time.
 #[derive(Clone, Debug)]
 pub struct Sales {
-    store: Store,
-    catalog: Catalog,
+    products: Products,
     stock: Stock,
-    statuses: Arc<StatusCache>,
     replays: Arc<Replays>,
 }
 
 impl Sales {
-    /// Joins the catalog and the stock of one database.
+    /// Sells these products.
     #[must_use]
-    pub fn new(store: Store, catalog: Catalog, stock: Stock, clock: Clock) -> Self {
-        let statuses = Arc::new(StatusCache::new(clock));
+    pub fn new(products: Products) -> Self {
+        let stock = products.stock().clone();
         Self {
             replays: Arc::new(Replays::new(stock.clone())),
-            store,
-            catalog,
+            products,
             stock,
-            statuses,
         }
     }
 
@@ -52,22 +42,23 @@ impl Sales {
     /// # Errors
     /// Errors of the catalog.
     pub async fn has_product(&self, sku: &str) -> Result<bool, CatalogError> {
-        Ok(self.statuses(&[sku]).await? != [None])
+        Ok(self.products.statuses(&[sku]).await? != [None])
     }
 
     /// Changes the number of units on hand of an existing product. The product is locked, so that it cannot be deleted or get another
     /// SKU at the same time.
     ///
     /// # Errors
-    /// [`AppError::UnknownSkus`], errors of the stock.
-    pub async fn adjust(&self, mut adjust: Adjust) -> Result<StockRow, AppError> {
+    /// [`ShopError::UnknownSkus`], errors of the stock.
+    pub async fn adjust(&self, mut adjust: Adjust) -> Result<StockRow, ShopError> {
+        self.products.check_writable()?;
         // An attempt with the same key finds the outcome of a lost commit.
         adjust.key.get_or_insert_with(|| self.stock.new_key());
         let mut attempts = 1..ATTEMPTS;
         loop {
             match self.try_adjust(adjust.clone()).await {
                 Err(error)
-                    if (is_conflict(&error) || is_lost(&error)) && attempts.next().is_some() =>
+                    if (error.is_conflict() || error.is_lost()) && attempts.next().is_some() =>
                 {
                     tracing::debug!(%error, "repeating a stock adjustment");
                 }
@@ -76,9 +67,14 @@ impl Sales {
         }
     }
 
-    async fn try_adjust(&self, adjust: Adjust) -> Result<StockRow, AppError> {
-        let mut tx = self.begin().await?;
-        if self.catalog.lock_sku(&mut tx, &adjust.sku).await? {
+    async fn try_adjust(&self, adjust: Adjust) -> Result<StockRow, ShopError> {
+        let mut tx = self.products.begin().await?;
+        if self
+            .products
+            .catalog()
+            .lock_sku(&mut tx, &adjust.sku)
+            .await?
+        {
             let adjusted = self.stock.adjust(adjust, Some(&mut tx)).await;
             // A retry with the same key also gets a refusal again.
             if matches!(adjusted, Ok(_) | Err(StockError::Refused(_))) {
@@ -90,21 +86,15 @@ impl Sales {
         if self.is_retry(adjust.key.as_ref()).await? {
             return Ok(self.stock.adjust(adjust, None).await?);
         }
-        Err(AppError::UnknownSkus(vec![adjust.sku]))
-    }
-
-    /// Begins a transaction that changes stock.
-    async fn begin(&self) -> Result<Tx, StoreError> {
-        let begin = tokio::time::timeout(self.stock.config().deadline, self.store.begin());
-        let busy = || StoreError::Busy("other changes take too long");
-        begin.await.unwrap_or_else(|_| Err(busy()))
+        Err(ShopError::UnknownSkus(vec![adjust.sku]))
     }
 
     /// Reserves units of active products.
     ///
     /// # Errors
-    /// [`AppError::UnknownSkus`], [`AppError::NotForSale`], errors of the stock.
-    pub async fn reserve(&self, reserve: Reserve) -> Result<Reservation, AppError> {
+    /// [`ShopError::UnknownSkus`], [`ShopError::NotForSale`], errors of the stock.
+    pub async fn reserve(&self, reserve: Reserve) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
         let lines = reserve.lines.clone();
         if let Err(error) = self.check_for_sale(&lines).await
             && !self.is_retry(reserve.key.as_ref()).await?
@@ -113,6 +103,45 @@ impl Sales {
         }
         let reserved = self.stock.reserve(reserve, None).await;
         Ok(reserved.map_err(|error| without_stock(error, &lines))?)
+    }
+
+    /// Sells the reserved units, or only `lines` of them.
+    ///
+    /// # Errors
+    /// Errors of the stock.
+    pub async fn commit(
+        &self,
+        id: Uuid,
+        lines: Option<Lines>,
+        key: Option<IdempotencyKey>,
+    ) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.commit(id, lines, key, None).await?)
+    }
+
+    /// Makes the reserved units available again.
+    ///
+    /// # Errors
+    /// Errors of the stock.
+    pub async fn release(
+        &self,
+        id: Uuid,
+        key: Option<IdempotencyKey>,
+    ) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.release(id, key, None).await?)
+    }
+
+    /// Sets the level at which the stock of a product counts as low.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] without a product, errors of the stock.
+    pub async fn set_low_stock(&self, set: SetLowStock) -> Result<StockRow, ShopError> {
+        self.products.check_writable()?;
+        if !self.has_product(&set.sku).await? {
+            return Err(CatalogError::NotFound.into());
+        }
+        Ok(self.stock.set_low_stock(set, None).await?)
     }
 
     /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the product was archived or
@@ -124,9 +153,9 @@ impl Sales {
         }
     }
 
-    async fn check_for_sale(&self, lines: &Lines) -> Result<(), AppError> {
+    async fn check_for_sale(&self, lines: &Lines) -> Result<(), ShopError> {
         let skus: Vec<&str> = lines.skus().collect();
-        let statuses = self.statuses(&skus).await?;
+        let statuses = self.products.statuses(&skus).await?;
         let with = |is_wanted: fn(Option<Status>) -> bool| -> Vec<String> {
             let pairs = skus.iter().zip(&statuses);
             let wanted = pairs.filter(|(_, status)| is_wanted(**status));
@@ -134,41 +163,13 @@ impl Sales {
         };
         let unknown = with(|status| status.is_none());
         if !unknown.is_empty() {
-            return Err(AppError::UnknownSkus(unknown));
+            return Err(ShopError::UnknownSkus(unknown));
         }
         let inactive = with(|status| status != Some(Status::Active));
         if !inactive.is_empty() {
-            return Err(AppError::NotForSale(inactive));
+            return Err(ShopError::NotForSale(inactive));
         }
         Ok(())
-    }
-
-    async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
-        if let Some(statuses) = self.statuses.get(skus) {
-            return Ok(statuses);
-        }
-        let statuses = self.catalog.statuses(skus).await?;
-        self.statuses.put(skus, &statuses);
-        Ok(statuses)
-    }
-}
-
-/// Whether the transaction was rolled back because of a deadlock, for example with an import.
-fn is_conflict(error: &AppError) -> bool {
-    matches!(store_error(error), Some(StoreError::Conflict(_)))
-}
-
-/// Whether the connection was lost during the commit.
-fn is_lost(error: &AppError) -> bool {
-    matches!(store_error(error), Some(StoreError::CommitUnknown(_)))
-}
-
-fn store_error(error: &AppError) -> Option<&StoreError> {
-    match error {
-        AppError::Catalog(CatalogError::Store(error))
-        | AppError::Stock(StockError::Store(error))
-        | AppError::Store(error) => Some(error),
-        _ => None,
     }
 }
 

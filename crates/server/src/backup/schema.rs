@@ -3,7 +3,7 @@
 use stanchion_catalog::search_index;
 
 use super::{Reference, Schema};
-use crate::wiring::database::MIGRATIONS;
+use crate::modules::MIGRATIONS;
 
 /// Tables of all crates. A table is part of a backup unless it is excluded here.
 pub(crate) const SCHEMA: Schema = Schema {
@@ -35,7 +35,7 @@ pub(crate) const SCHEMA: Schema = Schema {
     }],
     missing_objects: include_str!("missing_objects.sql"),
     damaged_objects: include_str!("damaged_objects.sql"),
-    prepare: crate::wiring::events::pause_restored,
+    prepare: stanchion_events::pause_restored,
     index_sqlite: search_index::build_sqlite,
     index_postgres: search_index::build_postgres,
 };

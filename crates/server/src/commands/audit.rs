@@ -2,10 +2,10 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
-use stanchion_shop::Sales;
+use stanchion_stock::Stock;
 
 use super::{Session, print, print_json};
-use crate::wiring::{database, stock};
+use crate::database;
 
 /// Check the stock ledger for inconsistencies
 ///
@@ -26,9 +26,13 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
     let catalog = session.catalog(&store);
-    let stock = stock::stock(session, &store);
-    let sales = Sales::new(store, catalog, stock, session.clock.clone());
-    let findings = sales.audit(arguments.limit).await?;
+    let (ids, clock, entropy) = (
+        session.ids.clone(),
+        session.clock.clone(),
+        session.entropy.clone(),
+    );
+    let stock = Stock::new(&store, ids, clock, entropy, session.config.stock.config());
+    let findings = stanchion_shop::audit(&catalog, &stock, arguments.limit).await?;
     for finding in &findings {
         if arguments.json {
             print_json(finding)?;

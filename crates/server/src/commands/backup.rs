@@ -6,7 +6,7 @@ use serde_json::json;
 use super::progress::Progress;
 use super::{Session, print, print_json};
 use crate::backup::{Event, Manifest, NewArchive, SCHEMA};
-use crate::wiring::{database, images};
+use crate::database;
 
 /// Back up the database and the images, while servers are running
 ///
@@ -23,10 +23,14 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let directory = images::working_directory(&session.config.media)?;
-    let archive = NewArchive::open(&arguments.location, &images::variables(), &directory)?;
+    let directory = session.config.media.create_directory()?;
+    let archive = NewArchive::open(
+        &arguments.location,
+        &stanchion_kernel::settings::variables(),
+        &directory,
+    )?;
     let store = database::open(session).await?;
-    let objects = images::objects(session, &store)?;
+    let objects = session.config.media.objects(&store)?;
     let mut report = Report::start(session, arguments.json);
     let mut on_event = |event| report.show(event);
     let created = archive.create((&store, &objects), &SCHEMA, &mut on_event);

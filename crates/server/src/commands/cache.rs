@@ -9,7 +9,7 @@ use stanchion_web::HttpConfig;
 
 use super::serve::{own_url, reachable};
 use super::{Session, print, print_json};
-use crate::wiring::database;
+use crate::database;
 
 /// Show and empty the caches of running servers
 #[derive(Debug, Args)]

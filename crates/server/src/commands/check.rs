@@ -5,14 +5,17 @@ mod failover;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
+use stanchion_events::Plan;
+use stanchion_kernel::settings::variables;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
-use stanchion_shop::Redis;
+use stanchion_limits_api::{BackendWord, buckets};
+use stanchion_shop::{ImageSettings, Redis};
+use stanchion_store::objects::Objects;
 use stanchion_store::{Backend, Store, StoreError};
 
 use super::{Session, print};
-use crate::config::BackendWord;
-use crate::wiring::database::{self, IfMissing, MIGRATIONS};
-use crate::wiring::{buckets, cache, events, images};
+use crate::database::{self, IfMissing};
+use crate::modules::{MIGRATIONS, job_kinds};
 
 const SETTINGS: &str = include_str!("check/settings.sql");
 
@@ -24,7 +27,8 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     match session.config.limiter.backend {
         BackendWord::Memory | BackendWord::Database => {}
         BackendWord::Redis | BackendWord::RedisCluster => {
-            let redis = buckets::redis(session).await?;
+            let redis =
+                buckets::redis(&session.config.limiter, &session.clock, &session.entropy).await?;
             print_limits(redis.failover_status().as_ref())?;
             let detection = redis.detection_time().await;
             for line in failover::costs(&session.config.limiter, detection) {
@@ -33,11 +37,11 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         }
         BackendWord::Gossip => print("# gossip admits up to `bound` tokens beyond the limits")?,
     }
-    if let Some(redis) = cache::redis_config(&session.config.cache) {
+    if let Some(redis) = session.config.cache.redis_config("") {
         Redis::new(redis.clone()).context("cannot use `cache.redis_urls`")?;
         print(shared_cache(&Redis::check(&redis).await))?;
     }
-    images::check(session)?;
+    check_media(session)?;
     check_events(session).await?;
     let store = match database::connect(session, IfMissing::Fail).await {
         Ok(store) => store,
@@ -64,10 +68,19 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Checks the settings of images without access to the storage.
+fn check_media(session: &Session) -> anyhow::Result<()> {
+    let media = &session.config.media;
+    ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
+    let checked = Objects::check(media.store.reveal(), &variables());
+    checked.with_context(|| format!("cannot open {}", media.store))
+}
+
 /// Connects to all brokers and webhooks. `serve` would start without them, but a wrong password must not pass a check.
 async fn check_events(session: &Session) -> anyhow::Result<()> {
+    let plan = Plan::new(&session.config.events(job_kinds()), &session.clock)?;
     let mut errors = Vec::new();
-    for (section, result) in events::plan(session)?.check().await {
+    for (section, result) in plan.check().await {
         match result {
             Ok(state) => print(format_args!("# {section}: {state}"))?,
             Err(error) => errors.push(format!("`{section}`: {error}")),

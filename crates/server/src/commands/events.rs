@@ -3,12 +3,12 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use clap::{Args, Subcommand};
+use stanchion_events::ALL_SWITCHES;
 use stanchion_guard::{Action, Mitigations, Name, Origin, Switch};
 use tokio_util::sync::CancellationToken;
 
 use super::{Session, print};
-use crate::background::Background;
-use crate::wiring::{database, events, guard};
+use crate::database;
 
 /// Pause and resume sources and subscriptions
 ///
@@ -56,7 +56,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             vec![Switch::Subscription(name.clone())],
             config.subscriptions.contains_key(&name.to_string()),
         ),
-        (None, None) => (events::ALL.to_vec(), true),
+        (None, None) => (ALL_SWITCHES.to_vec(), true),
     };
     ensure!(
         is_known,
@@ -64,10 +64,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         switches[0]
     );
     let store = database::open(session).await?;
-    let stop = CancellationToken::new();
-    let background = Background::new(session.clock.clone(), stop.clone());
-    let role = format!("events-{}", std::process::id());
-    let mitigations = guard::mitigations(&background, session, &store, &role).await?;
+    let host = session
+        .host(store, "events", CancellationToken::new())
+        .await?;
     let author = arguments.author.filter(|name| !name.is_empty());
     let origin = Origin {
         credential: "stanchion events".to_owned(),
@@ -75,15 +74,13 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         reason: None,
     };
     let result = set(
-        &mitigations,
+        &host.guard.mitigations,
         switches,
         arguments.verb == Verb::Resume,
         origin,
     )
     .await;
-    stop.cancel();
-    background.ended().await;
-    mitigations.leave().await;
+    host.close().await;
     result.map(|()| ExitCode::SUCCESS)
 }
 
@@ -107,7 +104,7 @@ async fn set(
     }
     for switch in mitigations.switches().into_iter().filter(|_| is_enabled) {
         let is_ours = matches!(switch, Switch::Source(_) | Switch::Subscription(_))
-            || events::ALL.contains(&switch);
+            || ALL_SWITCHES.contains(&switch);
         if is_ours && !mitigations.switch(&switch).is_enabled {
             print(format_args!("{switch}: still paused"))?;
         }

@@ -10,7 +10,7 @@ use stanchion_kernel::AtomicFile;
 
 use super::Session;
 use super::progress::Progress;
-use crate::wiring::database;
+use crate::database;
 
 /// Export all products as JSON lines, sorted by SKU
 #[derive(Debug, Args)]

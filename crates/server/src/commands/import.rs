@@ -6,17 +6,21 @@ use anyhow::Context as _;
 use clap::Args;
 use serde_json::json;
 use stanchion_catalog::{ImportEvent, ImportOptions, ImportSummary};
+use stanchion_shop::Products;
+use stanchion_web::Host;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
 
 use super::progress::{Counted, Progress};
 use super::{Session, print, print_json};
-use crate::wiring::database;
+use crate::database;
 
 /// Import products from JSON lines
 ///
 /// A line with a known SKU changes only the fields that it contains. A line with a new SKU creates a product. Invalid lines are
 /// skipped and reported with their number and the reason; the exit code is then 1.
+/// The switches `read-only` and `imports` refuse an import.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion import prices.ndjson\n\
                   Restore an export: stanchion import --replace products.ndjson")]
@@ -37,6 +41,8 @@ pub(crate) struct Arguments {
     json: bool,
 }
 
+type Input = Box<dyn AsyncRead + Send + Unpin>;
+
 /// Capacity of the queue of events to print.
 const EVENTS: usize = 64;
 
@@ -47,20 +53,12 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     } else {
         database::open(session).await?
     };
-    let catalog = session.catalog(&store);
-    let (input, read) = Counted::new(input);
-    let (sender, events) = mpsc::channel(EVENTS);
-    let progress = Progress::start(&session.clock, size);
-    let options = ImportOptions {
-        replace: arguments.replace,
-        allow_duplicates: arguments.allow_duplicates,
-    };
-    let (result, shown) = tokio::join!(
-        catalog.import(input, options, sender),
-        show(events, progress, &read, arguments.json)
-    );
-    let summary = result?;
-    shown?;
+    let host = session
+        .host(store, "import", CancellationToken::new())
+        .await?;
+    let imported = import(&host, &arguments, session, input, size).await;
+    host.close().await;
+    let summary = imported?;
     report(summary, arguments.json)?;
     Ok(if summary.failed == 0 {
         ExitCode::SUCCESS
@@ -69,7 +67,32 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     })
 }
 
-async fn open(file: &Path) -> anyhow::Result<(Box<dyn AsyncRead + Send + Unpin>, Option<u64>)> {
+async fn import(
+    host: &Host,
+    arguments: &Arguments,
+    session: &Session,
+    input: Input,
+    size: Option<u64>,
+) -> anyhow::Result<ImportSummary> {
+    let products = Products::new(host, &session.config.shop())?;
+    let (input, read) = Counted::new(input);
+    let (sender, events) = mpsc::channel(EVENTS);
+    let progress = Progress::start(&session.clock, size);
+    let options = ImportOptions {
+        replace: arguments.replace,
+        allow_duplicates: arguments.allow_duplicates,
+    };
+    let import = products.import(Box::new(input), options, sender);
+    let import = import.context(
+        "cannot import now; `stanchion mitigate --help` shows how to list and end mitigations",
+    )?;
+    let (result, shown) = tokio::join!(import, show(events, progress, &read, arguments.json));
+    let summary = result?;
+    shown?;
+    Ok(summary)
+}
+
+async fn open(file: &Path) -> anyhow::Result<(Input, Option<u64>)> {
     if file == Path::new("-") {
         return Ok((Box::new(tokio::io::stdin()), None));
     }

@@ -10,10 +10,10 @@ use serde_json::json;
 use stanchion_incident::ingest::files::{Recording, Sources};
 use stanchion_incident::{Incident, IncidentStatus, Micros, SECOND, investigate, report};
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_ops::IncidentSection;
 
 use super::servers::{ServerArguments, Servers};
 use super::{Session, print, print_json, printable};
-use crate::config::IncidentSection;
 
 /// Explain the newest incident of a running server, or recorded telemetry
 ///

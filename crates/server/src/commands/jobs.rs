@@ -11,7 +11,7 @@ use stanchion_jobs::{
 };
 
 use super::{Session, print, print_json, printable};
-use crate::wiring::database;
+use crate::database;
 
 /// List and cancel jobs, and requeue dead letters
 #[derive(Debug, Flags)]
@@ -39,10 +39,7 @@ enum Action {
         limit: u32,
     },
     /// Get a job with its arguments and attempts
-    #[command(
-        alias = "show",
-        after_help = "Example: stanchion jobs get 01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57"
-    )]
+    #[command(after_help = "Example: stanchion jobs get 01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
     Get {
         /// Id of the job
         id: JobId,
@@ -55,7 +52,6 @@ enum Action {
     },
     /// Run one job now, or requeue all dead letters that match the filters, oldest first
     #[command(
-        aliases = ["replay", "retry"],
         after_help = "Example: stanchion jobs requeue --queue renditions --reason crash --dry-run",
         group = ArgGroup::new("selection").required(true).multiple(true)
             .args(["id", "queue", "kind", "reason", "input", "all"]),

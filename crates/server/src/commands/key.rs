@@ -9,7 +9,7 @@ use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
 use super::{Session, print, print_json, printable};
-use crate::wiring::database;
+use crate::database;
 
 /// Create, list and revoke API keys
 #[derive(Debug, Args)]

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use stanchion_store::objects::IfAlive;
 
 use super::{Session, print};
-use crate::wiring::{database, images};
+use crate::database;
 
 /// Manage the image store
 #[derive(Debug, Args)]
@@ -36,7 +36,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         false => IfAlive::Refuse,
     };
     let store = database::open(session).await?;
-    let objects = images::objects(session, &store)?;
+    let objects = session.config.media.objects(&store)?;
     let previous = objects.take_ownership(if_alive).await?;
     // A copy of the SQLite file has the incarnation of the original. Its new versions must not match tags of the original.
     store.renew_incarnation().await?;

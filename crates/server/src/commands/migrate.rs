@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::{Session, print, print_json};
-use crate::wiring::database::{self, IfMissing};
+use crate::database::{self, IfMissing};
 
 /// Migrate the schema of the database, or create a missing SQLite database
 #[derive(Debug, Args)]
@@ -17,7 +17,7 @@ pub(crate) struct Arguments {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::connect(session, IfMissing::Create).await?;
-    let applied = store.migrate(&database::MIGRATIONS).await?;
+    let applied = store.migrate(&crate::modules::MIGRATIONS).await?;
     if arguments.json {
         print_json(&json!({ "applied": applied }))?;
     } else {

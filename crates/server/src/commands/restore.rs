@@ -6,8 +6,7 @@ use stanchion_store::objects::{IfAlive, ObjectsError};
 use super::Session;
 use super::backup::Report;
 use crate::backup::{Archive, SCHEMA, Target};
-use crate::wiring::database::{self, IfMissing};
-use crate::wiring::images;
+use crate::database::{self, IfMissing};
 
 /// Restore a backup to the configured database and `media.store`
 ///
@@ -28,9 +27,9 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let variables = images::variables();
+    let variables = stanchion_kernel::settings::variables();
     let archive = Archive::open(&arguments.location, &variables)?;
-    let directory = images::working_directory(&session.config.media)?;
+    let directory = session.config.media.create_directory()?;
     let mut report = Report::start(session, arguments.json);
     if arguments.check {
         let mut on_event = |event| report.show(event);
@@ -63,7 +62,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 async fn claim_images(session: &Session) -> anyhow::Result<()> {
     let store = database::open(session).await?;
     if session.config.media.collect {
-        let objects = images::objects(session, &store)?;
+        let objects = session.config.media.objects(&store)?;
         let claimed = match objects.claim().await {
             // All images of the backup are missing.
             Err(ObjectsError::OtherStore) => {

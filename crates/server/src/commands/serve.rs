@@ -3,24 +3,20 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use stanchion_catalog::Catalog;
-use stanchion_shop::Images;
-use stanchion_stock::Stock;
+use stanchion_ops::DrillFault;
 use stanchion_web::auth::ApiKey;
-use stanchion_web::keys::Keys;
-use stanchion_web::{Drained, Draining, HttpConfig};
+use stanchion_web::{Drained, Draining, Host, HttpConfig, Routers};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
 use super::{Session, check, open_files, print};
-use crate::background::Background;
 use crate::config::Config;
+use crate::drill::Drills;
+use crate::listeners::Listening;
+use crate::modules::{Modules, Startup};
 use crate::telemetry::Telemetry;
-use crate::wiring::surface::{Listening, authenticator, surface};
-use crate::wiring::{
-    buckets, cache, database, demo_data, demo_images, events, guard, incidents, jobs, limits,
-    stock, upkeep,
-};
+use crate::{database, demo};
 
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM
 ///
@@ -62,72 +58,66 @@ async fn serve(
     let stop = stop_on_signals(SecondSignal::Exits, draining.clone(), delay)?;
     survive_hangup()?;
     open_files::raise_limit(http.max_connections);
-    let plan = events::plan(session)?;
-    let listening = Listening::bind(&session.config, &draining).await?;
-    // Created early, because local buckets fill up during the rest of the start.
-    let local_buckets = buckets::local(session);
+    let (config, (drill, faults)) = (&session.config, watch::channel(DrillFault::NoFault));
+    let mut startup = Startup::new(config, &session.clock, telemetry.metrics().clone())?;
+    startup.tap = telemetry.tap().clone();
+    startup.link_trace = telemetry.adopt_job();
+    startup.draining = draining.clone();
+    startup.drill = is_demo.then_some(drill);
+    let listening = Listening::bind(config, &draining).await?;
     let store = database::create(session).await?;
     database::check_access(&store).await?;
-    let (buckets, shared_buckets) = buckets::open(session, &store, local_buckets).await?;
-    let stock = stock::stock(session, &store);
-    let background = Background::new(session.clock.clone(), stop.child_token());
     let role = listening.address.to_string();
-    let mitigations = guard::mitigations(&background, session, &store, &role).await?;
-    let queues = jobs::open(session, &store, &mitigations, &stop).await?;
-    let events = events::open(session, plan, &store, &queues.jobs, &mitigations).await?;
-    let (catalog, images) = (session.catalog(&store), queues.images.clone());
-    let auth = authenticator(session, &store).await?;
-    let limits = limits::open(session, &store, buckets).await?;
-    let limiter = limits.registry.limiter().clone();
+    let host = Host::open(store, config.host(role), stop.clone()).await?;
+    let modules = Modules::open(&host, config, startup).await?;
     let key = match is_demo {
-        true => Some(fill_demo(&catalog, &stock, &images, (auth.keys(), &stop)).await?),
+        true => Some(fill_demo(&modules).await?),
         false => None,
     };
-    let cache = cache::start(&background, session, &store, &catalog).await?;
-    upkeep::start(
-        &background,
-        session,
-        (&store, &stock, &images, &limits.registry, &shared_buckets),
-        &auth,
-        telemetry.metrics(),
-    );
-    listening.follow_certificate(&background);
-    let incidents = incidents::start(&background, session, telemetry, &store, &mitigations)?;
-    let surface = surface(
-        session,
-        telemetry,
-        (&store, stock, &queues, cache),
-        (auth, limits, guard::guard(session, &mitigations)),
-        (&draining, &stop),
-        (&incidents, &events, is_demo),
-    )?;
-    let worker = queues.start_inside(session, telemetry, stop.child_token())?;
-    let events = queues.start_events(session, &events, stop.child_token())?;
-    print(greeting(&listening, session, key))?;
-    log_start(&listening, &session.config);
-    let serving = listening.serve(surface, limiter, &draining, stop.clone());
-    let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
-    background.ended().await;
-    if tokio::try_join!(worker, events).is_err() {
-        tracing::error!("the worker panicked; its jobs are retried when their leases expire");
+    let routers = modules.routers(telemetry.adopt_context())?;
+    modules.start().await?;
+    listening.follow_certificate(&host.background);
+    if is_demo {
+        start_demo(&host, &modules, &routers, faults);
     }
-    incidents::save(&incidents).await;
-    tokio::join!(shared_buckets.end(), mitigations.leave());
+    print(greeting(&listening, session, key))?;
+    log_start(&listening, config);
+    let serving = listening.serve(&modules, routers, &draining);
+    let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
+    host.background.ended().await;
+    tokio::join!(modules.stop(), host.close());
     report(drained);
     Ok(ExitCode::SUCCESS)
 }
 
-/// Fills an empty catalog and creates a key. Images are uploaded in the background.
-async fn fill_demo(
-    catalog: &Catalog,
-    stock: &Stock,
-    images: &Images,
-    (keys, stop): (&Keys, &CancellationToken),
-) -> anyhow::Result<ApiKey> {
-    demo_data::fill(catalog, stock, keys).await?;
-    let filling = demo_images::add(catalog.clone(), images.clone());
-    tokio::spawn(stop.child_token().run_until_cancelled_owned(filling));
-    demo_data::new_key(keys).await
+/// Fills an empty catalog and creates a key.
+async fn fill_demo(modules: &Modules) -> anyhow::Result<ApiKey> {
+    let (products, keys) = (&modules.shop.products, modules.ops.auth.keys());
+    demo::fill::fill(products.catalog(), products.stock(), keys).await?;
+    demo::fill::new_key(keys).await
+}
+
+/// Uploads the demo images in the background, and waits for drills.
+fn start_demo(
+    host: &Host,
+    modules: &Modules,
+    routers: &Routers,
+    faults: watch::Receiver<DrillFault>,
+) {
+    let shop = &modules.shop;
+    let images = demo::images::add(shop.products.catalog().clone(), shop.images.clone());
+    tokio::spawn(host.stop.clone().run_until_cancelled_owned(images));
+    let drills = Drills {
+        router: routers.public.clone(),
+        store: host.store.clone(),
+        stock: shop.products.stock().clone(),
+        keys: modules.ops.auth.keys().clone(),
+    };
+    tokio::spawn(
+        host.stop
+            .clone()
+            .run_until_cancelled_owned(drills.follow(faults)),
+    );
 }
 
 fn report(drained: Drained) {

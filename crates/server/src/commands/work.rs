@@ -1,21 +1,25 @@
+mod launcher;
+
 use std::net::SocketAddr;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use stanchion_jobs::fleet::end_with_parent;
-use stanchion_web::{Draining, HttpConfig, Listener, metrics_router};
+use stanchion_jobs::fleet::{Fleet, end_with_parent};
+use stanchion_jobs_api::{Duty, JobsApi, Work};
+use stanchion_ops::{metrics_router, observe_process};
+use stanchion_shop::Shop;
+use stanchion_web::{Draining, HttpConfig, Listener, Module as _};
 use tokio_util::sync::CancellationToken;
 
 use super::serve::reachable;
 use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
 use super::{Session, print};
-use crate::background::Background;
+use crate::database;
+use crate::modules::job_kinds;
 use crate::telemetry::Telemetry;
-use crate::wiring::fleet::{Size, fleet};
-use crate::wiring::jobs::{Duty, Queues};
-use crate::wiring::{database, guard, jobs, upkeep};
+use launcher::Launcher;
 
 /// Maximum number of worker processes of a supervisor.
 const MAX_WORKERS: i64 = 256;
@@ -38,9 +42,9 @@ pub(crate) struct Arguments {
     metrics_listen: Option<SocketAddr>,
     /// Process id of the supervisor
     #[arg(long, hide = true, value_name = "PID", conflicts_with = "max")]
-    member_of: Option<u32>,
+    supervisor: Option<u32>,
     /// Name of this worker
-    #[arg(long, hide = true, value_name = "NAME", requires = "member_of")]
+    #[arg(long, hide = true, value_name = "NAME", requires = "supervisor")]
     worker_name: Option<String>,
 }
 
@@ -57,13 +61,13 @@ pub(crate) async fn run(
         return Ok(ExitCode::from(2));
     }
     // A worker gets two signals if its supervisor stops it and then dies.
-    let second = match arguments.member_of {
+    let second = match arguments.supervisor {
         Some(_) => SecondSignal::Ignored,
         None => SecondSignal::Exits,
     };
     let stop = stop_on_signals(second, Draining::default(), Duration::ZERO)?;
     survive_hangup()?;
-    if let Some(supervisor) = arguments.member_of {
+    if let Some(supervisor) = arguments.supervisor {
         end_with_parent(supervisor).context("the supervisor has exited")?;
     }
     let listener = match arguments.metrics_listen {
@@ -72,12 +76,11 @@ pub(crate) async fn run(
     };
     let store = database::open(session).await?;
     database::check_access(&store).await?;
-    let background = Background::new(session.clock.clone(), stop.child_token());
-    let role = format!("work-{}", std::process::id());
-    let mitigations = guard::mitigations(&background, session, &store, &role).await?;
-    let queues = jobs::open(session, &store, &mitigations, &stop).await?;
-    let parts = (&store, &queues.images);
-    upkeep::start_common(&background, session, parts, telemetry.metrics());
+    let (config, host) = (&session.config, session.host(store, "work", stop).await?);
+    let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
+    let shop = Shop::open(&host, &jobs, config.shop())?;
+    shop.start_media().await?;
+    observe_process(&host, telemetry.metrics(), config.directories());
     print(greeting(&arguments, listener.as_ref())?)?;
     // Metrics stay readable until the last job has ended.
     let ended = CancellationToken::new();
@@ -89,13 +92,11 @@ pub(crate) async fn run(
     };
     let working = async {
         let _ended = ended.clone().drop_guard();
-        work(&arguments, session, telemetry, &queues, stop.clone()).await
+        work(&arguments, session, &jobs, shop.work()?).await
     };
     let (worked, ()) = tokio::join!(working, metrics);
     // Background tasks must also end if the worker failed before a signal.
-    stop.cancel();
-    background.ended().await;
-    mitigations.leave().await;
+    host.close().await;
     worked?;
     tracing::info!("stopped: all jobs finished or were released");
     Ok(ExitCode::SUCCESS)
@@ -104,23 +105,27 @@ pub(crate) async fn run(
 async fn work(
     arguments: &Arguments,
     session: &Session,
-    telemetry: &Telemetry,
-    queues: &Queues,
-    stop: CancellationToken,
+    jobs: &JobsApi,
+    work: Work,
 ) -> anyhow::Result<()> {
     if let Some(max) = arguments.max {
-        let size = Size {
-            min: arguments.min,
-            max,
-            metrics: arguments.metrics_listen,
-        };
-        return Ok(fleet(session, queues, size)?.run(stop).await?);
+        let config = session
+            .config
+            .jobs
+            .fleet_config(arguments.min..=max, work.queues);
+        let launcher = Launcher::new(session, arguments.metrics_listen)?;
+        let start = move |place: u32| launcher.start(place);
+        let fleet = Fleet::new(
+            jobs.jobs.job_store().clone(),
+            config,
+            session.clock.clone(),
+            start,
+        );
+        return Ok(fleet.run(jobs.host().stop.clone()).await?);
     }
-    let name = match &arguments.worker_name {
-        Some(name) => name.clone(),
-        None => jobs::worker_name(session, "work"),
-    };
-    let worker = queues.start(session, telemetry, (&name, Duty::Work), stop)?;
+    let name = arguments.worker_name.clone();
+    let name = name.unwrap_or_else(|| jobs.worker_name("work"));
+    let worker = jobs.start_worker(&name, Duty::Work, work)?;
     if worker.await.is_err() {
         bail!("the worker panicked; its jobs are retried when their leases expire");
     }

@@ -1,17 +1,10 @@
 //! Checks of keys against each other. Each function returns the first wrong key and the reason.
 
+use stanchion_kernel::settings::first;
+use stanchion_shop::CacheSection;
 use stanchion_web::{AuthConfig, HttpConfig};
 
-use super::{CacheSection, DatabaseSection, PoolerWord};
-
-/// A key that conflicts with another one, and the reason.
-pub(super) type Conflict = (&'static str, &'static str);
-
-/// Returns the first conflict whose condition is true.
-pub(super) fn first(found: impl IntoIterator<Item = (bool, Conflict)>) -> Option<Conflict> {
-    let mut found = found.into_iter().filter(|(is_so, _)| *is_so);
-    found.next().map(|(_, conflict)| conflict)
-}
+use super::{DatabaseSection, PoolerWord};
 
 pub(super) fn of_server(section: &HttpConfig) -> Option<(&'static str, String)> {
     match (&section.tls_certificate, &section.tls_key) {

@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::section;
-use stanchion_kernel::settings::ServerUrl;
+use stanchion_kernel::settings::{ServerUrl, millis};
+use stanchion_store::StoreConfig;
 
 section! {
     /// `[database]`: the database and its limits.
@@ -16,19 +17,22 @@ section! {
         /// Whether `stanchion serve` migrates an old PostgreSQL schema. SQLite is always migrated.
         auto_migrate: bool = false, Boolean;
         /// PostgreSQL: maximum number of connections of this process. SQLite: number of reader threads.
-        max_connections: u32 = 8, Integer(2..=1_000);
+        max_connections: u32 = defaults().max_connections, Integer(2..=1_000);
         /// Timeout for a connection or a lock. The request then gets 503 with `Retry-After`. PostgreSQL: the timeout for a lock is at
         /// most `stock.deadline_ms`.
-        acquire_timeout_ms: u64 = 5_000, Integer(10..=3_600_000);
+        acquire_timeout_ms: u64 = millis(defaults().acquire_timeout), Integer(10..=3_600_000);
         /// Timeout for a statement, which the database then cancels.
-        statement_timeout_ms: u64 = 8_000, Integer(10..=3_600_000);
+        statement_timeout_ms: u64 = millis(defaults().statement_timeout), Integer(10..=3_600_000);
         /// Timeout for an idle transaction, which is then rolled back.
-        idle_transaction_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
-        /// SQLite: maximum number of waiting writes. Further writes get 503 with `Retry-After`.
-        write_queue: usize = 1_024, Integer(1..=1_000_000);
+        idle_transaction_timeout_ms: u64 = millis(defaults().idle_transaction_timeout), Integer(10..=3_600_000);
         /// SQLite: maximum size of the database file; writes beyond it get 507. 0: limited by the disk only.
-        max_bytes: u64 = 0, Integer(0..=1 << 50);
+        max_bytes: u64 = defaults().max_bytes, Integer(0..=1 << 50);
     }
+}
+
+/// Returns the defaults of the store.
+pub(super) fn defaults() -> StoreConfig {
+    StoreConfig::new("")
 }
 
 /// Pooler between the service and PostgreSQL.

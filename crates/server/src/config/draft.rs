@@ -5,7 +5,7 @@ use stanchion_kernel::settings::Key;
 use toml::{Table, Value};
 
 use super::error::{ConfigError, Finding};
-use super::{Config, conflicts, environment, file, key, limiter, removed, value};
+use super::{Config, conflicts, environment, file, key, limits, value};
 
 /// The settings of all layers. A later layer overrides an earlier one; [`Draft::finish`] checks the result.
 #[derive(Debug, Default)]
@@ -14,8 +14,6 @@ pub struct Draft {
     settings: BTreeMap<String, (Value, String)>,
     errors: Vec<Finding>,
     warnings: Vec<Finding>,
-    /// Whether a layer has the removed value of `limiter.backend`.
-    has_removed_backend: bool,
 }
 
 impl Draft {
@@ -64,12 +62,9 @@ impl Draft {
         self.set(name, value, origin);
     }
 
-    /// Sets a key. An unknown key is an error, a removed one a warning.
+    /// Sets a key. An unknown key is an error.
     pub(super) fn set(&mut self, name: &str, value: Value, origin: String) {
-        if let Some(message) = removed::warning(name, &value) {
-            self.has_removed_backend |= name == "limiter.backend";
-            self.warnings.push(Finding { origin, message });
-        } else if key(name).is_some() {
+        if key(name).is_some() {
             self.settings.insert(name.to_owned(), (value, origin));
         } else {
             self.error(origin, file::unknown_key(name));
@@ -85,13 +80,6 @@ impl Draft {
     /// # Errors
     /// Returns all errors of all layers.
     pub fn finish(mut self) -> Result<Config, ConfigError> {
-        let backend = self.settings.get("limiter.backend");
-        let is_gossip = backend.is_some_and(|(value, _)| value.as_str() == Some("gossip"));
-        if self.has_removed_backend && !is_gossip {
-            // The removed backend required these keys, and the other backends reject them.
-            self.settings
-                .retain(|name, _| !name.starts_with("limiter.peer"));
-        }
         for (name, (value, origin)) in &self.settings {
             let errors = key(name).map(|key| errors_of(name, key, value));
             self.errors
@@ -162,8 +150,8 @@ fn errors_of(name: &str, key: &Key, value: &Value) -> Vec<String> {
     let tables = value.as_array().into_iter().flatten();
     let tables: Vec<Table> = tables.filter_map(Value::as_table).cloned().collect();
     match key.name {
-        "limiter.limits" => limiter::limit_errors(&tables),
-        "limiter.envoy_rules" => limiter::rule_error(&tables).into_iter().collect(),
+        "limiter.limits" => limits::limit_errors(&tables),
+        "limiter.envoy_rules" => limits::rule_error(&tables).into_iter().collect(),
         _ => Vec::new(),
     }
 }

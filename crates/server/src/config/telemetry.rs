@@ -11,8 +11,6 @@ section! {
         log: LogFormat = LogFormat::Text, Choice(&["text", "json"]);
         /// Log level, or directives such as `info,stanchion_web=debug`.
         level: String = "info".to_owned(), Text;
-        /// Maximum number of log lines that wait for a slow reader. Further lines are dropped and counted.
-        log_queue_lines: usize = 4_096, Integer(16..=1_000_000);
         /// OTLP/HTTP endpoint for spans, as in `http://collector:4318`; unset: no export. It needs a build with the
         /// feature `otlp`.
         otlp_export: Option<ServerUrl> = None, Url(&["https://", "http://"]);

@@ -2,9 +2,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use stanchion_ops::DrillFault;
 use stanchion_stock::Adjust;
 use stanchion_store::StatementDelay;
-use stanchion_web::DrillFault;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{interval, sleep};
 

@@ -1,6 +1,7 @@
 use proptest::prelude::*;
-use stanchion::config::{self, BackendWord, Config, ConfigError, Draft, LimitEntry, LogFormat};
+use stanchion::config::{self, Config, ConfigError, Draft, LogFormat};
 use stanchion_kernel::settings::Secret;
+use stanchion_limits_api::{BackendWord, LimitEntry};
 
 fn from_file(text: &str) -> Result<Config, ConfigError> {
     config::parse(text, [])

@@ -253,11 +253,8 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     wait_for_counted_jobs(&server).await;
 
     postgres.kill9().await;
-    let response = server
-        .anonymous(Method::GET, "/v1/products")
-        .send()
-        .await
-        .expect("a result");
+    let list = server.anonymous(Method::GET, "/v1/products");
+    let response = list.send().await.expect("a response");
     assert_eq!(response.status(), 503);
     assert_eq!(
         response.headers()["content-type"],

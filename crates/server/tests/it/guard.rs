@@ -11,7 +11,7 @@ use stanchion_testkit::{
 };
 
 use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::server::{Server, product, serve, status};
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
 
@@ -221,4 +221,28 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
         })
         .await;
     }
+}
+
+#[tokio::test]
+async fn the_import_command_obeys_read_only() {
+    let directory = directory_with_database().await;
+    let mut server = Server::start(serve(directory.path())).await;
+    server.key = new_key(stanchion(directory.path()), "ops").await;
+    let import = || {
+        let import = stanchion(directory.path()).args(["import", "-"]);
+        import.input(product("TENT").to_string().as_bytes())
+    };
+    let switch = |enabled: bool| {
+        send(
+            &server,
+            Method::PUT,
+            "/v1/switches/read-only",
+            json!({"enabled": enabled}),
+        )
+    };
+    switch(true).await;
+    let complaint = fail(import()).await;
+    assert!(complaint.contains("the switch `read-only`"), "{complaint}");
+    switch(false).await;
+    assert!(succeed(import()).await.contains("1 created"));
 }

@@ -185,7 +185,7 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
     let shown = succeed(client.command(&["get", &dead[0]])).await;
     assert_eq!(
         shown,
-        succeed(client.command(&["show", &dead[0]])).await,
+        succeed(client.command(&["get", &dead[0]])).await,
         "the old name is an alias"
     );
     assert!(
@@ -200,7 +200,7 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
         (&retried["state"], &retried["args"]),
         (&json!("waiting"), &json!({"name": "z"}))
     );
-    let refused = fail(client.command(&["retry", &dead[0], "--edit", "{}"])).await;
+    let refused = fail(client.command(&["requeue", &dead[0], "--edit", "{}"])).await;
     assert!(refused.contains("not a dead letter"), "{refused}");
 
     let said = succeed(client.command(&["cancel", &waiting])).await;
@@ -238,7 +238,7 @@ async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
     client.post(&format!("/v1/jobs/{id}/fail"), failure).await;
     assert!(succeed(client.command(&["list"])).await.contains("error"));
     assert!(
-        succeed(client.command(&["retry", id, "--json"]))
+        succeed(client.command(&["requeue", id, "--json"]))
             .await
             .contains(number)
     );

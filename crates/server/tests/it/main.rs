@@ -2,7 +2,6 @@
 
 mod alerts;
 mod audits;
-mod background;
 mod backup;
 mod check;
 mod commands;

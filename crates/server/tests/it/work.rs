@@ -157,5 +157,5 @@ async fn contradictory_arguments_are_rejected() {
         help.contains("Example: stanchion work --min 1 --max 8"),
         "{help}"
     );
-    assert!(!help.contains("member-of"), "{help}");
+    assert!(!help.contains("--supervisor"), "{help}");
 }

@@ -4,13 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use stanchion_catalog::{Product, Status};
 use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
 
-use super::{Scope, ScopeSet};
+use super::ScopeSet;
 use crate::keys::KeyCreator;
-use crate::problem::{Problem, ProblemKind};
 
 /// Sender of a request.
 #[derive(Clone, Debug)]
@@ -46,29 +44,8 @@ impl Caller {
         }
     }
 
-    /// Whether the caller can see products that are not active.
-    #[must_use]
-    pub fn sees_everything(&self) -> bool {
-        self.scopes.allows(Scope::CatalogWrite)
-    }
-
-    /// Whether the caller can see products with this status.
-    pub(crate) fn sees(&self, status: Status) -> bool {
-        status == Status::Active || self.sees_everything()
-    }
-
-    /// Returns the product if the caller can see it.
-    ///
-    /// # Errors
-    /// `not-found` for a missing or hidden product.
-    pub(crate) fn seeing(&self, product: Option<Product>) -> Result<Product, Problem> {
-        product
-            .filter(|product| self.sees(product.status))
-            .ok_or_else(|| Problem::new(ProblemKind::NotFound))
-    }
-
     /// The caller as the creator of an API key.
-    pub(crate) fn creator(&self) -> Option<KeyCreator> {
+    pub fn creator(&self) -> Option<KeyCreator> {
         match &self.identity {
             Identity::Anonymous => None,
             Identity::Key(id) => Some(KeyCreator::Key(*id)),

@@ -176,7 +176,7 @@ impl<'a> Unverified<'a> {
 impl Claims {
     /// Latest time of issue. It is not after `now`, so that a wrong clock of the issuer has no effect.
     fn issued(&self, now: Timestamp) -> Timestamp {
-        // `iat` is an integer of seconds.
+        // `iat` is in whole seconds.
         let latest = self.iat.map_or(0.0, |iat| (iat + 1.0) * 1e6);
         Timestamp::from_micros(latest as i64).min(now)
     }

@@ -6,9 +6,10 @@
 
 use utoipa::IntoParams;
 
+/// The header `Idempotency-Key`.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Header)]
-pub(crate) struct IdempotencyKey {
+pub struct IdempotencyKey {
     /// Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true`
     #[param(
         rename = "Idempotency-Key",
@@ -19,9 +20,10 @@ pub(crate) struct IdempotencyKey {
     idempotency_key: Option<String>,
 }
 
+/// The header `If-Match`.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Header)]
-pub(crate) struct IfMatch {
+pub struct IfMatch {
     /// `ETag` of the version to change, or `*` for any version
     #[param(rename = "If-Match", pattern = r#"^(\*|(W/)?"[!#-~]*")$"#)]
     if_match: String,

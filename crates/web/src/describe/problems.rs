@@ -1,86 +1,42 @@
-//! Sets of problems that several operations share.
+//! The problems of an operation.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use utoipa::IntoResponses;
 use utoipa::openapi::{Content, Ref, RefOr, Response, ResponseBuilder};
 
-use crate::problem::MEDIA_TYPE;
-use crate::problem::ProblemKind::{self, *};
+use crate::problem::{MEDIA_TYPE, ProblemKind};
 
-type Responses = BTreeMap<String, RefOr<Response>>;
+/// Responses of an operation by their status.
+pub type Responses = BTreeMap<String, RefOr<Response>>;
 
-macro_rules! sets {
-    ($($(#[doc = $doc:literal])+ $name:ident = [$($kind:ident),+];)+) => {$(
+/// Declares sets of problem types for `responses(…)` of `#[utoipa::path]`. Those of the middleware are added to every operation.
+#[macro_export]
+macro_rules! problem_sets {
+    ($visibility:vis struct; $($(#[doc = $doc:literal])+ $name:ident = [$($kind:expr),+ $(,)?];)+) => {$(
         $(#[doc = $doc])+
-        pub(crate) struct $name;
+        $visibility struct $name;
 
-        impl IntoResponses for $name {
-            fn responses() -> Responses {
-                let mut responses = Responses::new();
-                for kind in [$($kind),+] {
-                    add(&mut responses, kind);
-                }
+        impl ::utoipa::IntoResponses for $name {
+            fn responses() -> $crate::describe::Responses {
+                let mut responses = $crate::describe::Responses::new();
+                $($crate::describe::add_problem(&mut responses, $kind);)+
                 responses
             }
         }
     )+};
 }
 
-sets! {
+problem_sets! {
+    pub struct;
     /// Problems of a JSON body.
-    ContentProblems = [InvalidJson, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of reading the next page.
-    PageProblems = [InvalidCursor];
-    /// Problems of reading the change feed.
-    ChangeFeedProblems = [InvalidCursor, CursorExpired];
-    /// Problems of creating a product.
-    CreateProblems = [InvalidJson, SkuTaken, IdempotencyInProgress, PayloadTooLarge, UnsupportedMediaType, Validation, IdempotencyKeyReused];
-    /// Problems of updating a product.
-    ChangeProblems = [InvalidJson, NotFound, SkuTaken, StockReserved, PreconditionFailed, PayloadTooLarge, UnsupportedMediaType, Validation, PreconditionRequired];
-    /// Problems of deleting a product.
-    DeleteProblems = [NotFound, StockReserved, PreconditionFailed, PreconditionRequired];
-    /// Problems of counting a view of a product.
-    ViewProblems = [NotFound];
-    /// Problems of creating a reservation.
-    ReserveProblems = [InvalidJson, InsufficientStock, NotForSale, StockContended, PayloadTooLarge, UnsupportedMediaType, Validation, UnknownSku, IdempotencyKeyReused];
-    /// Problems of committing or releasing a reservation.
-    SettleProblems = [InvalidJson, NotFound, ReservationSettled, PayloadTooLarge, UnsupportedMediaType, Validation, MoreThanReserved, IdempotencyKeyReused];
-    /// Problems of changing a stock level.
-    StockProblems = [InvalidJson, StockOutOfBounds, StockContended, PreconditionFailed, PayloadTooLarge, UnsupportedMediaType, Validation, IdempotencyKeyReused];
-    /// Problems of creating or updating a rate limit.
-    LimitProblems = [InvalidJson, NotFound, LimitIsFixed, TooManyLimits, PreconditionFailed, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of starting a mitigation or setting a switch.
-    MitigationProblems = [InvalidJson, NotFound, MitigationConflict, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of checking rate limits.
-    CheckProblems = [InvalidJson, NotFound, PayloadTooLarge, UnsupportedMediaType, Validation, CostAboveBurst];
-    /// Problems of enqueuing a job.
-    EnqueueProblems = [InvalidJson, IdempotencyInProgress, PayloadTooLarge, UnsupportedMediaType, Validation, IdempotencyKeyReused];
-    /// Problems of changing a subscription.
-    SubscriptionProblems = [NotFound];
-    /// Problems of claiming jobs.
-    ClaimProblems = [InvalidJson, NotFound, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of requests that require the lease of a job.
-    HeldProblems = [InvalidJson, NotFound, LeaseLost, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of getting a job.
-    JobProblems = [NotFound];
-    /// Problems of cancelling a job.
-    CancelProblems = [NotFound, JobEnded];
-    /// Problems of requeuing a dead letter.
-    RetryProblems = [InvalidJson, NotFound, NotADeadLetter, DuplicateJob, PayloadTooLarge, UnsupportedMediaType, Validation];
-    /// Problems of uploading an image.
-    ImageProblems = [NotFound, TooManyImages, PayloadTooLarge, UnsupportedMediaType, BadImage];
-    /// Problems of getting or deleting an image.
-    ImageNameProblems = [NotFound];
-    /// Problems of downloading a rendition.
-    MediaProblems = [NotFound, RangeNotSatisfiable];
-    /// Problems of an import as a whole.
-    ImportProblems = [UnsupportedMediaType];
+    ContentProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+    ];
 }
 
 /// Adds a problem to the responses of an operation. Problems with the same status share one response.
-pub(super) fn add(responses: &mut Responses, kind: ProblemKind) {
+pub fn add_problem(responses: &mut Responses, kind: ProblemKind) {
     let text = format!("{} (`{}`)", kind.title(), kind.name());
     match responses.entry(kind.status().as_u16().to_string()) {
         Entry::Occupied(mut entry) => {

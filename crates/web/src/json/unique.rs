@@ -29,7 +29,7 @@ pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
                 push_field(&mut pointer, name);
                 pointer
             });
-            Err(Problem::new(ProblemKind::InvalidJson)
+            Err(Problem::new(ProblemKind::INVALID_JSON)
                 .detail(format!("duplicate field `{pointer}`"))
                 .with("pointer", pointer))
         }

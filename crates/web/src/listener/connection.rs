@@ -25,9 +25,12 @@ use super::activity::{Activity, Timeouts};
 use super::connections::Open;
 use super::outgoing::Outgoing;
 use super::{OnlyProbes, host};
-use crate::app::Draining;
 use crate::config::HttpConfig;
+use crate::draining::Draining;
 use crate::problem::{Problem, ProblemKind};
+
+/// Maximum number of concurrent streams of an HTTP/2 connection.
+const MAX_STREAMS: u32 = 128;
 
 /// Minimum read buffer of hyper.
 const MIN_HEADER_BYTES: usize = 8 * 1024;
@@ -70,7 +73,7 @@ impl Settings {
             // Detects clients that have disappeared during a long response.
             .keep_alive_interval(idle)
             .max_send_buf_size(STREAM_BUFFER_BYTES)
-            .max_concurrent_streams(config.http2_max_streams)
+            .max_concurrent_streams(MAX_STREAMS)
             .max_header_list_size(u32::try_from(header_bytes).unwrap_or(u32::MAX));
         Self {
             protocol,
@@ -193,7 +196,7 @@ fn respond(
         let mut response = match reply {
             Ok(reply) => reply.await?,
             Err(why) => {
-                let problem = Problem::new(ProblemKind::BadRequest).detail(why);
+                let problem = Problem::new(ProblemKind::BAD_REQUEST).detail(why);
                 let body = Body::from(problem.to_json(""));
                 problem.into_response().map(|_| body)
             }

@@ -1,161 +1,134 @@
-use std::collections::HashMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+//! The first step: a request gets its permits, or is rejected at the lowest possible cost.
 
-use metrics::Gauge;
-use stanchion_guard::Class;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use crate::problem::{Problem, ProblemKind};
+use axum::body::Body;
+use axum::extract::{ConnectInfo, Request};
+use axum::http::HeaderValue;
+use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
+use axum::response::Response;
+use stanchion_guard::{Class, ClientId};
+use stanchion_incident::Outcome;
+use stanchion_incident::ingest::SampledRequest;
 
-/// Limit on concurrent requests. Excess requests are rejected immediately.
-#[derive(Clone)]
-pub(crate) struct Admission(Arc<Inner>);
+use super::permits::{Admission, Permit};
+use super::request_id::{self, RequestId};
+use super::state::Middleware;
+use crate::auth::{self, Access};
+use crate::listener::OnlyProbes;
+use crate::problem::{MEDIA_TYPE, Problem, ProblemKind};
+use crate::response_body::{GuardedBody, StallTimeout};
+use crate::route::RouteKind;
 
-struct Inner {
-    active: AtomicUsize,
-    max: usize,
-    /// Kind of the requests, in the plural.
-    kind: &'static str,
-    gauge: Gauge,
+/// Number of headers of a rejection.
+const REJECTION_HEADERS: usize = 9;
+
+/// The sender of a request, before its credentials are checked.
+#[derive(Clone, Copy)]
+pub(super) struct Client {
+    pub(super) address: IpAddr,
+    /// Identity for load shedding.
+    pub(super) id: ClientId,
 }
 
-/// Permit for one request. It is released on drop.
-pub(crate) struct Permit(Arc<Inner>);
+/// Permit for a request, and permit for a stream or a download.
+pub(super) type HeldPermits = [Option<Permit>; 2];
 
-impl Admission {
-    pub(crate) fn new(kind: &'static str, max: usize, gauge: Gauge) -> Self {
-        Self(Arc::new(Inner {
-            active: AtomicUsize::new(0),
-            max: max.max(1),
-            kind,
-            gauge,
-        }))
+impl Middleware {
+    /// Finds the client behind the trusted proxies.
+    pub(super) fn client(&self, request: &Request) -> Client {
+        let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
+        let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
+        let address = self.shared.proxies.client(peer, request.headers());
+        let id = auth::client_id(address, request.headers());
+        Client { address, id }
     }
 
-    /// Acquires a permit.
+    /// Acquires the permits for a request.
     ///
     /// # Errors
     /// `overloaded`.
-    pub(crate) fn try_acquire(&self) -> Result<Permit, Problem> {
-        self.try_acquire_below(self.0.max)
-    }
-
-    /// Acquires a permit from the share of a class.
-    ///
-    /// # Errors
-    /// `overloaded`.
-    pub(crate) fn try_acquire_for(&self, class: Class) -> Result<Permit, Problem> {
-        self.try_acquire_below(class.share_of(self.0.max))
-    }
-
-    fn try_acquire_below(&self, max: usize) -> Result<Permit, Problem> {
-        let before = self.0.active.fetch_add(1, Ordering::AcqRel);
-        if before >= max {
-            self.0.active.fetch_sub(1, Ordering::AcqRel);
-            let why = format!(
-                "the server has the maximum number of concurrent {}",
-                self.0.kind
-            );
-            return Err(Problem::new(ProblemKind::Overloaded).detail(why));
-        }
-        self.0.gauge.increment(1.0);
-        Ok(Permit(Arc::clone(&self.0)))
-    }
-}
-
-impl Drop for Permit {
-    fn drop(&mut self) {
-        self.0.active.fetch_sub(1, Ordering::AcqRel);
-        self.0.gauge.decrement(1.0);
-    }
-}
-
-/// Limit on the concurrent streams of each caller, so that one of them cannot use all permits.
-#[derive(Clone)]
-pub(crate) struct CallerStreams {
-    open: Arc<Mutex<HashMap<String, usize>>>,
-    max: usize,
-}
-
-/// Permit for one stream of a caller. It is released on drop.
-pub(crate) struct CallerPermit {
-    streams: CallerStreams,
-    caller: String,
-}
-
-impl CallerStreams {
-    pub(crate) fn new(max: usize) -> Self {
-        Self {
-            open: Arc::default(),
-            max: max.max(1),
-        }
-    }
-
-    pub(crate) fn try_acquire(&self, caller: String) -> Option<CallerPermit> {
+    pub(super) fn admit(
+        &self,
+        request: &Request,
+        client: ClientId,
+    ) -> Result<HeldPermits, Problem> {
+        let shared = &self.shared;
+        let special = match self.route.info.kind {
+            RouteKind::Probe => return Ok([None, None]),
+            RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => None,
+            RouteKind::Stream => Some(&shared.permits.streams),
+            RouteKind::Upload => Some(&shared.permits.uploads),
+            RouteKind::Download => Some(&shared.permits.downloads),
+        };
+        if self.route.info.access != Access::Operator
+            && request.extensions().get::<OnlyProbes>().is_some()
         {
-            let mut open = self.lock();
-            let count = open.entry(caller.clone()).or_default();
-            if *count >= self.max {
-                return None;
+            let why = "the server has the maximum number of connections";
+            return Err(Problem::new(ProblemKind::OVERLOADED).detail(why));
+        }
+        let (shedder, class) = (&shared.guard.shedder, self.route.info.class);
+        // Cached responses stay available while the reads of the database are overloaded.
+        if class > Class::Reads {
+            shedder.check(class, client)?;
+        }
+        let special = special.map(Admission::try_acquire).transpose()?;
+        let permit = shared.permits.requests.try_acquire_for(class);
+        Ok([
+            Some(permit.inspect_err(|_| {
+                shedder.reject(class);
+            })?),
+            special,
+        ])
+    }
+
+    /// Rejects a request at the lowest possible cost: without authentication, a trace and a log line.
+    pub(super) fn reject(&self, request: &Request, client: IpAddr, problem: &Problem) -> Response {
+        let status = problem.kind().status();
+        self.shared.metrics.refused.increment(1);
+        self.route.metrics.count(status);
+        if let Some(tap) = &self.route.tap {
+            tap.record(
+                std::time::Duration::ZERO,
+                Outcome::Rejection,
+                u32::MAX,
+                || SampledRequest {
+                    trace: u128::from_le_bytes(self.shared.trace_ids.bytes()),
+                    span: 1,
+                    parent: 0,
+                    end: self.shared.clock.now(),
+                    client,
+                    calls: None,
+                },
+            );
+        }
+        let id = RequestId::of(request.headers(), &self.shared.ids);
+        let mut response = Response::new(Body::from(problem.to_json(id.as_str())));
+        *response.status_mut() = status;
+        let headers = response.headers_mut();
+        headers.reserve(REJECTION_HEADERS);
+        headers.insert(CONTENT_TYPE, const { HeaderValue::from_static(MEDIA_TYPE) });
+        headers.insert(RETRY_AFTER, const { HeaderValue::from_static("1") });
+        headers.insert(request_id::FIELD, id.header());
+        self.shared.security.add(headers);
+        response
+    }
+
+    /// Attaches the permits that are needed until the end of the response body.
+    pub(super) fn hold_until_sent(&self, response: Response, permits: HeldPermits) -> Response {
+        let within = self.shared.config.request_timeout();
+        match self.route.info.kind {
+            RouteKind::Probe | RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => {
+                response
             }
-            *count += 1;
-        }
-        let streams = self.clone();
-        Some(CallerPermit { streams, caller })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, usize>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Drop for CallerPermit {
-    fn drop(&mut self) {
-        let mut open = self.streams.lock();
-        if let Some(count) = open.get_mut(&self.caller) {
-            *count -= 1;
-            if *count == 0 {
-                open.remove(&self.caller);
+            RouteKind::Stream | RouteKind::Upload => {
+                StallTimeout::apply(GuardedBody::attach(response, permits), within, false)
+            }
+            RouteKind::Download => {
+                // Slow clients must not block other requests, so the request permit is released here.
+                let [_, download] = permits;
+                StallTimeout::apply(GuardedBody::attach(response, download), within, true)
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn excess_requests_are_rejected_until_a_permit_is_released() {
-        let admission = Admission::new("requests", 2, Gauge::noop());
-        let first = admission.try_acquire();
-        let second = admission.try_acquire();
-        assert!(first.is_ok() && second.is_ok() && admission.try_acquire().is_err());
-        drop(first);
-        assert!(admission.try_acquire().is_ok());
-    }
-
-    #[test]
-    fn each_class_has_permits_after_the_lower_ones_have_used_theirs() {
-        let admission = Admission::new("requests", 100, Gauge::noop());
-        let mut permits = Vec::new();
-        for (class, open) in Class::ALL.into_iter().rev().zip([70, 75, 85, 90, 100, 116]) {
-            permits.extend(std::iter::from_fn(|| admission.try_acquire_for(class).ok()));
-            assert_eq!(permits.len(), open, "{class:?}");
-        }
-    }
-
-    #[test]
-    fn each_caller_has_its_own_permits() {
-        let streams = CallerStreams::new(1);
-        let acquire = |caller: &str| streams.try_acquire(caller.to_owned());
-        let first = acquire("a");
-        assert!(first.is_some() && acquire("a").is_none() && acquire("b").is_some());
-        drop(first);
-        assert!(acquire("a").is_some());
-        assert!(
-            streams.lock().is_empty(),
-            "callers without streams use no memory"
-        );
     }
 }

@@ -13,8 +13,9 @@ use tracing::Span;
 use tracing::field::Empty;
 
 use super::request_id::{self, RequestId};
-use super::{Route, RouteKind, Shared};
+use super::state::{Middleware, RouteState, Shared};
 use crate::problem::{self, Problem, ProblemKind};
+use crate::route::RouteKind;
 use crate::trace_context::{TraceContext, TraceText};
 
 const TRACE_RESPONSE: HeaderName = HeaderName::from_static("traceresponse");
@@ -24,7 +25,7 @@ const TRACE_RESPONSE: HeaderName = HeaderName::from_static("traceresponse");
 /// If it is dropped before `finish`, the client has disconnected. This is counted.
 pub(super) struct RequestScope<'a> {
     shared: &'a Shared,
-    route: &'a Route,
+    route: &'a RouteState,
     started: Duration,
     id: RequestId,
     pub(super) trace: TraceText,
@@ -36,12 +37,8 @@ pub(super) struct RequestScope<'a> {
 }
 
 impl<'a> RequestScope<'a> {
-    pub(super) fn begin(
-        shared: &'a Shared,
-        route: &'a Route,
-        request: &Request,
-        client: IpAddr,
-    ) -> Self {
+    pub(super) fn begin(middleware: &'a Middleware, request: &Request, client: IpAddr) -> Self {
+        let Middleware { shared, route } = middleware;
         let headers = request.headers();
         let id = RequestId::of(headers, &shared.ids);
         let context = TraceContext::of(headers, &shared.trace_ids);
@@ -51,7 +48,7 @@ impl<'a> RequestScope<'a> {
             otel.name = route.span_name,
             otel.kind = "server",
             http.request.method = request.method().as_str(),
-            http.route = route.path,
+            http.route = route.info.path,
             http.response.status_code = Empty,
             url.path = request.uri().path(),
             client.address = %client,
@@ -61,7 +58,7 @@ impl<'a> RequestScope<'a> {
             trace_id = trace.trace_id(),
             request_id = id.as_str(),
         );
-        if let Some(adopt) = shared.adopt {
+        if let Some(adopt) = shared.services.adopt_context {
             adopt(&span, &context);
         }
         let started = shared.clock.monotonic();
@@ -85,7 +82,7 @@ impl<'a> RequestScope<'a> {
         let problem = take_problem(&mut response);
         let took = self.shared.clock.monotonic().saturating_sub(self.started);
         let kind = problem.as_ref().map(Problem::kind);
-        if kind == Some(ProblemKind::Overloaded) {
+        if kind == Some(ProblemKind::OVERLOADED) {
             self.shared.metrics.refused.increment(1);
         }
         match is_rejection(problem.as_ref()) {
@@ -137,7 +134,8 @@ impl<'a> RequestScope<'a> {
             tracing::debug!(status, detail, "request");
         } else if response.status().is_server_error() {
             tracing::warn!(status, duration_ms, detail, "request failed");
-        } else if took > self.shared.config.slow_request() && self.route.kind != RouteKind::LongPoll
+        } else if took > self.shared.config.slow_request()
+            && self.route.info.kind != RouteKind::LongPoll
         {
             tracing::info!(status, duration_ms, detail, "slow request");
         } else {
@@ -163,7 +161,7 @@ impl Drop for RequestScope<'_> {
 fn is_rejection(problem: Option<&Problem>) -> bool {
     matches!(
         problem.map(Problem::kind),
-        Some(ProblemKind::Overloaded | ProblemKind::SwitchedOff)
+        Some(ProblemKind::OVERLOADED | ProblemKind::SWITCHED_OFF)
     )
 }
 

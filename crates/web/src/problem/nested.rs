@@ -5,7 +5,7 @@ use super::Problem;
 
 /// Error of one item, in the format of RFC 9457. It has no `instance`, because the items of a request share its id.
 #[derive(Serialize)]
-pub(crate) struct NestedProblem(Value);
+pub struct NestedProblem(Value);
 
 impl From<Problem> for NestedProblem {
     fn from(problem: Problem) -> Self {

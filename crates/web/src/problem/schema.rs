@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 /// Error in the format of RFC 9457.
 #[derive(ToSchema)]
 #[schema(as = Problem)]
-pub(crate) struct ProblemSchema {
+pub struct ProblemSchema {
     /// URL of the page that explains this type of error.
     #[schema(example = "/problems/validation")]
     r#type: String,
@@ -29,7 +29,7 @@ pub(crate) struct ProblemSchema {
 
 /// Error in one field of the body.
 #[derive(ToSchema)]
-pub(crate) struct FieldProblem {
+pub struct FieldProblem {
     /// JSON Pointer (RFC 6901) to the field.
     #[schema(example = "/price/currency")]
     pointer: String,

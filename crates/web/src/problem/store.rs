@@ -10,15 +10,15 @@ impl From<StoreError> for Problem {
 
 impl Problem {
     /// Converts an error of the database. The response does not contain internals.
-    pub(crate) fn from_store(error: &StoreError) -> Self {
+    pub fn from_store(error: &StoreError) -> Self {
         let kind = match error {
-            StoreError::Full(_) => ProblemKind::StorageFull,
-            StoreError::StatementTimeout => ProblemKind::DeadlineExceeded,
+            StoreError::Full(_) => ProblemKind::STORAGE_FULL,
+            StoreError::StatementTimeout => ProblemKind::DEADLINE_EXCEEDED,
             StoreError::Busy(_)
             | StoreError::Unavailable(_)
             | StoreError::Conflict(_)
-            | StoreError::CommitUnknown(_) => ProblemKind::Unavailable,
-            _ => ProblemKind::Internal,
+            | StoreError::CommitUnknown(_) => ProblemKind::UNAVAILABLE,
+            _ => ProblemKind::INTERNAL,
         };
         tracing::warn!(error = %error, problem = kind.name(), "database error");
         let problem = Self::new(kind);

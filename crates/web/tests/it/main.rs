@@ -1,58 +1,9 @@
-//! Tests with real sockets and databases.
+//! Tests of the layer alone. `crates/server/tests/api` tests it together with the modules.
 #![expect(
     clippy::unwrap_used,
     reason = "the lint knows functions marked as tests, not the ones that they share"
 )]
 
-/// Defines a test for each case on each database. A case is an `async fn` with a server, or with a type that implements
-/// [`world::FromWorld`].
-macro_rules! on_both_databases {
-    ($($case:ident)+) => {
-        on_both_databases! { #[cfg(test)] sqlite(false) $($case)+ }
-        on_both_databases! { #[ignore = "needs PostgreSQL"] postgres(true) $($case)+ }
-    };
-    (#[$mark:meta] $database:ident($on_postgres:literal) $($case:ident)+) => {
-        mod $database {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-            #[$mark]
-            async fn $case() {
-                super::$case(crate::world::on($on_postgres).await).await;
-            })+
-        }
-    };
-}
-
-mod access;
-mod bad_input;
-mod categories;
-mod changes;
-mod concurrency;
-mod conditional;
-mod cors;
-mod documents;
-mod filters;
-mod grpc;
-mod guard;
-mod http2;
-mod jobs;
-mod json_types;
+mod background;
+mod errors;
 mod key_store;
-mod keys;
-mod limits;
-mod listener;
-mod media;
-mod postgres_cache;
-mod postgres_pool;
-mod products;
-mod queues;
-mod quotas;
-mod raw;
-mod revocation;
-mod service;
-mod sku_changes;
-mod slow_clients;
-mod stock;
-mod storage;
-mod streams;
-mod tokens;
-mod world;

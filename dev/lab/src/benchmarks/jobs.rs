@@ -8,14 +8,14 @@ mod snapshot;
 pub(crate) mod throughput;
 pub(crate) mod worker;
 
-use std::path::PathBuf;
+use std::path::{PathBuf};
 
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
-use crate::database::Database;
-use crate::report::Report;
-use crate::summary::Summary;
+use crate::database::{Database};
+use crate::report::{Report};
+use crate::summary::{Summary};
 
 /// Settings of the benchmark.
 #[derive(clap::Args)]

@@ -12,13 +12,13 @@ mod tables;
 mod ways;
 pub(crate) mod worker;
 
-use std::path::PathBuf;
+use std::path::{PathBuf};
 
-use crate::load::Window;
-use crate::meter::Meter;
-use crate::report::Report;
-use faults::FaultResults;
-use matrix::Cells;
+use crate::load::{Window};
+use crate::meter::{Meter};
+use crate::report::{Report};
+use faults::{FaultResults};
+use matrix::{Cells};
 
 /// Options of the limiter benchmark.
 #[derive(clap::Args)]

@@ -4,13 +4,13 @@ mod jobs;
 mod limits;
 mod products;
 
-use std::path::PathBuf;
+use std::path::{PathBuf};
 
-use serde::Serialize;
-use tempfile::TempDir;
+use serde::{Serialize};
+use tempfile::{TempDir};
 
-use crate::report::Report;
-use crate::server::Binary;
+use crate::report::{Report};
+use crate::server::{Binary};
 use crate::summary::{Summary, ratio};
 
 /// Options of the benchmark.

@@ -9,14 +9,14 @@ mod promises;
 mod skus;
 mod tables;
 
-use std::path::PathBuf;
+use std::path::{PathBuf};
 
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
 use crate::load::{self, Window};
-use crate::meter::Meter;
-use crate::report::Report;
+use crate::meter::{Meter};
+use crate::report::{Report};
 use cells::{Cells, Measured, Spread};
 
 /// Options of the stock benchmark.

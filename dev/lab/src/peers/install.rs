@@ -1,7 +1,7 @@
 //! Installation of the other tools from the public registries of their languages.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command};
 
 use anyhow::{Context as _, ensure};
 

@@ -1,8 +1,8 @@
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command};
 
 use anyhow::{Context as _, ensure};
-use stanchion_testkit::Postgres;
+use stanchion_testkit::{Postgres};
 
 const WRITE: &str = include_str!("write.pgbench.sql");
 const TABLE: &str = include_str!("write_table.sql");

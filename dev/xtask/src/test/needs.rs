@@ -129,7 +129,6 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
             "stanchion-store" | "stanchion-testkit" => needs.extend(SERVERS),
             "stanchion-brokers" => needs.extend(BROKERS.iter().chain(&[Need::Moto])),
             "stanchion-shop" | "stanchion-limiter" => needs.extend([Need::Redis]),
-            "stanchion-web" => needs.extend([Need::Envoy]),
             "stanchion-media" => needs.extend([Need::Assembler]),
             "xtask" => needs.extend([Need::CargoDeny]),
             _ => {}

@@ -64,6 +64,8 @@ fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
     tree.args([
         "tree", "--locked", "--prefix", "none", "--format", "{p} {f}",
     ]);
+    // The tree would merge the features of a package that both a macro and the binary use.
+    tree.arg("--edges=no-proc-macro");
     let text = shell::output(tree.args(selection))?;
     let text = text
         .replace(" (*)", "")

@@ -1,4 +1,4 @@
-//! Which crate may import which: `kernel ← store ← domain crates ← app ← events ← http ← server`.
+//! Which crate may import which: `kernel ← store ← domain crates ← web ← modules ← server`.
 
 use crate::metadata::Package;
 use crate::violation::Violation;
@@ -8,9 +8,12 @@ enum Layer {
     Kernel,
     Store,
     Domain,
-    App,
-    Events,
-    Http,
+    Web,
+    /// The module that runs the jobs of the others.
+    Jobs,
+    /// The module whose images a source imports.
+    Shop,
+    Module,
     Server,
     /// Imports anything; nothing imports it, except testkit for tests.
     Outside,
@@ -29,15 +32,20 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-guard", Layer::Domain),
     ("stanchion-incident", Layer::Domain),
     ("stanchion-brokers", Layer::Domain),
-    ("stanchion-shop", Layer::App),
-    ("stanchion-events", Layer::Events),
-    ("stanchion-web", Layer::Http),
+    ("stanchion-web", Layer::Web),
+    ("stanchion-jobs-api", Layer::Jobs),
+    ("stanchion-shop", Layer::Shop),
+    ("stanchion-events", Layer::Module),
+    ("stanchion-limits-api", Layer::Module),
+    ("stanchion-ops", Layer::Module),
     ("stanchion", Layer::Server),
     ("stanchion-testkit", Layer::Outside),
     ("stanchion-sim", Layer::Outside),
     (WORKSPACE_HACK, Layer::Outside),
     ("xtask", Layer::Outside),
 ];
+/// The domain crates that the middleware needs.
+const FOR_WEB: [&str; 3] = ["stanchion-guard", "stanchion-incident", "stanchion-limiter"];
 const TESTKIT: &str = "stanchion-testkit";
 const WORKSPACE_HACK: &str = "stanchion-workspace-hack";
 
@@ -77,9 +85,12 @@ fn problem(from: Layer, to: Layer, name: &str, for_tests: bool) -> Option<&'stat
         (Layer::Outside, _) => None,
         // A test may reach sideways and down, and never up.
         _ if for_tests && to <= from => None,
-        (Layer::Domain, Layer::Domain) => Some("join domain crates in `crates/modules/shop`"),
+        (Layer::Domain, Layer::Domain) => Some("a module joins domain crates"),
+        (Layer::Web, Layer::Domain) if !FOR_WEB.contains(&name) => {
+            Some("only modules know the features")
+        }
         _ if to < from => None,
-        _ => Some("dependencies go kernel ← store ← domain crates ← app ← events ← http ← server"),
+        _ => Some("dependencies go kernel ← store ← domain crates ← web ← modules ← server"),
     }
 }
 
@@ -111,8 +122,8 @@ mod tests {
             ("stanchion-store", "stanchion-kernel"),
             ("stanchion-catalog", "stanchion-store"),
             ("stanchion-shop", "stanchion-catalog"),
-            ("stanchion-web", "stanchion-shop"),
-            ("stanchion-web", "stanchion-catalog"),
+            ("stanchion-shop", "stanchion-web"),
+            ("stanchion-web", "stanchion-limiter"),
             ("stanchion", "stanchion-web"),
             ("stanchion-sim", "stanchion"),
             ("stanchion-sim", "stanchion-testkit"),
@@ -140,7 +151,14 @@ mod tests {
     #[test]
     fn domain_crates_do_not_import_each_other() {
         let found = violations("stanchion-stock", "stanchion-cache", None);
-        assert!(found[0].contains("crates/modules/shop"), "{found:?}");
+        assert!(found[0].contains("a module joins"), "{found:?}");
+    }
+
+    #[test]
+    fn web_knows_no_feature() {
+        for feature in ["stanchion-catalog", "stanchion-jobs", "stanchion-shop"] {
+            assert_eq!(violations("stanchion-web", feature, None).len(), 1);
+        }
     }
 
     #[test]

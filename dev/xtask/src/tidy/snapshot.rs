@@ -1,4 +1,4 @@
-//! The OpenAPI document must exist and be valid. A test of the crate `web` compares it with the handlers.
+//! The OpenAPI document must exist and be valid. A test of the server compares it with the handlers.
 
 use serde_json::Value;
 

@@ -10,9 +10,8 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
 use super::hosts::{Hosts, Selected};
-use crate::StoreError;
 use crate::error::Unreachable;
-use crate::observe;
+use crate::{StoreError, observe};
 
 /// Interval of the checks.
 const INTERVAL: Duration = Duration::from_secs(5);

@@ -16,7 +16,7 @@ CREATE TABLE stanchion_catalog.products (
     status text NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     version bigint NOT NULL CHECK (version >= 1),
     content_hash bytea NOT NULL CHECK (length(content_hash) = 16),
-    -- Words and tags made by the program; no dictionary of the server changes them.
+    -- Words and tags made by the server; no dictionary of PostgreSQL changes them.
     terms tsvector NOT NULL,
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),

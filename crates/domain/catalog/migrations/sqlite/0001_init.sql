@@ -58,7 +58,7 @@ CREATE INDEX stanchion_catalog_products_popularity_keys ON stanchion_catalog_pro
 CREATE INDEX stanchion_catalog_products_by_terms_version
     ON stanchion_catalog_products (terms_version) WHERE deleted_at_us IS NULL;
 
--- Words and tags made by the program; rowid is the product's number. The ascii tokenizer takes them as they are.
+-- Words and tags made by the server; rowid is the product's number. The ascii tokenizer takes them as they are.
 CREATE VIRTUAL TABLE stanchion_catalog_terms USING fts5 (
     name, body, tags, content = '', contentless_delete = 1, detail = column, tokenize = 'ascii'
 );

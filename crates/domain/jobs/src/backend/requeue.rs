@@ -3,8 +3,7 @@ use std::collections::HashMap;
 use stanchion_store::StoreError;
 
 use super::{Requeue, Requeued, SkipReason};
-use crate::error::Invalid;
-use crate::error::corrupt;
+use crate::error::{Invalid, corrupt};
 use crate::model::{Args, InputHash, JobId, Kind};
 
 /// A dead letter in the database.

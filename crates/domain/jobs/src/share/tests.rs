@@ -230,7 +230,7 @@ fn aged_jobs(aging: Duration) -> u64 {
 }
 
 #[test]
-fn old_jobs_come_sooner_unless_ageing_is_disabled() {
+fn old_jobs_come_sooner_unless_aging_is_disabled() {
     let aged = SHARES_PERMILLE[9] + FREE_PERMILLE;
     assert!(aged_jobs(MINUTE) + 10 >= aged);
     assert!(aged_jobs(Duration::MAX) <= SHARES_PERMILLE[9] + 10);

@@ -9,14 +9,13 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 use tokio::sync::{Notify, oneshot};
 
-use crate::StockError;
 use crate::backend::StickyConnection;
 use crate::batch_queue::{BatchQueue, Bounds, Offer};
 use crate::command::Command;
 use crate::config::StockConfig;
 use crate::engine::Engine;
 use crate::model::Outcome;
-use crate::observe;
+use crate::{StockError, observe};
 
 /// Largest number of turns of the runtime between two batches.
 const TURNS: usize = 16;

@@ -9,6 +9,10 @@ fn decoder(section: Value) -> Result<Decoder, SettingsError> {
         "uploads",
         &serde_json::from_value(section).unwrap(),
         Some("s3://shop/in"),
+        [stanchion_shop::job_kinds(), crate::job_kinds()]
+            .into_iter()
+            .flatten()
+            .collect(),
     )
 }
 

@@ -56,7 +56,7 @@ impl<'a> Delivery<'a> {
     }
 
     pub(super) async fn run(mut self) {
-        let store = &self.services.store;
+        let store = &self.services.host.store;
         let mut hints = store.listen();
         loop {
             let read_at = store.clock().monotonic();
@@ -78,7 +78,7 @@ impl<'a> Delivery<'a> {
 
     /// Adds a page to the window. Returns whether more changes may be waiting.
     async fn read(&mut self) -> Result<bool, StoreError> {
-        let (store, from) = (&self.services.store, Arc::new(self.unread.clone()));
+        let (store, from) = (&self.services.host.store, Arc::new(self.unread.clone()));
         let Some(page) = store.changes(&from.position, PAGE).await? else {
             self.unread = Cursor::after_gap(store).await?;
             tracing::warn!(subscription = %self.subscription.name, "changes are missing; the subscriber gets feed.gap");
@@ -115,7 +115,7 @@ impl<'a> Delivery<'a> {
 
     /// Sends one batch. Returns `false` if no event is due.
     async fn send(&mut self) -> bool {
-        let (subscription, clock) = (self.subscription, self.services.store.clock());
+        let (subscription, clock) = (self.subscription, self.services.host.store.clock());
         if self.window.batch(clock.monotonic(), 1).0.is_empty() {
             return false;
         }
@@ -175,7 +175,7 @@ impl<'a> Delivery<'a> {
 
     fn report(&self, error: impl std::fmt::Display) {
         let new = LastError {
-            time: self.services.store.clock().now(),
+            time: self.services.host.store.clock().now(),
             message: clip(error),
         };
         self.state.send_modify(|state| {

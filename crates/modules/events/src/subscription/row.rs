@@ -74,20 +74,7 @@ impl Row<'_> {
             position: self.store.newest_change().await?,
             gap: None,
         };
-        let state = State {
-            cursor,
-            connection: ConnectionState::Unknown,
-            last_error: None,
-        };
-        self.run(
-            &CREATE,
-            Change {
-                state: Some(&state),
-                ..Change::default()
-            },
-        )
-        .await
-        .map(drop)
+        self.create_at(cursor).await.map(drop)
     }
 
     /// Reads the state. The row is missing only if the database was replaced under a running server, and is then created with a gap.
@@ -95,19 +82,20 @@ impl Row<'_> {
         if let Some((_, state)) = self.run(&READ, Change::default()).await? {
             return Ok(state);
         }
+        self.create_at(Cursor::after_gap(self.store).await?).await
+    }
+
+    async fn create_at(&self, cursor: Cursor) -> Result<State, StoreError> {
         let state = State {
-            cursor: Cursor::after_gap(self.store).await?,
+            cursor,
             connection: ConnectionState::Unknown,
             last_error: None,
         };
-        self.run(
-            &CREATE,
-            Change {
-                state: Some(&state),
-                ..Change::default()
-            },
-        )
-        .await?;
+        let change = Change {
+            state: Some(&state),
+            ..Change::default()
+        };
+        self.run(&CREATE, change).await?;
         Ok(state)
     }
 

@@ -70,7 +70,8 @@ impl CatalogCache {
         }
     }
 
-    /// Whether the cached product has the content in the database; `None` if it is not cached any more, or has changed during the comparison.
+    /// Whether the cached product has the content in the database; `None` if it is not cached any more, or has changed during the
+    /// comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
         let before = self.load(id).await.ok()?;
         // All changes up to `before` are applied now.

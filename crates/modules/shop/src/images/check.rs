@@ -6,7 +6,7 @@ use stanchion_jobs::Failure;
 use stanchion_media::{ContentHash, Encoding, Extent, ImageInfo, Pipeline, RenderTask};
 
 use super::{Images, sandbox};
-use crate::AppError;
+use crate::ShopError;
 
 /// Memory for the concurrent checks of a server. An image that needs more is checked alone.
 pub(super) const MEMORY_BYTES: u64 = 256 << 20;
@@ -20,7 +20,7 @@ impl Images {
         directory: &Path,
         original: ContentHash,
         bytes: u64,
-    ) -> Result<ImageInfo, AppError> {
+    ) -> Result<ImageInfo, ShopError> {
         let mut trial = self.settings.pipeline.clone();
         trial.recipe.widths = vec![TRIAL_WIDTH];
         let reserved = self.checks.reserve(bytes).await;
@@ -39,7 +39,7 @@ impl Images {
         match sandbox::render(&self.settings, &task, directory).await {
             Ok(_) => {}
             Err(Failure::Permanent(reason)) => {
-                return Err(AppError::Undecodable(reason.to_string()));
+                return Err(ShopError::Undecodable(reason.to_string()));
             }
             // The machine can be the cause. The job has retries and a quarantine.
             Err(_) => tracing::warn!("an upload is accepted although its decoder did not finish"),
@@ -49,7 +49,7 @@ impl Images {
 }
 
 /// Reads and probes the original in `directory`.
-pub(super) async fn probe(pipeline: &Pipeline, directory: &Path) -> Result<ImageInfo, AppError> {
+pub(super) async fn probe(pipeline: &Pipeline, directory: &Path) -> Result<ImageInfo, ShopError> {
     let (pipeline, path) = (pipeline.clone(), directory.join(sandbox::ORIGINAL));
     let probe = move || Ok(pipeline.probe(&std::fs::read(path)?, Extent::Whole)?);
     tokio::task::spawn_blocking(probe)

@@ -5,14 +5,14 @@ use stanchion_jobs::{JobId, NewJob, Reason, State};
 use stanchion_kernel::Uuid;
 
 use super::Images;
-use crate::AppError;
+use crate::ShopError;
 
 impl Images {
     /// Returns the reason why an image has failed. Messages of transient errors are left out, because they can name servers.
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn failure(&self, image: Uuid) -> Result<String, AppError> {
+    pub async fn failure(&self, image: Uuid) -> Result<String, ShopError> {
         let Some(job) = self.jobs.job_store().job(JobId(image)).await? else {
             return Ok("the job of the image ended without a result and was deleted".to_owned());
         };
@@ -36,7 +36,7 @@ impl Images {
     /// Starts the job of an image without renditions again if it has ended. `job` replaces a deleted one.
     ///
     /// Returns `false` for a cancelled or completed job, which cannot run again.
-    pub(super) async fn restart(&self, image: Uuid, job: NewJob) -> Result<bool, AppError> {
+    pub(super) async fn restart(&self, image: Uuid, job: NewJob) -> Result<bool, ShopError> {
         let state = self
             .jobs
             .job_store()

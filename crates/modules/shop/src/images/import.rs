@@ -9,7 +9,7 @@ use stanchion_jobs::{Backoff, Context, Failure, Jitter, Job, Policy, Weight};
 use stanchion_store::objects::ObjectsError;
 
 use super::Images;
-use crate::AppError;
+use crate::ShopError;
 
 /// Queue of [`ImportImage`].
 pub const IMPORT_QUEUE: &str = "images";
@@ -86,15 +86,15 @@ impl Images {
                     "`media.inbox` has no file {key:?}"
                 )));
             }
-            file => file?.map_err(AppError::from).boxed(),
+            file => file?.map_err(ShopError::from).boxed(),
         };
         let trace = context.traceparent().cloned();
         match self.upload(product.id, file, trace).await {
             Ok(_) => Ok(()),
             Err(
-                error @ (AppError::Media(_)
-                | AppError::Undecodable(_)
-                | AppError::TooManyImages { .. }),
+                error @ (ShopError::Media(_)
+                | ShopError::Undecodable(_)
+                | ShopError::TooManyImages { .. }),
             ) => Err(Failure::permanent(error)),
             Err(error) => Err(error.into()),
         }

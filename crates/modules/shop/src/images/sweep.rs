@@ -7,7 +7,7 @@ use stanchion_kernel::Uuid;
 use stanchion_store::objects::{Objects, ObjectsError};
 
 use super::Images;
-use crate::AppError;
+use crate::ShopError;
 
 /// Largest number of rows of each kind that one round handles.
 const BATCH: u32 = 200;
@@ -38,9 +38,9 @@ impl Images {
     }
 
     /// Logs an error. `is_owner` prevents that a foreign store is reported in every round.
-    fn report(&self, result: Result<(), AppError>, is_owner: &mut bool) {
+    fn report(&self, result: Result<(), ShopError>, is_owner: &mut bool) {
         match result {
-            Err(AppError::Objects(
+            Err(ShopError::Objects(
                 error @ (ObjectsError::NotOwner { .. } | ObjectsError::OtherStore),
             )) => {
                 if std::mem::take(is_owner) {
@@ -53,13 +53,13 @@ impl Images {
     }
 
     /// Deletes the records of images whose product was deleted. `cursor` is the last image of the previous round.
-    async fn delete_orphans(&self, cursor: &mut Option<Uuid>) -> Result<(), AppError> {
+    async fn delete_orphans(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
         let orphans = self.catalog.orphaned_images(*cursor, BATCH).await?;
         each(orphans, cursor, |image| self.delete_orphan(image)).await;
         Ok(())
     }
 
-    async fn delete_orphan(&self, image: Uuid) -> Result<(), AppError> {
+    async fn delete_orphan(&self, image: Uuid) -> Result<(), ShopError> {
         let mut tx = self.store.begin().await?;
         self.catalog.forget_image(&mut tx, image).await?;
         Objects::release(&mut tx, image).await?;
@@ -67,13 +67,13 @@ impl Images {
     }
 
     /// Marks pending images as failed if their job has ended. `cursor` is the last image of the previous round.
-    async fn fail_abandoned(&self, cursor: &mut Option<Uuid>) -> Result<(), AppError> {
+    async fn fail_abandoned(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
         let pending = self.catalog.pending_images(*cursor, BATCH).await?;
         each(pending, cursor, |image| self.fail_if_ended(image)).await;
         Ok(())
     }
 
-    async fn fail_if_ended(&self, image: Uuid) -> Result<(), AppError> {
+    async fn fail_if_ended(&self, image: Uuid) -> Result<(), ShopError> {
         if self.has_ended(image).await? {
             self.fail(image).await?;
         }
@@ -84,7 +84,7 @@ impl Images {
     ///
     /// Rendering updates the image in the transaction that completes the job. A completed job with a pending image was
     /// therefore completed by another worker, for example over HTTP.
-    async fn has_ended(&self, image: Uuid) -> Result<bool, AppError> {
+    async fn has_ended(&self, image: Uuid) -> Result<bool, ShopError> {
         match self.jobs.get(JobId(image)).await {
             Ok(job) => Ok(job.state.is_final()),
             Err(JobsError::NoJob(_)) => Ok(true),
@@ -92,7 +92,7 @@ impl Images {
         }
     }
 
-    async fn fail(&self, image: Uuid) -> Result<(), AppError> {
+    async fn fail(&self, image: Uuid) -> Result<(), ShopError> {
         let mut tx = self.store.begin().await?;
         let current = match self.catalog.lock_image(&mut tx, image).await {
             Ok(current) if current.state == ImageState::Pending => current,
@@ -109,7 +109,7 @@ impl Images {
         Ok(())
     }
 
-    async fn collect(&self) -> Result<(), AppError> {
+    async fn collect(&self) -> Result<(), ShopError> {
         if !self.settings.collect {
             return Ok(());
         }
@@ -120,7 +120,7 @@ impl Images {
 }
 
 /// Handles the images of a page one after another, and moves the cursor. A failure does not stop the others.
-async fn each<F: Future<Output = Result<(), AppError>>>(
+async fn each<F: Future<Output = Result<(), ShopError>>>(
     page: Vec<Uuid>,
     cursor: &mut Option<Uuid>,
     handle: impl Fn(Uuid) -> F,
@@ -157,7 +157,7 @@ mod tests {
                 handled.borrow_mut().push(number);
                 Ok(())
             } else {
-                Err(AppError::KeyInUse)
+                Err(ShopError::OriginalDeleted)
             };
             std::future::ready(result)
         };

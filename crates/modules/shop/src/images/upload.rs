@@ -3,7 +3,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use stanchion_catalog::{CatalogError, ImageState, NewImage};
+use stanchion_catalog::{ImageState, NewImage};
 use stanchion_jobs::{JobId, Traceparent};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Extent, Hasher, ImageInfo, Key, MediaError, PREFIX_BYTES};
@@ -15,7 +15,7 @@ use tokio::io::AsyncWriteExt as _;
 use super::leftovers::UPLOAD_PREFIX;
 use super::sandbox::ORIGINAL;
 use super::{Images, object_key};
-use crate::AppError;
+use crate::ShopError;
 
 /// A checked image in the working directory. It is deleted on drop.
 #[derive(Debug)]
@@ -32,10 +32,10 @@ impl Images {
     /// A second upload of the same bytes returns the id of the existing image, and starts it again if it has failed.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] for an unknown product, [`AppError::TooManyImages`], [`AppError::Media`],
-    /// [`AppError::Undecodable`], [`AppError::File`], [`AppError::OriginalDeleted`], errors of `bytes`, of the object store and of
+    /// `NotFound` for an unknown product, [`ShopError::SwitchedOff`], [`ShopError::TooManyImages`], [`ShopError::Media`],
+    /// [`ShopError::Undecodable`], [`ShopError::File`], [`ShopError::OriginalDeleted`], errors of `bytes`, of the object store and of
     /// the database.
-    pub async fn upload<E: From<AppError>>(
+    pub async fn upload<E: From<ShopError>>(
         &self,
         product: Uuid,
         bytes: BoxStream<'_, Result<Bytes, E>>,
@@ -49,18 +49,15 @@ impl Images {
     ///
     /// # Errors
     /// As for [`Images::upload`].
-    pub async fn receive<E: From<AppError>>(
+    pub async fn receive<E: From<ShopError>>(
         &self,
         product: Uuid,
         mut bytes: BoxStream<'_, Result<Bytes, E>>,
     ) -> Result<Upload, E> {
         // Checked first, so that a client with a wrong id does not have to send the whole file.
-        let found = self.catalog.product(product).await;
-        if found.map_err(AppError::from)?.is_none() {
-            return Err(AppError::from(CatalogError::NotFound).into());
-        }
+        self.products.require_writable(product).await?;
         let pipeline = &self.settings.pipeline;
-        let (mut file, directory) = self.create_file().await.map_err(AppError::from)?;
+        let (mut file, directory) = self.create_file().await.map_err(ShopError::from)?;
         let mut hasher = Hasher::default();
         let mut prefix = Vec::new();
         let mut length = 0_u64;
@@ -69,7 +66,7 @@ impl Images {
             length += chunk.len() as u64;
             if length > pipeline.limits.bytes {
                 let max_bytes = pipeline.limits.bytes;
-                return Err(AppError::from(MediaError::TooManyBytes { max_bytes }).into());
+                return Err(ShopError::from(MediaError::TooManyBytes { max_bytes }).into());
             }
             hasher.update(&chunk);
             let room = PREFIX_BYTES.saturating_sub(prefix.len());
@@ -77,12 +74,12 @@ impl Images {
             if room > 0 && prefix.len() == PREFIX_BYTES {
                 match pipeline.probe(&prefix, Extent::Prefix) {
                     Ok(_) | Err(MediaError::PrefixTooShort) => {}
-                    Err(error) => return Err(AppError::from(error).into()),
+                    Err(error) => return Err(ShopError::from(error).into()),
                 }
             }
-            file.write_all(&chunk).await.map_err(AppError::from)?;
+            file.write_all(&chunk).await.map_err(ShopError::from)?;
         }
-        file.flush().await.map_err(AppError::from)?;
+        file.flush().await.map_err(ShopError::from)?;
         let hash = hasher.finish();
         let probed = self.check(directory.path(), hash, length).await?;
         Ok(Upload {
@@ -118,7 +115,17 @@ impl Images {
         product: Uuid,
         uploads: &[Upload],
         trace: Option<Traceparent>,
-    ) -> Result<Vec<Uuid>, AppError> {
+    ) -> Result<Vec<Uuid>, ShopError> {
+        let add = self.store_and_record(product, uploads, trace);
+        self.products.write(add, |_| Some(product)).await
+    }
+
+    async fn store_and_record(
+        &self,
+        product: Uuid,
+        uploads: &[Upload],
+        trace: Option<Traceparent>,
+    ) -> Result<Vec<Uuid>, ShopError> {
         for upload in uploads {
             let original = object_key(Key::Original(upload.hash))?;
             self.objects.stage(&original).await?;
@@ -164,7 +171,7 @@ impl Images {
         product: Uuid,
         upload: &Upload,
         trace: Option<Traceparent>,
-    ) -> Result<(Uuid, bool), AppError> {
+    ) -> Result<(Uuid, bool), ShopError> {
         let JobId(id) = self.jobs.next_id();
         let size = upload.probed.upright();
         let image = NewImage {
@@ -186,10 +193,10 @@ impl Images {
         }
         let max = self.settings.max_per_product;
         if images.len() > max {
-            return Err(AppError::TooManyImages { max });
+            return Err(ShopError::TooManyImages { max });
         }
         if !Objects::adopt(tx, id, &object_key(Key::Original(upload.hash))?).await? {
-            return Err(AppError::OriginalDeleted);
+            return Err(ShopError::OriginalDeleted);
         }
         let job = self.first_job(id, upload.hash, trace)?;
         self.jobs.enqueue_all(Some(tx), vec![job]).await?;
@@ -199,8 +206,14 @@ impl Images {
     /// Deletes an image and returns the id of its product. Its renditions can be read until they are collected.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`], errors of the database.
-    pub async fn delete(&self, image: Uuid) -> Result<Uuid, AppError> {
+    /// `NotFound`, [`ShopError::SwitchedOff`], errors of the database.
+    pub async fn delete(&self, image: Uuid) -> Result<Uuid, ShopError> {
+        self.products
+            .write(self.remove(image), |product| Some(*product))
+            .await
+    }
+
+    async fn remove(&self, image: Uuid) -> Result<Uuid, ShopError> {
         let mut tx = self.store.begin().await?;
         let product = self.catalog.remove_image(Some(&mut tx), image).await?;
         Objects::release(&mut tx, image).await?;

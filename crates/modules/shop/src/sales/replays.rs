@@ -9,7 +9,7 @@ use stanchion_store::{Batcher, StoreError};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{Sales, without_stock};
-use crate::AppError;
+use crate::ShopError;
 
 /// Maximum number of keys that share a lookup.
 const MAX_KEYS: usize = 100;
@@ -69,7 +69,8 @@ impl Sales {
     ///
     /// # Errors
     /// Errors of the stock.
-    pub async fn look_up(&self, key: &IdempotencyKey) -> Result<KeyLookup, AppError> {
+    pub async fn look_up(&self, key: &IdempotencyKey) -> Result<KeyLookup, ShopError> {
+        self.products.check_writable()?;
         let look_up = async {
             let guard = self.replays.lock_of(key).lock_owned().await;
             let outcomes = self.replays.lookups.call(vec![key.clone()]).await;
@@ -100,7 +101,7 @@ impl Sales {
         &self,
         outcome: Outcome,
         lines: &Lines,
-    ) -> Result<Reservation, AppError> {
+    ) -> Result<Reservation, ShopError> {
         let first = Reservation::try_from(outcome).map_err(|error| without_stock(error, lines))?;
         Ok(self.stock.refresh(&first).await?)
     }

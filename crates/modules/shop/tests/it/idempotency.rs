@@ -1,7 +1,6 @@
-use std::time::Duration;
-
-use stanchion_shop::{AppError, KeyedResponse, run_once};
+use stanchion_shop::ShopError;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
+use stanchion_web::idempotency::{KeyedResponse, OnceError, run_once};
 
 use crate::shop::{Shop, new_product};
 
@@ -28,13 +27,12 @@ async fn create(
     fingerprint: u8,
     sku: &str,
     fails: bool,
-) -> Result<KeyedResponse, AppError> {
-    let (key, keep) = (key(fingerprint), Duration::from_secs(60));
-    run_once(&shop.store, &key, keep, async |tx| {
+) -> Result<KeyedResponse, ShopError> {
+    run_once(&shop.host, &key(fingerprint), async |tx| {
         let created = shop.catalog.create(Some(tx), new_product(sku, "active"));
         created.await?;
         if fails {
-            return Err(AppError::TooManyImages { max: 0 });
+            return Err(ShopError::TooManyImages { max: 0 });
         }
         Ok(respond(sku))
     })
@@ -60,7 +58,10 @@ async fn a_key_cannot_be_used_for_another_request() {
     let shop = Shop::open().await;
     create(&shop, 1, "A-1", false).await.unwrap();
     let reused = create(&shop, 2, "A-2", false).await;
-    assert!(matches!(reused, Err(AppError::KeyReused)), "{reused:?}");
+    assert!(
+        matches!(reused, Err(ShopError::Once(OnceError::KeyReused))),
+        "{reused:?}"
+    );
     assert!(!exists(&shop, "A-2").await);
 }
 

@@ -1,20 +1,21 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt as _;
-use futures_util::stream;
+use futures_util::{StreamExt as _, stream};
 use stanchion_catalog::{CatalogError, Image, ImageState, Precondition, Product};
+use stanchion_guard::{Action, Origin, Switch};
 use stanchion_jobs::{JobId, State};
 use stanchion_kernel::Uuid;
 use stanchion_media::{MediaError, demo};
-use stanchion_shop::{AppError, ImageSettings, Images};
+use stanchion_shop::{Freshness, ImageSettings, Images, ShopError, Source};
 use stanchion_store::objects::{Objects, ObjectsError, Wanted};
 use stanchion_testkit::{TempDir, eventually};
+use tokio_util::task::AbortOnDropHandle;
 
-use crate::shop::{DEADLINE, Shop};
+use crate::shop::{DEADLINE, Shop, image_settings};
 
 /// Uploads an image in two parts.
-async fn upload(shop: &Shop, product: Uuid, seed: u64) -> Result<Uuid, AppError> {
+async fn upload(shop: &Shop, product: Uuid, seed: u64) -> Result<Uuid, ShopError> {
     let bytes = demo::product_image(seed, "lamps").unwrap();
     let (first, second) = bytes.split_at(bytes.len() / 2);
     let parts = [first, second].map(|part| Ok(Bytes::copy_from_slice(part)));
@@ -38,7 +39,7 @@ async fn sweep_until(shop: &Shop, name: &str, condition: impl AsyncFn() -> bool)
 fn without_grace() -> ImageSettings {
     ImageSettings {
         grace: Duration::ZERO,
-        ..ImageSettings::default()
+        ..image_settings()
     }
 }
 
@@ -71,7 +72,7 @@ async fn an_upload_stores_the_original_and_enqueues_one_job() {
     assert!(shop.temporary_files().is_empty());
     let read = shop.images.rendition(&files[0], Wanted::All).await;
     assert!(
-        matches!(read, Err(AppError::Objects(ObjectsError::NotFound))),
+        matches!(read, Err(ShopError::Objects(ObjectsError::NotFound))),
         "an original is private"
     );
 }
@@ -80,23 +81,23 @@ async fn an_upload_stores_the_original_and_enqueues_one_job() {
 async fn a_rejected_upload_leaves_no_file() {
     let mut settings = ImageSettings {
         max_per_product: 1,
-        ..ImageSettings::default()
+        ..image_settings()
     };
     settings.pipeline.limits.bytes = 100_000;
     let shop = Shop::with(settings).await;
     let product = shop.product("A-1", "active").await;
     let unread = stream::poll_fn(|_| panic!("the upload is read")).boxed();
-    let unknown = shop.images.upload::<AppError>(Uuid::nil(), unread, None);
+    let unknown = shop.images.upload::<ShopError>(Uuid::nil(), unread, None);
     assert!(matches!(
         unknown.await,
-        Err(AppError::Catalog(CatalogError::NotFound))
+        Err(ShopError::Catalog(CatalogError::NotFound))
     ));
 
     let endless = stream::repeat_with(|| Ok(Bytes::from_static(&[0xff; 10_000]))).boxed();
-    let large = shop.images.upload::<AppError>(product.id, endless, None);
+    let large = shop.images.upload::<ShopError>(product.id, endless, None);
     assert!(matches!(
         large.await,
-        Err(AppError::Media(MediaError::TooManyBytes {
+        Err(ShopError::Media(MediaError::TooManyBytes {
             max_bytes: 100_000
         }))
     ));
@@ -104,7 +105,7 @@ async fn a_rejected_upload_leaves_no_file() {
 
     upload(&shop, product.id, 1).await.unwrap();
     let second = upload(&shop, product.id, 2).await;
-    assert!(matches!(second, Err(AppError::TooManyImages { max: 1 })));
+    assert!(matches!(second, Err(ShopError::TooManyImages { max: 1 })));
     assert_eq!(images(&shop, &product).await.len(), 1);
     assert!(shop.temporary_files().is_empty());
 }
@@ -163,8 +164,7 @@ async fn a_server_detects_that_its_object_store_lacks_the_images_of_other_server
     let directory = TempDir::new().unwrap();
     let url = format!("file:{}", directory.path().display());
     let objects = Objects::open(&shop.store, &url, &[]).unwrap();
-    let (store, catalog, jobs) = (shop.store.clone(), shop.catalog.clone(), shop.jobs.clone());
-    let other = Images::new(store, catalog, jobs, objects, ImageSettings::default());
+    let other = Images::new(&shop.products, shop.jobs.clone(), objects, image_settings());
     // Both servers start before the first image.
     for images in [&shop.images, &other] {
         images.claim().await.unwrap();
@@ -175,7 +175,7 @@ async fn a_server_detects_that_its_object_store_lacks_the_images_of_other_server
     shop.images.ping().await.unwrap();
     let found = other.ping().await;
     assert!(
-        matches!(found, Err(AppError::Objects(ObjectsError::OtherStore))),
+        matches!(found, Err(ShopError::Objects(ObjectsError::OtherStore))),
         "{found:?}"
     );
 }
@@ -194,4 +194,38 @@ async fn the_same_bytes_replace_an_image_whose_job_was_cancelled() {
     );
     let images = images(&shop, &product).await;
     assert_eq!((images.len(), images[0].id), (1, new));
+}
+
+#[tokio::test]
+async fn an_upload_without_http_obeys_read_only_and_reaches_the_cache() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    let (cache, followed) = (shop.products.cache(), shop.products.cache().clone());
+    let _following = AbortOnDropHandle::new(tokio::spawn(async move { followed.follow().await }));
+    let read = || async { cache.product(product.id, Freshness::Known).await.unwrap() };
+    let is_cached = || async { read().await.source == Source::Hit };
+    eventually("the product is cached", DEADLINE, is_cached).await;
+    for seed in 1..=5 {
+        upload(&shop, product.id, seed).await.unwrap();
+        let stored = shop.catalog.product(product.id).await.unwrap().unwrap();
+        assert_eq!(read().await.value.unwrap().revision, stored.revision());
+    }
+
+    let origin = Origin {
+        credential: "test".to_owned(),
+        author: None,
+        reason: None,
+    };
+    let read_only = Action::Set(Switch::ReadOnly, true);
+    shop.host
+        .guard
+        .mitigations
+        .apply(read_only, origin)
+        .unwrap();
+    let refused = upload(&shop, product.id, 6).await;
+    assert!(
+        matches!(refused, Err(ShopError::SwitchedOff(_))),
+        "{refused:?}"
+    );
+    assert_eq!(images(&shop, &product).await.len(), 5);
 }

@@ -9,7 +9,7 @@ use stanchion_catalog::backend::{Edit, Precondition};
 use stanchion_catalog::{Catalog, ListQuery};
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_shop::{
-    CatalogCache, CatalogCacheConfig, Freshness, ListKey, Redis, RedisAddress, RedisConfig, Source,
+    CacheSection, CatalogCache, Freshness, ListKey, Redis, RedisAddress, RedisConfig, Source,
 };
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{
@@ -36,11 +36,8 @@ impl Server {
         store.migrate(&migrations).await.unwrap();
         store.ready().await.unwrap();
         let catalog = Catalog::new(&store, Ids::new(clock, entropy.clone()));
-        let config = CatalogCacheConfig {
-            redis: Some(Redis::new(config(place)).unwrap()),
-            ..CatalogCacheConfig::default()
-        };
-        let cache = CatalogCache::new(&store, catalog.clone(), &entropy, &config);
+        let (section, redis) = (CacheSection::default(), Redis::new(config(place)).unwrap());
+        let cache = CatalogCache::new(&store, catalog.clone(), &entropy, &section, Some(&redis));
         let mut follow = JoinSet::new();
         let followed = cache.clone();
         follow.spawn(async move {

@@ -2,8 +2,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use stanchion_catalog::{Edit, Precondition};
-use stanchion_kernel::Clock;
-use stanchion_shop::{AppError, Sales};
+use stanchion_shop::{Products, ShopError, ShopSettings};
 use stanchion_stock::{Adjust, Lines, Refusal, Reservation, Reserve, Short, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -18,7 +17,7 @@ fn key(route: &str) -> IdempotencyKey {
     }
 }
 
-async fn reserve(shop: &Shop, sku: &str) -> Result<Reservation, AppError> {
+async fn reserve(shop: &Shop, sku: &str) -> Result<Reservation, ShopError> {
     let reserve = Reserve {
         lines: Lines::one(sku, 2).unwrap(),
         ttl: None,
@@ -27,7 +26,7 @@ async fn reserve(shop: &Shop, sku: &str) -> Result<Reservation, AppError> {
     shop.sales.reserve(reserve).await
 }
 
-async fn add_stock(shop: &Shop, sku: &str, chunks: i64) -> Result<(), AppError> {
+async fn add_stock(shop: &Shop, sku: &str, chunks: i64) -> Result<(), ShopError> {
     let adjust = Adjust {
         sku: sku.to_owned(),
         delta: chunks,
@@ -47,7 +46,7 @@ async fn only_active_products_can_be_reserved() {
     for status in ["draft", "archived"] {
         let rejected = reserve(&shop, status).await;
         assert!(
-            matches!(&rejected, Err(AppError::NotForSale(skus)) if skus == &[status]),
+            matches!(&rejected, Err(ShopError::NotForSale(skus)) if skus == &[status]),
             "{rejected:?}"
         );
     }
@@ -61,7 +60,7 @@ async fn a_sku_without_a_product_cannot_have_stock() {
         reserve(&shop, "A-1").await.map(|_| ()),
     ] {
         assert!(
-            matches!(&rejected, Err(AppError::UnknownSkus(skus)) if skus == &["A-1"]),
+            matches!(&rejected, Err(ShopError::UnknownSkus(skus)) if skus == &["A-1"]),
             "{rejected:?}"
         );
     }
@@ -72,7 +71,7 @@ async fn a_sku_without_a_product_cannot_have_stock() {
 async fn a_product_that_never_had_stock_is_out_of_stock() {
     let shop = Shop::open().await;
     shop.product("A-1", "active").await;
-    let Err(AppError::Stock(StockError::Refused(Refusal::Insufficient { lines }))) =
+    let Err(ShopError::Stock(StockError::Refused(Refusal::Insufficient { lines }))) =
         reserve(&shop, "A-1").await
     else {
         panic!("the reservation has another result");
@@ -110,7 +109,7 @@ async fn a_retry_gets_the_first_outcome_after_the_product_was_deleted() {
     let retried = shop.sales.reserve(reserve(key("reserve"))).await;
     assert_eq!(retried.unwrap(), reserved);
     let new = shop.sales.reserve(reserve(key("another"))).await;
-    assert!(matches!(new, Err(AppError::UnknownSkus(_))), "{new:?}");
+    assert!(matches!(new, Err(ShopError::UnknownSkus(_))), "{new:?}");
 }
 
 #[tokio::test]
@@ -129,7 +128,7 @@ async fn an_archived_product_can_be_reserved_for_half_a_second() {
     shop.sales_clock.advance(Duration::from_millis(1));
     let rejected = reserve(&shop, "A-1").await;
     assert!(
-        matches!(rejected, Err(AppError::NotForSale(_))),
+        matches!(rejected, Err(ShopError::NotForSale(_))),
         "{rejected:?}"
     );
 }
@@ -140,20 +139,20 @@ async fn units_that_arrive_after_the_product_was_deleted_are_refused() {
     let shop = Shop::open().await;
     let product = shop.product("A-1", "active").await;
     add_stock(&shop, "A-1", 5).await.unwrap();
-    let other = Sales::new(
-        shop.store.clone(),
-        shop.catalog.clone(),
-        shop.stock.clone(),
-        Clock::system(),
-    );
-    let deleted = other.delete_product(product.id, &Precondition::Exists);
+    let other = Products::new(&shop.host, &ShopSettings::default()).unwrap();
+    let deleted = other.delete(product.id, &Precondition::Exists);
     deleted.await.unwrap();
     let late = add_stock(&shop, "A-1", 3).await;
-    assert!(matches!(late, Err(AppError::UnknownSkus(_))), "{late:?}");
+    assert!(matches!(late, Err(ShopError::UnknownSkus(_))), "{late:?}");
     shop.product("A-1", "active").await;
     let row = shop.stock.row("A-1").await.unwrap().unwrap();
     assert_eq!((row.on_hand, row.version), (0, 2));
-    assert_eq!(shop.sales.audit(10).await.unwrap(), []);
+    assert_eq!(
+        stanchion_shop::audit(&shop.catalog, &shop.stock, 10)
+            .await
+            .unwrap(),
+        []
+    );
 }
 
 #[tokio::test]

@@ -5,18 +5,21 @@ use std::time::Duration;
 use serde_json::json;
 use stanchion_catalog::{Catalog, NewProduct, Product, ProductInput};
 use stanchion_jobs::Jobs;
-use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
-use stanchion_shop::{ImageSettings, Images, Sales};
-use stanchion_stock::{Stock, StockConfig};
+use stanchion_kernel::{Clock, Entropy, ManualClock, Timestamp};
+use stanchion_shop::{ImageSettings, Images, MediaSection, Products, Sales, ShopSettings};
+use stanchion_stock::Stock;
 use stanchion_store::objects::Objects;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::TempDir;
+use stanchion_web::{Host, HostConfig};
 
 /// Time limit for background work, long enough for a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
 
 pub(crate) struct Shop {
+    pub(crate) host: Host,
     pub(crate) store: Store,
+    pub(crate) products: Products,
     pub(crate) catalog: Catalog,
     pub(crate) jobs: Jobs,
     pub(crate) stock: Stock,
@@ -29,7 +32,7 @@ pub(crate) struct Shop {
 
 impl Shop {
     pub(crate) async fn open() -> Self {
-        Self::with(ImageSettings::default()).await
+        Self::with(image_settings()).await
     }
 
     /// Opens a shop with these settings, except for the working directory.
@@ -37,44 +40,42 @@ impl Shop {
         let directory = TempDir::new().unwrap();
         let at = |name: &str| directory.path().join(name);
         std::fs::create_dir(at("work")).unwrap();
-        let (clock, entropy) = (Clock::system(), Entropy::system());
         let config = StoreConfig::new(format!("sqlite:{}", at("shop.db").display()));
-        let store = Store::open(config, clock.clone(), entropy.clone());
+        let store = Store::open(config, Clock::system(), Entropy::system());
         let store = store.await.unwrap();
         let migrations = [
             stanchion_store::MIGRATIONS,
             stanchion_catalog::MIGRATIONS,
             stanchion_stock::MIGRATIONS,
             stanchion_jobs::MIGRATIONS,
+            stanchion_guard::MIGRATIONS,
         ];
         store.migrate(&migrations).await.unwrap();
         store.ready().await.unwrap();
-        let ids = Ids::new(clock.clone(), entropy.clone());
-        let catalog = Catalog::new(&store, ids.clone());
-        let stock = Stock::new(&store, ids.clone(), clock, entropy, StockConfig::default());
-        let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
+        let host = Host::open(store.clone(), HostConfig::default(), Default::default());
+        let (clock, sales_clock) = Clock::manual(Timestamp::default());
+        let host = Host {
+            clock,
+            ..host.await.unwrap()
+        };
+        let products = Products::new(&host, &ShopSettings::default()).unwrap();
+        let jobs = Jobs::new(stanchion_jobs::open(&store), host.ids.clone());
         let media = format!("file:{}", at("media").display());
         let objects = Objects::open(&store, &media, &[]).unwrap();
         let settings = ImageSettings {
             directory: at("work"),
             ..settings
         };
-        let images = Images::new(
-            store.clone(),
-            catalog.clone(),
-            jobs.clone(),
-            objects,
-            settings,
-        );
-        let (sales_time, sales_clock) = Clock::manual(Timestamp::default());
         Self {
-            sales: Sales::new(store.clone(), catalog.clone(), stock.clone(), sales_time),
+            images: Images::new(&products, jobs.clone(), objects, settings),
+            sales: Sales::new(products.clone()),
             sales_clock,
-            stock,
+            stock: products.stock().clone(),
+            catalog: products.catalog().clone(),
+            products,
+            host,
             store,
-            catalog,
             jobs,
-            images,
             directory,
         }
     }
@@ -112,4 +113,13 @@ pub(crate) fn new_product(sku: &str, status: &str) -> NewProduct {
     });
     let product: ProductInput = serde_json::from_value(product).unwrap();
     product.check().unwrap()
+}
+
+/// The default settings, except that uploads are not decoded, because the test binary cannot be started as the sandbox.
+pub(crate) fn image_settings() -> ImageSettings {
+    let section = MediaSection {
+        decode_uploads: false,
+        ..MediaSection::default()
+    };
+    ImageSettings::new(&section, 1 << 30).unwrap()
 }

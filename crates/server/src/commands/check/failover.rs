@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use stanchion_limiter::backend::{RedisAddress, RedisConfig};
 use stanchion_limiter::{Fallback, Initial, Limit};
-
-use crate::config::LimiterSection;
-use crate::wiring::buckets::redis_config;
+use stanchion_limits_api::LimiterSection;
+use stanchion_limits_api::buckets::redis_config;
 
 /// Time after `SENTINEL FAILOVER` until the Sentinels make the old primary a replica. They wait for 8 s and for their next `INFO`.
 const DEMOTION: Duration = Duration::from_secs(11);
@@ -101,7 +100,7 @@ fn seconds(time: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::BackendWord;
+    use stanchion_limits_api::BackendWord;
 
     #[test]
     fn each_mode_states_its_seconds_without_admission() {

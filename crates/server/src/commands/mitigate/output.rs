@@ -47,7 +47,7 @@ pub(super) fn result(body: &Value) -> Vec<String> {
             "requests or claims of the last minute that it would have changed: {count}{hint}"
         ));
     }
-    let names = |member| each(body, member, text).join(", ");
+    let names = |field| each(body, field, text).join(", ");
     let (confirmed, unconfirmed) = (names("confirmed_by"), names("unconfirmed"));
     if confirmed.is_empty() {
         lines.push("dry run: nothing was changed".to_owned());
@@ -105,7 +105,7 @@ pub(super) fn history(body: &Value) -> Vec<String> {
 
 fn change(item: &Value) -> String {
     let [name, switch, scope, author, reason] =
-        ["name", "switch", "scope", "author", "reason"].map(|member| text(&item[member]));
+        ["name", "switch", "scope", "author", "reason"].map(|field| text(&item[field]));
     let (ttl, rate) = (&item["ttl_seconds"], &item["requests_per_second"]);
     let action = match item["action"].as_str() {
         Some("end_mitigation") => format!("{name}: ended"),
@@ -140,8 +140,8 @@ fn value(item: &Value) -> &'static str {
     }
 }
 
-fn each(body: &Value, member: &str, line: impl Fn(&Value) -> String) -> Vec<String> {
-    body[member]
+fn each(body: &Value, field: &str, line: impl Fn(&Value) -> String) -> Vec<String> {
+    body[field]
         .as_array()
         .into_iter()
         .flatten()

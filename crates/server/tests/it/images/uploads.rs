@@ -52,7 +52,7 @@ async fn a_form_creates_all_its_images_or_none() {
             response.json::<Value>().await.expect("JSON"),
         )
     };
-    let members = |list: &Value, name: &str| -> Value {
+    let fields = |list: &Value, name: &str| -> Value {
         list.as_array()
             .expect("a list")
             .iter()
@@ -63,7 +63,7 @@ async fn a_form_creates_all_its_images_or_none() {
     let (status, problem) = send(&[&vec![b'a'; 3_000_000], &jpeg(9, 9), &first[..300]]).await;
     assert_eq!(status, 415);
     assert_eq!(
-        members(&problem["errors"], "pointer"),
+        fields(&problem["errors"], "pointer"),
         json!(["/file/0", "/file/2"])
     );
     let (status, taken) = send(&[&first, &second]).await;
@@ -71,8 +71,8 @@ async fn a_form_creates_all_its_images_or_none() {
     assert_eq!(send(&[&first, &second]).await.1, taken);
     assert_eq!(send(&[&jpeg(8, 8), &jpeg(7, 7)]).await.0, 409);
     let images = &client.get(&product).await["images"];
-    assert_eq!(members(images, "id"), taken["image_ids"]);
-    assert_eq!(members(images, "width"), json!([60, 30]));
+    assert_eq!(fields(images, "id"), taken["image_ids"]);
+    assert_eq!(fields(images, "width"), json!([60, 30]));
 }
 
 #[tokio::test]

@@ -127,14 +127,14 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
     let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
     // Maven prints color codes even if it is quiet.
     let setup = r#"
-        stanchion() { "$PROGRAM" "$@"; }
+        stanchion() { "$BINARY" "$@"; }
         mvn() { command mvn --batch-mode "$@" >&2; }
         cp "$STANCHION_JDBC_JAR" postgresql.jar; unset STANCHION_JDBC_JAR"#;
     let url = reqwest::Url::parse(database.url()).expect("a URL");
     let shell = Process::new("sh")
         .args(["-ec", &format!("{setup}\n{commands}")])
         .cwd(directory.path())
-        .env("PROGRAM", env!("CARGO_BIN_EXE_stanchion"))
+        .env("BINARY", env!("CARGO_BIN_EXE_stanchion"))
         .env("SOURCE", in_repository("."))
         .env("PGHOST", "127.0.0.1")
         .env("PGPORT", postgres.port().to_string())

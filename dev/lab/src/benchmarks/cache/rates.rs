@@ -1,19 +1,19 @@
 //! Requests per second of the released binary, beside a minimal server and pgbench.
 
-use std::path::Path;
+use std::path::{Path};
 
 use anyhow::{Context as _, ensure};
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
-use super::Options;
-use crate::benchmarks::catalog::bulk::generate;
+use super::{Options};
+use crate::benchmarks::catalog::bulk::{generate};
 use crate::benchmarks::catalog::reads::{BY_ID, PAGES, Sample, ids, items, quoted};
-use crate::database::Database;
-use crate::peers::bare::Bare;
-use crate::peers::pgbench;
+use crate::database::{Database};
+use crate::peers::bare::{Bare};
+use crate::peers::{pgbench};
 use crate::peers::wrk::{self, Load, Plan};
-use crate::report::Report;
+use crate::report::{Report};
 use crate::server::{Binary, Server, get_body};
 use crate::summary::{Summary, median, ratio};
 

@@ -1,11 +1,11 @@
 //! Throughput of reads by id beside a minimal server, and latencies of lists and searches.
 
-use std::path::Path;
+use std::path::{Path};
 
 use anyhow::{Context as _, ensure};
 
 use super::{Bench, Database};
-use crate::peers::bare::Bare;
+use crate::peers::bare::{Bare};
 use crate::peers::wrk::{Load, Plan};
 use crate::peers::{pgbench, wrk};
 use crate::server::{Server, get_body};

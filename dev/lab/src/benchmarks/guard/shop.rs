@@ -1,10 +1,10 @@
 //! A database with products and stock, and requests for it.
 
-use anyhow::Context as _;
+use anyhow::{Context as _};
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
-use crate::benchmarks::catalog::bulk::generate;
+use crate::benchmarks::catalog::bulk::{generate};
 use crate::benchmarks::catalog::reads::{Sample, ids, items};
 use crate::connection::{Connection, request};
 use crate::database::{Database, Empty};

@@ -1,18 +1,18 @@
 //! Public cases, by the definitions of RCAEval.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command};
 
 use anyhow::{Context as _, ensure};
-use serde::Serialize;
-use serde_json::Value;
+use serde::{Serialize};
+use serde_json::{Value};
 use stanchion_incident::ingest::files::{Recording, Telemetry};
 use stanchion_incident::{Detector, SECOND, Slo, investigate};
 use stanchion_kernel::{Clock, Timestamp};
-use tempfile::TempDir;
+use tempfile::{TempDir};
 
-use super::datasets;
-use crate::report::Report;
+use super::{datasets};
+use crate::report::{Report};
 
 const SETS: [(&str, f64, f64); 3] = [
     ("Train Ticket", 0.9, 0.8),

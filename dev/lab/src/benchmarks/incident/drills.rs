@@ -28,7 +28,7 @@ pub(super) enum Drill {
     ColdCache,
     SlowDependency,
     NetworkDelay,
-    // The following drills load the processors.
+    // The following drills load the CPUs.
     HotSku,
     GreedyClient,
     PoisonJobs,

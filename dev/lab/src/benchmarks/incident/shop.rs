@@ -1,13 +1,13 @@
 //! A demo server with an OTLP receiver.
 
-use std::time::Duration;
+use std::time::{Duration};
 
 use anyhow::{Context as _, ensure};
-use serde_json::Value;
-use stanchion_testkit::free_port;
-use tempfile::TempDir;
+use serde_json::{Value};
+use stanchion_testkit::{free_port};
+use tempfile::{TempDir};
 
-use crate::benchmarks::catalog::reads::items;
+use crate::benchmarks::catalog::reads::{items};
 use crate::connection::{Connection, request};
 use crate::server::{Binary, Server};
 

@@ -1,19 +1,17 @@
 //! Databases, jobs and workers of the benchmark.
 
-use std::path::PathBuf;
+use std::path::{PathBuf};
 
-use stanchion_jobs::{
-    Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig,
-};
+use stanchion_jobs::{Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Migrations, Store, StoreConfig};
-use tokio::task::JoinHandle;
-use tokio_util::sync::CancellationToken;
+use tokio::task::{JoinHandle};
+use tokio_util::sync::{CancellationToken};
 
-use super::Bench;
-use crate::cpu;
+use super::{Bench};
+use crate::{cpu};
 use crate::database::{Database, Empty};
-use crate::load::number;
+use crate::load::{number};
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
 /// Number of jobs in one enqueue.

@@ -1,20 +1,20 @@
 //! Checks by a single Redis, compared with redis-benchmark, which runs the same script for single checks.
 
-use std::sync::Arc;
+use std::sync::{Arc};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration};
 
-use anyhow::Context as _;
-use serde::Serialize;
+use anyhow::{Context as _};
+use serde::{Serialize};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
-use super::Bench;
-use super::fleet::Fleet;
+use super::{Bench};
+use super::fleet::{Fleet};
 use super::plan::{Demand, KEY, Plan, Protection, StoreAddress};
-use super::ways::Way;
+use super::ways::{Way};
 use crate::load::{self, number};
 use crate::meter::{between, histogram};
 use crate::peers::redis_benchmark::{self, Shape};

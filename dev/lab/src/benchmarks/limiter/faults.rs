@@ -2,20 +2,18 @@
 
 mod peers;
 
-use std::fmt;
-use std::time::Duration;
+use std::{fmt};
+use std::time::{Duration};
 
-use serde::Serialize;
-use stanchion_kernel::Clock;
-use stanchion_testkit::{
-    Direction, Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions,
-};
+use serde::{Serialize};
+use stanchion_kernel::{Clock};
+use stanchion_testkit::{Direction, Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions};
 
-use super::Bench;
+use super::{Bench};
 use super::fleet::{Fleet, FleetResult};
 use super::plan::{Demand, Outcome, Plan, Protection, StoreAddress};
-use super::ways::Way;
-use crate::load::number;
+use super::ways::{Way};
+use crate::load::{number};
 
 const SERVERS: u16 = 2;
 pub(super) const RATE: u64 = 400;

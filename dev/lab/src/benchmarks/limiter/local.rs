@@ -1,21 +1,21 @@
 //! Duration of a check without a network call, compared with a keyed limiter of governor.
 
-use std::hint::black_box;
-use std::num::NonZeroU32;
-use std::sync::Arc;
-use std::time::Duration;
+use std::hint::{black_box};
+use std::num::{NonZeroU32};
+use std::sync::{Arc};
+use std::time::{Duration};
 
-use anyhow::Context as _;
+use anyhow::{Context as _};
 use governor::{Quota, RateLimiter};
-use serde::Serialize;
+use serde::{Serialize};
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Memory, MemoryConfig};
 use stanchion_limiter::{Check, Limit, Rate};
-use tokio::runtime::Handle;
+use tokio::runtime::{Handle};
 
-use super::Bench;
-use crate::load::number;
-use crate::summary::median;
+use super::{Bench};
+use crate::load::{number};
+use crate::summary::{median};
 
 /// Checks of one sample, so that the time for reading the clock is negligible.
 const SAMPLE: usize = 1_000;

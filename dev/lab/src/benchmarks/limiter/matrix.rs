@@ -1,19 +1,19 @@
 //! Measures every way with different numbers of servers. Each server is a process.
 
-use std::fmt;
-use std::net::SocketAddr;
-use std::time::Duration;
+use std::{fmt};
+use std::net::{SocketAddr};
+use std::time::{Duration};
 
-use serde::Serialize;
-use stanchion_kernel::Clock;
-use stanchion_limiter::Check;
+use serde::{Serialize};
+use stanchion_kernel::{Clock};
+use stanchion_limiter::{Check};
 
-use super::Bench;
+use super::{Bench};
 use super::fleet::{Fleet, FleetResult};
 use super::plan::{Demand, KEY, Plan, Protection};
-use super::stores::Stores;
+use super::stores::{Stores};
 use super::ways::{PARTS, Way};
-use crate::load::number;
+use crate::load::{number};
 
 pub(super) const SERVERS: [u16; 4] = [1, 2, 4, 8];
 pub(super) const RATE: u64 = 10_000;

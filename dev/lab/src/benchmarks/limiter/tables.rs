@@ -1,6 +1,6 @@
 //! Markdown tables of all results.
 
-use std::fmt::Write as _;
+use std::fmt::{Write as _};
 
 use super::faults::{self, Fault, FaultResults, PARTITION};
 use super::matrix::{BURST, CLIENTS, Cells, Load, RATE};

@@ -1,13 +1,13 @@
 //! The peer of the benchmark: sharp, a package of npm that uses libvips.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command};
 
 use anyhow::{Context as _, ensure};
-use stanchion_media::Encoding;
+use stanchion_media::{Encoding};
 
-use crate::peers::install::npm;
+use crate::peers::install::{npm};
 
 const PACKAGE: &str = "sharp@0.35";
 const SCRIPT: &str = include_str!("sharp.js");

@@ -1,7 +1,7 @@
 //! Jobs without work on PostgreSQL beside River and graphile-worker.
 
-use std::path::PathBuf;
-use std::process::Command;
+use std::path::{PathBuf};
+use std::process::{Command};
 
 use anyhow::{Context as _, ensure};
 

@@ -1,12 +1,12 @@
 //! Products over HTTP on SQLite beside PocketBase.
 
-use std::path::Path;
+use std::path::{Path};
 
-use anyhow::ensure;
+use anyhow::{ensure};
 use stanchion_testkit::{Process, Running, free_port};
 
 use super::{Bench, Comparison, ROUNDS};
-use crate::benchmarks::catalog::bulk::generate;
+use crate::benchmarks::catalog::bulk::{generate};
 use crate::benchmarks::catalog::reads::{BY_ID, ids, quoted};
 use crate::peers::install::{GoBinary, Source};
 use crate::peers::wrk::{self, Plan};

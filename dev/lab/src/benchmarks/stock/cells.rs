@@ -1,11 +1,11 @@
 //! The cells of the benchmark and their measurements.
 
-use std::fmt;
+use std::{fmt};
 
-use serde::Serialize;
-use stanchion_stock::Strategy;
+use serde::{Serialize};
+use stanchion_stock::{Strategy};
 
-use crate::database::Database;
+use crate::database::{Database};
 
 /// The distribution of calls over SKUs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -1,9 +1,9 @@
 //! Reservations of one busy SKU over HTTP, with client, server and database on this machine.
 
-use anyhow::ensure;
+use anyhow::{ensure};
 
-use super::Bench;
-use crate::cpu;
+use super::{Bench};
+use crate::{cpu};
 use crate::peers::wrk::{self, Load, Plan};
 use crate::server::{Binary, Server, post};
 

@@ -7,8 +7,7 @@ use stanchion_kernel::observe::Dependency;
 use super::config::RedisConfig;
 use super::connection::Connection;
 use super::failover_status::{FailoverStatus, Promise, Setup};
-use crate::LimiterError;
-use crate::observe;
+use crate::{LimiterError, observe};
 
 /// Last known status; `None` before the first contact.
 #[derive(Clone, Debug, Default)]

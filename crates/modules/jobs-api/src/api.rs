@@ -1,0 +1,82 @@
+//! The services of the module.
+
+use std::sync::Arc;
+
+use stanchion_guard::{Mitigations, Switch};
+use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
+use stanchion_jobs::{Jobs, LinkTrace, PausedQueues};
+use stanchion_web::Host;
+use tokio::sync::Semaphore;
+
+use crate::intake::OwnKinds;
+use crate::settings::JobsSection;
+use crate::worker_demand::WorkerDemand;
+
+/// Largest number of requests that requeue dead letters at the same time.
+const MAX_REQUEUES: usize = 4;
+
+/// The job queue with its routes and workers.
+pub struct JobsApi {
+    /// Enqueues and lists jobs.
+    pub jobs: Jobs,
+    pub(crate) host: Host,
+    pub(crate) settings: JobsSection,
+    pub(crate) own_kinds: OwnKinds,
+    pub(crate) link_trace: Option<LinkTrace>,
+    pub(crate) remote_workers: RemoteWorkers,
+    pub(crate) worker_demand: WorkerDemand,
+    /// One permit for each request that is requeuing dead letters.
+    pub(crate) requeues: Arc<Semaphore>,
+}
+
+impl JobsApi {
+    /// Opens the job queue. `link_trace` continues the trace of a request in each attempt of its job.
+    #[must_use]
+    pub fn new(
+        host: &Host,
+        settings: &JobsSection,
+        own_kinds: OwnKinds,
+        link_trace: Option<LinkTrace>,
+    ) -> Self {
+        let job_store = stanchion_jobs::open(&host.store);
+        let remote = RemoteConfig {
+            paused: paused_queues(host.guard.mitigations.clone(), own_kinds.clone()),
+            ..settings.remote_config()
+        };
+        let (clock, entropy) = (host.clock.clone(), host.entropy.clone());
+        Self {
+            jobs: Jobs::new(job_store.clone(), host.ids.clone()),
+            worker_demand: WorkerDemand::new(job_store.clone(), clock.clone()),
+            remote_workers: RemoteWorkers::new(
+                job_store,
+                remote,
+                clock,
+                entropy,
+                host.stop.clone(),
+            ),
+            requeues: Arc::new(Semaphore::new(MAX_REQUEUES)),
+            host: host.clone(),
+            settings: settings.clone(),
+            own_kinds,
+            link_trace,
+        }
+    }
+
+    /// Returns `[jobs]`.
+    #[must_use]
+    pub fn settings(&self) -> &JobsSection {
+        &self.settings
+    }
+}
+
+/// Pauses a queue while its switch is disabled, or while a switch stops its own jobs.
+pub(crate) fn paused_queues(mitigations: Mitigations, own_kinds: OwnKinds) -> PausedQueues {
+    PausedQueues::new(move |queue| {
+        let mut stopping = own_kinds.stopping_switches(queue);
+        if stopping.any(|switch| mitigations.switch(switch).is_enabled) {
+            return true;
+        }
+        let switch = queue.as_str().parse().map(Switch::Queue);
+        switch.is_ok_and(|switch| !mitigations.check_switch(&switch).is_enabled)
+    })
+}

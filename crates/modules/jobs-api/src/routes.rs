@@ -1,0 +1,43 @@
+//! The routes of jobs, queues and dead letters.
+
+mod dead_letters;
+mod jobs;
+mod queues;
+
+use std::sync::Arc;
+
+use stanchion_guard::Class::{Bulk, Reads, Sales, Writes};
+use stanchion_web::auth::Access::{self, Key};
+use stanchion_web::auth::Scope::{JobsAdmin, JobsRead, JobsWork};
+use stanchion_web::{Route, RouteKind};
+use utoipa_axum::routes;
+
+use crate::JobsApi;
+
+const WORK: Access = Key(JobsWork);
+const ADMIN: Access = Key(JobsAdmin);
+
+pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
+    vec![
+        Route::new(routes!(jobs::enqueue::enqueue_job), WORK, Writes),
+        Route::new(routes!(jobs::enqueue_many::enqueue_jobs), WORK, Bulk),
+        Route::new(routes!(queues::claim::claim_jobs), WORK, Writes).kind(RouteKind::LongPoll),
+        // Reports are as important as sales, because a rejected report wastes finished work.
+        Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales),
+        Route::new(routes!(jobs::complete::complete_job), WORK, Sales),
+        Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales),
+        Route::new(routes!(jobs::fail::fail_job), WORK, Sales),
+        Route::new(routes!(queues::list::list_queues), Key(JobsRead), Reads)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(jobs::get::get_job), ADMIN, Reads).compressed(),
+        Route::new(routes!(jobs::list::list_jobs), ADMIN, Bulk).compressed(),
+        Route::new(routes!(jobs::cancel::cancel_job), ADMIN, Bulk),
+        Route::new(routes!(jobs::retry::requeue_job), ADMIN, Bulk),
+        Route::new(
+            routes!(dead_letters::requeue::requeue_dead_letters),
+            ADMIN,
+            Bulk,
+        ),
+    ]
+}

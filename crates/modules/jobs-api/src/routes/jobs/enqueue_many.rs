@@ -1,0 +1,103 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Extension, State};
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::Strict;
+use stanchion_web::idempotency;
+use stanchion_web::problem::{NestedProblem, Problem, ProblemSchema};
+use stanchion_web::trace_context::TraceText;
+use utoipa::ToSchema;
+
+use super::enqueue::{EnqueuedView, JobInput, new_job};
+use crate::JobsApi;
+use crate::problems::{EnqueueProblems, to_problem};
+
+/// Maximum number of jobs in a request.
+const MAX_JOBS: usize = 1000;
+
+/// Jobs to enqueue.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct JobsInput {
+    /// Jobs, with the fields of `POST /v1/jobs`.
+    #[schema(value_type = Vec<JobInput>, min_items = 1, max_items = 1000)]
+    jobs: Vec<Box<RawValue>>,
+}
+
+/// Results of a bulk enqueue.
+#[derive(Serialize, ToSchema)]
+#[schema(as = EnqueueResults)]
+pub(crate) struct ResultsView {
+    /// One result for each job, in the order of the request.
+    results: Vec<ResultView>,
+}
+
+/// Result for one job of a bulk enqueue.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+#[schema(as = EnqueueResult)]
+pub(crate) enum ResultView {
+    /// The job is enqueued, or another job has its unique key.
+    Enqueued(EnqueuedView),
+    /// The job is invalid and was not enqueued.
+    Invalid {
+        /// Reason. Its pointers are relative to the job.
+        #[schema(value_type = ProblemSchema)]
+        problem: NestedProblem,
+    },
+}
+
+/// Enqueue several jobs
+///
+/// Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If the status is not 200, no job was
+/// enqueued. With an `Idempotency-Key`, a retry returns the first response and enqueues nothing.
+#[utoipa::path(post, path = "/v1/jobs/bulk", tag = "jobs", request_body = JobsInput,
+    params(IdempotencyKey),
+    responses((status = 200, description = "Results", body = ResultsView), EnqueueProblems))]
+pub(crate) async fn enqueue_jobs(
+    State(api): State<Arc<JobsApi>>,
+    caller: Caller,
+    trace: Option<Extension<TraceText>>,
+    headers: HeaderMap,
+    input: Strict<JobsInput>,
+) -> Result<Response, Problem> {
+    let key = idempotency::key(&caller, "POST /v1/jobs/bulk", None, &headers, &input.bytes)?;
+    let jobs = input.value.jobs;
+    if !(1..=MAX_JOBS).contains(&jobs.len()) {
+        let message = format!("must have 1 to {MAX_JOBS} items");
+        return Err(Problem::invalid("/jobs", message));
+    }
+    let (mut valid, mut problems) = (Vec::with_capacity(jobs.len()), Vec::new());
+    for job in jobs {
+        let job = new_job(
+            &api,
+            &caller,
+            trace.as_deref(),
+            stanchion_web::json::parse(job.get().as_bytes()),
+        );
+        problems.push(job.map(|job| valid.push(job)).err());
+    }
+    idempotency::once(&api.host, key, async |tx| {
+        let mut enqueued = api
+            .jobs
+            .enqueue_all(tx.map(|tx| tx as _), valid)
+            .await
+            .map_err(to_problem)?
+            .into_iter();
+        let result = |problem: Option<Problem>| match problem {
+            None => enqueued.next().map(|job| ResultView::Enqueued(job.into())),
+            Some(problem) => Some(ResultView::Invalid {
+                problem: problem.into(),
+            }),
+        };
+        let results = problems.into_iter().filter_map(result).collect();
+        Ok(Json(ResultsView { results }).into_response())
+    })
+    .await
+}

@@ -1,0 +1,90 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use serde::{Deserialize, Serialize};
+use stanchion_jobs::Progress;
+use stanchion_jobs::backend::LeaseStatus;
+use stanchion_kernel::Uuid;
+use stanchion_web::extract::{Id, Strict};
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use super::fence::fence;
+use crate::JobsApi;
+use crate::problems::{HeldProblems, to_problem};
+use crate::routes::queues::claim::lease_for;
+
+/// Heartbeat of a worker.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HeartbeatInput {
+    /// `attempt` of the claimed job.
+    #[schema(minimum = 1)]
+    attempt: u32,
+    /// `lease` of the claimed job.
+    lease: Uuid,
+    /// New duration of the lease, starting now; by default the lease keeps its duration.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 3600)]
+    lease_seconds: Option<u64>,
+    /// Progress of the job.
+    #[serde(default)]
+    progress: Option<ProgressInput>,
+}
+
+/// Progress of a job.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ProgressInput {
+    /// Percentage from 0 to 100.
+    #[schema(minimum = 0, maximum = 100)]
+    percent: u8,
+    /// Description of the progress. It is truncated after 2,000 characters.
+    #[serde(default)]
+    message: String,
+}
+
+/// Response to a heartbeat.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct HeartbeatView {
+    /// Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`.
+    cancel_requested: bool,
+}
+
+/// Extend the lease of a job
+///
+/// Requires the lease of the job. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the longest
+/// duration of an attempt: the attempt then ends as a timeout, and the response is 409 `lease-lost`.
+#[utoipa::path(post, path = "/v1/jobs/{id}/heartbeat", tag = "jobs", request_body = HeartbeatInput,
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
+    responses((status = 200, description = "The lease is extended", body = HeartbeatView), HeldProblems))]
+pub(crate) async fn extend_job_lease(
+    State(api): State<Arc<JobsApi>>,
+    Id(id): Id,
+    input: Strict<HeartbeatInput>,
+) -> Result<Json<HeartbeatView>, Problem> {
+    let input = input.value;
+    let lease: Option<Duration> = lease_for(input.lease_seconds)?;
+    let progress = input.progress.as_ref().map(progress).transpose()?;
+    let fence = fence(id, input.attempt, input.lease);
+    let status = api
+        .remote_workers
+        .heartbeat(fence, progress, lease)
+        .await
+        .map_err(to_problem)?;
+    Ok(Json(HeartbeatView {
+        cancel_requested: status == LeaseStatus::CancelRequested,
+    }))
+}
+
+fn progress(input: &ProgressInput) -> Result<Progress, Problem> {
+    if input.percent > 100 {
+        return Err(Problem::invalid(
+            "/progress/percent",
+            "must be from 0 to 100",
+        ));
+    }
+    Ok(Progress::new(input.percent, &input.message))
+}

@@ -1,0 +1,122 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_jobs::backend::Filter;
+use stanchion_jobs::{JobId, JobRow, Reason};
+use stanchion_kernel::Uuid;
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::representation::{JobView, ReasonName, StateName};
+use crate::JobsApi;
+
+const MAX_LIMIT: u32 = 200;
+const DEFAULT_LIMIT: u32 = 50;
+/// Size of the items after which a page ends early.
+const MAX_PAGE_BYTES: usize = 1_000_000;
+
+/// Number of jobs that are read at once. A job can have half a megabyte.
+const CHUNK: u32 = 25;
+
+/// Page of jobs.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct JobPage {
+    /// Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow.
+    items: Vec<JobView>,
+    /// `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<Uuid>,
+}
+
+/// List jobs
+///
+/// Sorted by creation time, newest first. Finished jobs are included. A page ends early after about 1 MB.
+#[utoipa::path(get, path = "/v1/jobs", tag = "jobs",
+    params(
+        ("state" = inline(Option<StateName>), Query, description = "Only jobs in this state"),
+        ("queue" = Option<String>, Query, description = "Only jobs of this queue", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
+        ("kind" = Option<String>, Query, description = "Only jobs of this kind", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
+        ("reason" = inline(Option<ReasonName>), Query, description = "Only jobs that ended for this reason"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of jobs; default 50", minimum = 1, maximum = 200),
+        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
+    ),
+    responses((status = 200, description = "Page of results", body = JobPage)))]
+pub(crate) async fn list_jobs(
+    State(api): State<Arc<JobsApi>>,
+    parameters: Parameters,
+) -> Result<Json<JobPage>, Problem> {
+    let (filter, mut next, mut limit) = read(parameters)?;
+    let (mut items, mut bytes) = (Vec::new(), 0);
+    loop {
+        let wanted = limit.min(CHUNK);
+        let job_store = api.jobs.job_store();
+        let chunk = job_store.jobs(filter.clone(), next, wanted).await?;
+        let is_last = chunk.next.is_none() || chunk.jobs.len() < wanted as usize;
+        for job in chunk.jobs {
+            if bytes >= MAX_PAGE_BYTES {
+                return Ok(page(items, next));
+            }
+            next = Some(job.id);
+            bytes += size(&job);
+            items.push(JobView::from(job));
+        }
+        next = chunk.next;
+        limit -= wanted;
+        if is_last || limit == 0 {
+            return Ok(page(items, next));
+        }
+    }
+}
+
+fn page(items: Vec<JobView>, next: Option<JobId>) -> Json<JobPage> {
+    Json(JobPage {
+        items,
+        next_cursor: next.map(|id| id.0),
+    })
+}
+
+/// Size of the text fields of a job that can be large, in bytes.
+fn size(job: &JobRow) -> usize {
+    let messages = job.attempts.iter().map(|attempt| attempt.message.len());
+    job.args.as_str().len() + messages.sum::<usize>()
+}
+
+fn read(parameters: Parameters) -> Result<(Filter, Option<JobId>, u32), Problem> {
+    let bad = |why: String| Problem::new(ProblemKind::BAD_REQUEST).detail(why);
+    let (mut filter, mut limit, mut cursor) = (Filter::default(), None, None);
+    for (name, value) in parameters {
+        let invalid = || bad(format!("invalid {name}"));
+        match name.as_str() {
+            "state" => {
+                let state = stanchion_jobs::State::parse(&value).ok_or_else(invalid)?;
+                once(&mut filter.state, &name, state)?;
+            }
+            "reason" => {
+                let reason = Reason::parse(&value).ok_or_else(invalid)?;
+                once(&mut filter.reason, &name, reason)?;
+            }
+            "queue" => {
+                let queue = value.parse().map_err(|_| invalid())?;
+                once(&mut filter.queue, &name, queue)?;
+            }
+            "kind" => {
+                let kind = value.parse().map_err(|_| invalid())?;
+                once(&mut filter.kind, &name, kind)?;
+            }
+            "limit" => once(&mut limit, &name, number(&name, &value)?)?,
+            "cursor" => {
+                let id = value.parse();
+                let id = id.map_err(|_| Problem::new(ProblemKind::INVALID_CURSOR))?;
+                once(&mut cursor, &name, id)?;
+            }
+            _ => return Err(unknown(&name)),
+        }
+    }
+    let limit = limit.unwrap_or(DEFAULT_LIMIT);
+    if !(1..=MAX_LIMIT).contains(&limit) {
+        return Err(bad(format!("limit must be from 1 to {MAX_LIMIT}")));
+    }
+    Ok((filter, cursor, limit))
+}

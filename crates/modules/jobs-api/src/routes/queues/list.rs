@@ -1,0 +1,161 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_jobs::queue_stats::{Quantiles, QueueStats};
+use stanchion_jobs::{Priority, QueueName};
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use crate::JobsApi;
+use crate::problems::to_problem;
+use crate::worker_demand::Target;
+
+/// Waiting jobs are counted up to this number.
+const COUNT_TO: u32 = 10_000;
+/// Number of completed jobs that the durations are calculated from.
+const SAMPLES: u32 = 1000;
+
+/// State of the queues.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct QueueList {
+    /// Number of jobs that can be claimed now.
+    backlog: u64,
+    /// Number of jobs that are running.
+    in_flight: u64,
+    /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
+    /// has arrived, waited or run for 30 seconds.
+    workers_wanted: f64,
+    /// Queues with waiting, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    items: Vec<QueueView>,
+}
+
+/// State of the jobs of one priority in a queue.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Queue)]
+pub(crate) struct QueueView {
+    queue: String,
+    /// Priority from 0 (highest) to 9.
+    #[schema(value_type = u8, minimum = 0, maximum = 9)]
+    priority: Priority,
+    /// Number of jobs that can be claimed now, counted up to 10,000.
+    backlog: u64,
+    /// Time since the oldest of them became available.
+    oldest_age_seconds: f64,
+    /// Number of jobs that are scheduled for later and have not failed, counted up to 10,000.
+    scheduled: u64,
+    /// Number of jobs that have failed and wait for the time of their retry, counted up to 10,000.
+    retrying: u64,
+    /// Number of dead letters, counted up to 10,000.
+    dead: u64,
+    /// Number of jobs that are running.
+    in_flight: u64,
+    /// Number of jobs without a worker that supports their kind, counted up to 10,000.
+    parked: u64,
+    /// Number of completed jobs that `wait` and `run` are calculated from, at most 1,000.
+    samples: u32,
+    /// Time from available to claimed.
+    wait: Option<QuantilesView>,
+    /// Duration of the last attempt.
+    run: Option<QuantilesView>,
+}
+
+/// Quantiles in seconds.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Quantiles)]
+pub(crate) struct QuantilesView {
+    p50: f64,
+    p95: f64,
+    p99: f64,
+}
+
+/// List queues
+///
+/// Contains the number of jobs by priority, and the number of workers that an autoscaler should start. All servers return the
+/// state of the whole database.
+#[utoipa::path(get, path = "/v1/queues", tag = "jobs",
+    params(
+        ("queue" = Option<String>, Query, description = "Return only this queue", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
+        ("drain_seconds" = Option<u32>, Query, description = "Time in which a backlog should be processed; default 60",
+            minimum = 1, maximum = 86400),
+        ("slots" = Option<u32>, Query, description = "Number of jobs that a worker runs at the same time; default 1",
+            minimum = 1, maximum = 10000),
+    ),
+    responses((status = 200, description = "State of the queues", body = QueueList)))]
+pub(crate) async fn list_queues(
+    State(api): State<Arc<JobsApi>>,
+    parameters: Parameters,
+) -> Result<Json<QueueList>, Problem> {
+    let (target, slots) = target(parameters)?;
+    let mut queues = api
+        .jobs
+        .queue_stats(COUNT_TO, SAMPLES)
+        .await
+        .map_err(to_problem)?;
+    if let Some(queue) = &target.queue {
+        queues.retain(|stats| stats.depth.queue == *queue);
+    }
+    let sum = |of: fn(&QueueStats) -> u64| queues.iter().map(of).sum();
+    Ok(Json(QueueList {
+        backlog: sum(|stats| stats.depth.backlog),
+        in_flight: sum(|stats| stats.depth.in_flight),
+        workers_wanted: api.worker_demand.concurrent_jobs(target).await? / f64::from(slots),
+        items: queues.iter().map(view).collect(),
+    }))
+}
+
+fn target(parameters: Parameters) -> Result<(Target, u32), Problem> {
+    let (mut queue, mut drain_seconds, mut slots) = (None, None, None);
+    for (name, value) in parameters {
+        match name.as_str() {
+            "queue" => {
+                let given = QueueName::new(&value).map_err(|error| {
+                    Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string())
+                })?;
+                once(&mut queue, &name, given)?;
+            }
+            "drain_seconds" => once(&mut drain_seconds, &name, positive(&name, &value, 86_400)?)?,
+            "slots" => once(&mut slots, &name, positive(&name, &value, 10_000)?)?,
+            _ => return Err(unknown(&name)),
+        }
+    }
+    let drain = Duration::from_secs(drain_seconds.unwrap_or(60).into());
+    Ok((Target { queue, drain }, slots.unwrap_or(1)))
+}
+
+fn positive(name: &str, value: &str, max: u32) -> Result<u32, Problem> {
+    match number(name, value)? {
+        number if (1..=max).contains(&number) => Ok(number),
+        _ => Err(Problem::new(ProblemKind::BAD_REQUEST)
+            .detail(format!("`{name}` must be from 1 to {max}"))),
+    }
+}
+
+fn view(stats: &QueueStats) -> QueueView {
+    let depth = &stats.depth;
+    QueueView {
+        queue: depth.queue.to_string(),
+        priority: depth.priority,
+        backlog: depth.backlog,
+        oldest_age_seconds: depth.oldest_age.as_secs_f64(),
+        scheduled: depth.scheduled,
+        retrying: depth.retrying,
+        dead: depth.dead,
+        in_flight: depth.in_flight,
+        parked: depth.parked,
+        samples: stats.samples,
+        wait: stats.wait.map(quantiles),
+        run: stats.run.map(quantiles),
+    }
+}
+
+fn quantiles(times: Quantiles) -> QuantilesView {
+    QuantilesView {
+        p50: times.p50.as_secs_f64(),
+        p95: times.p95.as_secs_f64(),
+        p99: times.p99.as_secs_f64(),
+    }
+}

@@ -1,0 +1,148 @@
+//! The settings of jobs. Their defaults are those of `stanchion-jobs`.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use stanchion_jobs::autoscale::Rules;
+use stanchion_jobs::backend::{RescueRules, Retention};
+use stanchion_jobs::fleet::FleetConfig;
+use stanchion_jobs::remote::RemoteConfig;
+use stanchion_jobs::{QueueName, Weight, Worker, WorkerConfig};
+use stanchion_kernel::settings::millis;
+
+/// Time between the end of a stopping worker's grace periods and the kill of its process.
+const KILL_MARGIN: Duration = Duration::from_secs(5);
+
+stanchion_kernel::section! {
+    /// `[jobs]`: the job queue, its workers and the autoscaler.
+    [jobs] JobsSection {
+        /// Duration of a job's lease. The jobs of a dead worker are retried after at most `lease_ms` + `scan_ms`.
+        lease_ms: u64 = millis(worker().lease), Integer(1_000..=600_000);
+        /// Interval at which each server looks for expired leases.
+        scan_ms: u64 = millis(worker().scan), Integer(100..=60_000);
+        /// Interval at which an idle worker looks for jobs when no notification arrives. A delayed job starts at most this
+        /// late.
+        poll_ms: u64 = millis(worker().poll), Integer(10..=10_000);
+        /// Maximum number of concurrent jobs of a worker.
+        concurrency: usize = worker().concurrency, Integer(1..=10_000);
+        /// CPU time for the concurrent jobs of a worker, in thousandths of a core. A job that needs more runs alone.
+        cpu_millis: u32 = worker().capacity.cpu_millis, Integer(1..=1_000_000);
+        /// Memory for the concurrent jobs of a worker, in MiB. A job that needs more runs alone.
+        memory_mb: u64 = worker().capacity.memory_bytes >> 20, Integer(1..=1_048_576);
+        /// Time for running jobs to finish when a worker stops. Jobs that are still running then are released.
+        grace_ms: u64 = millis(worker().grace), Integer(0..=600_000);
+        /// Waiting time after which a job is treated as one priority higher.
+        aging_seconds: u64 = worker().aging.as_secs(), Integer(1..=86_400);
+        /// Number of reported crashes of child processes after which an input is quarantined. The first crash only makes it suspected.
+        max_crashes: u32 = RescueRules::default().crashes_to_quarantine, Integer(2..=100);
+        /// Time after its last crash for which an input stays suspected or quarantined.
+        quarantine_seconds: u64 = Retention::default().suspected.as_secs(), Integer(60..=31_536_000);
+        /// Retention time of completed and cancelled jobs.
+        keep_done_seconds: u64 = Retention::default().done.as_secs(), Integer(60..=31_536_000);
+        /// Retention time of dead letters.
+        keep_dead_seconds: u64 = Retention::default().dead.as_secs(), Integer(60..=31_536_000);
+        /// Maximum waiting time of a claim over HTTP. It is limited to three quarters of `server.request_timeout_ms`.
+        claim_wait_ms: u64 = millis(RemoteConfig::default().longest_wait), Integer(0..=60_000);
+        /// Maximum number of waiting claims over HTTP. Further claims get 503 with `Retry-After`.
+        max_waiting: usize = RemoteConfig::default().max_waiting, Integer(1..=100_000);
+        /// Whether `stanchion serve` runs jobs too. If not, it still retries the jobs of dead workers, deletes old jobs and
+        /// collects metrics.
+        embedded_worker: bool = true, Boolean;
+        /// Autoscaler: number of concurrent jobs of a worker process.
+        slots: u32 = Rules::default().slots, Integer(1..=10_000);
+        /// Autoscaler: target time for working off a backlog.
+        drain_seconds: u64 = Rules::default().drain.as_secs(), Integer(1..=86_400);
+        /// Autoscaler: time of lower load after which workers are stopped.
+        scale_down_delay_seconds: u64 = Rules::default().scale_down_after.as_secs(), Integer(0..=86_400);
+        /// Autoscaler: averaging time of the arrival rate. Job durations are averaged over four times as long.
+        smoothing_seconds: u64 = Rules::default().smoothing.as_secs(), Integer(1..=3_600);
+        /// Autoscaler: interval at which the load is measured.
+        interval_ms: u64 = millis(FleetConfig::new(Vec::new()).interval), Integer(100..=60_000);
+    }
+}
+
+/// Returns the defaults of a worker.
+fn worker() -> WorkerConfig {
+    WorkerConfig::new(Worker::new("any").expect("a valid name"), Vec::new())
+}
+
+impl JobsSection {
+    /// Returns the settings of a supervisor that runs this number of worker processes for these queues.
+    #[must_use]
+    pub fn fleet_config(
+        &self,
+        workers: RangeInclusive<u32>,
+        queues: Vec<QueueName>,
+    ) -> FleetConfig {
+        // A worker that is told to stop ends by itself within this time.
+        let longest = Duration::from_millis(self.grace_ms + self.lease_ms) + worker().cancel_grace;
+        FleetConfig {
+            rules: Rules {
+                min: *workers.start(),
+                max: *workers.end(),
+                slots: self.slots,
+                drain: Duration::from_secs(self.drain_seconds),
+                smoothing: Duration::from_secs(self.smoothing_seconds),
+                scale_down_after: Duration::from_secs(self.scale_down_delay_seconds),
+                ..Rules::default()
+            },
+            interval: Duration::from_millis(self.interval_ms),
+            stop_timeout: longest + KILL_MARGIN,
+            ..FleetConfig::new(queues)
+        }
+    }
+
+    pub(crate) fn worker_config(&self, name: Worker, queues: Vec<QueueName>) -> WorkerConfig {
+        WorkerConfig {
+            concurrency: self.concurrency,
+            capacity: Weight {
+                cpu_millis: self.cpu_millis,
+                memory_bytes: self.memory_mb << 20,
+            },
+            lease: Duration::from_millis(self.lease_ms),
+            scan: Duration::from_millis(self.scan_ms),
+            poll: Duration::from_millis(self.poll_ms),
+            grace: Duration::from_millis(self.grace_ms),
+            aging: Duration::from_secs(self.aging_seconds),
+            rules: self.rescue_rules(),
+            retention: Retention {
+                done: Duration::from_secs(self.keep_done_seconds),
+                dead: Duration::from_secs(self.keep_dead_seconds),
+                suspected: Duration::from_secs(self.quarantine_seconds),
+            },
+            ..WorkerConfig::new(name, queues)
+        }
+    }
+
+    pub(crate) fn remote_config(&self) -> RemoteConfig {
+        RemoteConfig {
+            lease: Duration::from_millis(self.lease_ms),
+            longest_wait: Duration::from_millis(self.claim_wait_ms),
+            max_waiting: self.max_waiting,
+            aging: Duration::from_secs(self.aging_seconds),
+            rules: self.rescue_rules(),
+            ..RemoteConfig::default()
+        }
+    }
+
+    fn rescue_rules(&self) -> RescueRules {
+        RescueRules {
+            crashes_to_quarantine: self.max_crashes,
+            ..RescueRules::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_supervisor_has_the_defaults_of_the_autoscaler() {
+        let config = JobsSection::default().fleet_config(1..=8, Vec::new());
+        let defaults = FleetConfig::new(Vec::new());
+        assert_eq!(config.rules, defaults.rules);
+        assert_eq!(config.interval, defaults.interval);
+        assert!(config.stop_timeout > Duration::from_secs(33));
+    }
+}

@@ -1,0 +1,16 @@
+#![doc = include_str!("../README.md")]
+
+mod api;
+pub mod buckets;
+pub mod grpc;
+mod module;
+mod peers;
+mod problems;
+mod routes;
+mod settings;
+
+pub use api::LimitsApi;
+pub use problems::LimitProblem;
+pub use settings::{
+    BackendWord, FallbackWord, InitialWord, LimitEntry, LimiterSection, Per, RateText,
+};

@@ -1,0 +1,29 @@
+//! The routes of `/v1/limits`.
+
+mod check;
+mod delete;
+mod get;
+mod list;
+mod put;
+mod representation;
+
+use std::sync::Arc;
+
+use stanchion_guard::Class::{Bulk, Control, Sales};
+use stanchion_web::Route;
+use stanchion_web::auth::Access::Key;
+use stanchion_web::auth::Scope::{LimitsAdmin, LimitsCheck};
+use utoipa_axum::routes;
+
+use crate::LimitsApi;
+
+pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
+    vec![
+        // Checks are as important as sales, because they protect other services.
+        Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales),
+        Route::new(routes!(put::update_limit), Key(LimitsAdmin), Control),
+        Route::new(routes!(list::list_limits), Key(LimitsAdmin), Bulk).compressed(),
+        Route::new(routes!(get::get_limit), Key(LimitsAdmin), Bulk),
+        Route::new(routes!(delete::delete_limit), Key(LimitsAdmin), Bulk),
+    ]
+}

@@ -1,0 +1,245 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
+use serde::{Deserialize, Serialize};
+use stanchion_limiter::backend::MAX_CHECKS;
+use stanchion_limiter::{Decision, Limit, MAX_KEY, OwnedCheck};
+use stanchion_web::extract::{Parameters, Strict, once, unknown};
+use stanchion_web::limits::LimitHeaders;
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use crate::LimitsApi;
+use crate::problems::CheckProblems;
+
+/// One check, or several in `checks`.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CheckInput {
+    /// Name of the limit. Requires `key`, and excludes `checks`.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 64, example = "searches")]
+    limit: Option<String>,
+    /// Key of the bucket, for example a customer number.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 256, example = "customer-4711")]
+    key: Option<String>,
+    /// Number of tokens; default 1. 0 reads the bucket without taking a token.
+    #[serde(default)]
+    #[schema(minimum = 0)]
+    cost: Option<u64>,
+    /// Whether the cost has already arisen. It is then always taken, below zero if necessary, and the call is allowed if the
+    /// bucket had a token before.
+    #[serde(default)]
+    postpaid: bool,
+    /// Several checks. All take their tokens or none does.
+    #[serde(default)]
+    #[schema(min_items = 1, max_items = 16)]
+    checks: Option<Vec<Check>>,
+}
+
+/// One of several checks.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Check {
+    /// Name of the limit.
+    #[schema(min_length = 1, max_length = 64, example = "searches")]
+    limit: String,
+    /// Key of the bucket, for example a customer number.
+    #[schema(min_length = 1, max_length = 256, example = "customer-4711")]
+    key: String,
+    /// Number of tokens; default 1. 0 reads the bucket without taking a token.
+    #[serde(default)]
+    #[schema(minimum = 0)]
+    cost: Option<u64>,
+    /// Whether the cost has already arisen. It is then always taken, below zero if necessary, and the call is allowed if the
+    /// bucket had a token before.
+    #[serde(default)]
+    postpaid: bool,
+}
+
+/// Decision of a limit.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DecisionView {
+    /// Whether the call is allowed. It is the same for all checks of a request.
+    allowed: bool,
+    /// Name of the limit.
+    limit: String,
+    /// Number of whole tokens left.
+    remaining: u64,
+    /// Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
+    #[schema(minimum = 0)]
+    retry_after: f64,
+    /// Seconds until the bucket is full.
+    #[schema(minimum = 0)]
+    reset_after: f64,
+    /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+    bound: u64,
+}
+
+/// Decision of one limit, or the decisions of several limits.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+pub(crate) enum CheckResponse {
+    /// Result of a single check.
+    One(DecisionView),
+    /// Result of several checks.
+    Several {
+        /// Whether all tokens were taken. Otherwise only postpaid costs were.
+        allowed: bool,
+        /// Decisions in the order of the checks.
+        decisions: Vec<DecisionView>,
+    },
+}
+
+/// Check rate limits
+///
+/// Takes tokens for all checks of the request, or for none. The status is 200 for allowed and denied requests. With
+/// `?enforce`, a denied request has the status 429, and both have the headers `RateLimit` and `RateLimit-Policy`.
+#[utoipa::path(post, path = "/v1/limits/check", tag = "limits", request_body = CheckInput,
+    params(("enforce" = Option<String>, Query, description = "Return 429 for a denied request", pattern = "^(true)?$")),
+    responses(
+        (status = 200, description = "The decisions", body = CheckResponse),
+        CheckProblems,
+    ))]
+pub(crate) async fn check_limits(
+    State(api): State<Arc<LimitsApi>>,
+    parameters: Parameters,
+    input: Strict<CheckInput>,
+) -> Result<Response, Problem> {
+    let enforce = enforced(parameters)?;
+    let (owned_checks, is_single) = owned_checks(&api, input.value)?;
+    let verdict = api.registry.limiter().check_owned(owned_checks).await?;
+    let allowed = verdict.is_allowed();
+    if enforce && !allowed {
+        let mut refused = Problem::from_verdict(&verdict).into_response();
+        LimitHeaders::new(&verdict).add(&mut refused);
+        return Ok(refused);
+    }
+    let decisions = verdict.decisions().iter();
+    let mut decisions = decisions.map(|(limit, decision)| view(limit, decision));
+    let body = match decisions.next() {
+        Some(one) if is_single => CheckResponse::One(one),
+        first => CheckResponse::Several {
+            allowed,
+            decisions: first.into_iter().chain(decisions).collect(),
+        },
+    };
+    let mut response = Json(body).into_response();
+    if enforce {
+        LimitHeaders::new(&verdict).add(&mut response);
+    }
+    Ok(response)
+}
+
+fn enforced(parameters: Parameters) -> Result<bool, Problem> {
+    let mut enforce = None;
+    for (name, value) in parameters {
+        match (name.as_str(), value.as_str()) {
+            ("enforce", "" | "true") => once(&mut enforce, &name, ())?,
+            ("enforce", _) => {
+                return Err(Problem::new(ProblemKind::BAD_REQUEST)
+                    .detail("`enforce` must be empty or `true`"));
+            }
+            _ => return Err(unknown(&name)),
+        }
+    }
+    Ok(enforce.is_some())
+}
+
+/// Converts the input. The flag is set for a single check.
+fn owned_checks(api: &LimitsApi, input: CheckInput) -> Result<(Vec<OwnedCheck>, bool), Problem> {
+    match input {
+        CheckInput {
+            limit: Some(limit),
+            key: Some(key),
+            cost,
+            postpaid,
+            checks: None,
+        } => {
+            let check = Check {
+                limit,
+                key,
+                cost,
+                postpaid,
+            };
+            Ok((vec![owned_check(api, check, "")?], true))
+        }
+        CheckInput {
+            limit: None,
+            key: None,
+            cost: None,
+            postpaid: false,
+            checks: Some(checks),
+        } => {
+            if !(1..=MAX_CHECKS).contains(&checks.len()) {
+                let message = format!("must have 1 to {MAX_CHECKS} checks");
+                return Err(Problem::invalid("/checks", message));
+            }
+            let numbered = checks.into_iter().enumerate();
+            let owned_checks =
+                numbered.map(|(n, check)| owned_check(api, check, &format!("/checks/{n}")));
+            Ok((owned_checks.collect::<Result<_, _>>()?, false))
+        }
+        _ => {
+            let message = "must have either `limit` and `key`, or `checks`";
+            Err(Problem::invalid("", message))
+        }
+    }
+}
+
+fn owned_check(api: &LimitsApi, check: Check, at: &str) -> Result<OwnedCheck, Problem> {
+    if !(1..=MAX_KEY).contains(&check.key.len()) {
+        let message = format!("must have 1 to {MAX_KEY} bytes");
+        return Err(Problem::invalid(format!("{at}/key"), message));
+    }
+    let name = check.limit.parse().ok();
+    let limit: Option<Arc<Limit>> = name.and_then(|name| api.registry.limiter().limit(&name));
+    let limit = limit.ok_or_else(|| {
+        Problem::new(ProblemKind::NOT_FOUND)
+            .detail("the limit does not exist")
+            .with("pointer", format!("{at}/limit"))
+    })?;
+    Ok(OwnedCheck {
+        is_postpaid: check.postpaid,
+        ..OwnedCheck::new(&limit, check.key).costing(check.cost.unwrap_or(1))
+    })
+}
+
+fn view(limit: &Limit, decision: &Decision) -> DecisionView {
+    DecisionView {
+        allowed: decision.allowed,
+        limit: limit.name().to_string(),
+        remaining: decision.remaining,
+        retry_after: seconds(decision.retry_after),
+        reset_after: seconds(decision.reset_after),
+        bound: decision.bound,
+    }
+}
+
+/// Converts to seconds with at most three decimals. It rounds up, so that a retry after this time is allowed.
+fn seconds(wait: Duration) -> f64 {
+    wait.as_micros().div_ceil(1_000) as f64 / 1_000.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seconds_are_rounded_up_to_three_decimals() {
+        for (micros, expected) in [
+            (0, "0.0"),
+            (1, "0.001"),
+            (1_468_001, "1.469"),
+            (1_469_000, "1.469"),
+            (60_000_000, "60.0"),
+        ] {
+            let shown = serde_json::to_string(&seconds(Duration::from_micros(micros))).unwrap();
+            assert_eq!(shown, expected);
+        }
+    }
+}

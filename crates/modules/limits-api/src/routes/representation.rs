@@ -1,0 +1,158 @@
+//! JSON representation and versions of limits.
+
+use std::num::NonZeroU16;
+
+use axum::http::header::IF_MATCH;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::Timestamp;
+use stanchion_limiter::registry::{Precondition, Stored};
+use stanchion_limiter::{Fallback, Initial, Limit};
+use stanchion_web::conditional::{Tags, version, versioned};
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::LimitsApi;
+
+/// Rate at which tokens are added to a bucket, evenly over the period.
+#[derive(Clone, Copy, Deserialize, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Rate)]
+pub(crate) struct RateView {
+    /// Number of tokens per period.
+    #[schema(minimum = 1, maximum = 9_007_199_254_740_991_i64, example = 100)]
+    pub(crate) tokens: u64,
+    /// Length of the period in seconds.
+    #[schema(minimum = 1, maximum = 316_224_000, example = 60)]
+    pub(crate) period_seconds: u64,
+}
+
+/// Decision of a limit while its buckets are unavailable.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = Fallback)]
+pub(crate) enum FallbackView {
+    /// All requests are denied.
+    #[default]
+    Deny,
+    /// All requests are allowed.
+    Allow,
+    /// Each server allows an equal part of the limit.
+    Share,
+}
+
+/// Content of a bucket before its first use.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = InitialTokens)]
+pub(crate) enum InitialView {
+    /// Full, unless a restart or a failover may have lost spent tokens.
+    #[default]
+    Auto,
+    /// Always full. Each loss of the buckets can admit one more burst.
+    Full,
+    /// Empty at the creation of the limit, and after a loss of the buckets.
+    Empty,
+}
+
+/// Origin of a rate limit.
+#[derive(Clone, Copy, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = LimitSource)]
+pub(crate) enum Source {
+    /// Configuration file of the servers.
+    Config,
+    /// This API.
+    Api,
+}
+
+/// Rate limit.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Limit)]
+pub(crate) struct LimitView {
+    /// Name of the limit.
+    name: String,
+    rate: RateView,
+    /// Size of a bucket in tokens.
+    burst: u64,
+    fallback: FallbackView,
+    /// Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    servers: Option<u16>,
+    /// Whether the limit only counts the requests that it would deny, and allows all.
+    shadow: bool,
+    /// Number of parts of each bucket in a Redis Cluster.
+    parts: u16,
+    initial: InitialView,
+    source: Source,
+    /// Version, which increases with each change. Missing for limits from the configuration file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<i64>,
+    /// Time of the last change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    updated_at: Option<Timestamp>,
+}
+
+impl LimitView {
+    /// Converts a limit from the configuration file.
+    pub(super) fn fixed(limit: &Limit) -> Self {
+        let (fallback, servers) = match limit.fallback() {
+            Fallback::Deny => (FallbackView::Deny, None),
+            Fallback::Allow => (FallbackView::Allow, None),
+            Fallback::Share { servers } => (FallbackView::Share, servers.map(NonZeroU16::get)),
+        };
+        let rate = limit.rate();
+        Self {
+            name: limit.name().to_string(),
+            rate: RateView {
+                tokens: rate.tokens(),
+                period_seconds: rate.period().as_secs(),
+            },
+            burst: limit.burst(),
+            fallback,
+            servers,
+            shadow: limit.is_shadow(),
+            parts: limit.parts(),
+            initial: match limit.initial() {
+                Initial::Auto => InitialView::Auto,
+                Initial::Full => InitialView::Full,
+                Initial::Empty => InitialView::Empty,
+            },
+            source: Source::Config,
+            version: None,
+            updated_at: None,
+        }
+    }
+
+    /// Converts a stored limit.
+    pub(super) fn stored(stored: &Stored) -> Self {
+        Self {
+            source: Source::Api,
+            version: Some(stored.version),
+            updated_at: Some(stored.updated_at),
+            ..Self::fixed(&stored.limit)
+        }
+    }
+
+    /// Creates a response with an `ETag`. Limits from the configuration file have none.
+    pub(super) fn respond(self, api: &LimitsApi, status: StatusCode) -> Response {
+        (status, versioned(&api.host, self.version, &self)).into_response()
+    }
+}
+
+/// Parses the `If-Match` header.
+///
+/// # Errors
+/// `bad-request` if it is invalid.
+pub(super) fn precondition(api: &LimitsApi, headers: &HeaderMap) -> Result<Precondition, Problem> {
+    let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
+        return Ok(Precondition::None);
+    };
+    let Some(tags) = tags.listed() else {
+        return Ok(Precondition::Exists);
+    };
+    let ours = tags.filter_map(|tag| version(&api.host, tag));
+    Ok(Precondition::OneOf(ours.collect()))
+}

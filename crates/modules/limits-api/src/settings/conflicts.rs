@@ -1,0 +1,87 @@
+use stanchion_kernel::settings::{Conflict, first};
+
+use super::{BackendWord, LimiterSection};
+
+impl LimiterSection {
+    /// Returns the first key that conflicts with another one, and the reason.
+    #[must_use]
+    pub fn conflict(&self) -> Option<(&'static str, String)> {
+        let envoy = || {
+            let orphans = self.envoy_listen.is_none() && !self.envoy_rules.is_empty();
+            first([(orphans, ("limiter.envoy_rules", "needs `envoy_listen`"))])
+        };
+        let memory = || {
+            let is_shared = self.limits.iter().any(|limit| limit.shared == Some(true));
+            let is_memory = self.backend == BackendWord::Memory;
+            let why = "cannot be `memory`, because a limit has `shared = true`";
+            first([(is_shared && is_memory, ("limiter.backend", why))])
+        };
+        let found = self.of_redis().or_else(|| self.of_peers());
+        let found = found.or_else(envoy).or_else(memory);
+        found.map(|(key, why)| (key, why.to_owned()))
+    }
+
+    fn of_redis(&self) -> Option<Conflict> {
+        let is_redis = self.backend.is_redis();
+        let is_one = self.backend == BackendWord::Redis && self.sentinel.is_none();
+        first([
+            (
+                is_redis && self.urls.is_empty(),
+                ("limiter.urls", "is needed with this backend"),
+            ),
+            (
+                !is_redis && !self.urls.is_empty(),
+                (
+                    "limiter.urls",
+                    "needs `backend = \"redis\"` or `\"redis-cluster\"`",
+                ),
+            ),
+            (
+                is_one && self.urls.len() > 1,
+                (
+                    "limiter.urls",
+                    "must have one URL, unless `sentinel` is set",
+                ),
+            ),
+            (
+                self.sentinel.is_some() && self.backend != BackendWord::Redis,
+                ("limiter.sentinel", "needs `backend = \"redis\"`"),
+            ),
+        ])
+    }
+
+    fn of_peers(&self) -> Option<Conflict> {
+        if self.backend != BackendWord::Gossip {
+            let is_told = self.peer_listen.is_some() || !self.peers.is_empty();
+            return first([(is_told, ("limiter.peers", "needs `backend = \"gossip\"`"))]);
+        }
+        let here = self.peer_address.or(self.peer_listen);
+        first([
+            (
+                !cfg!(feature = "gossip"),
+                (
+                    "limiter.backend",
+                    "needs a build with the feature `gossip` (`cargo build --features gossip`)",
+                ),
+            ),
+            (
+                self.peer_listen.is_none(),
+                ("limiter.peer_listen", "is needed with this backend"),
+            ),
+            (
+                here.is_some_and(|here| here.ip().is_unspecified()),
+                (
+                    "limiter.peer_address",
+                    "is needed because `peer_listen` is an unspecified address",
+                ),
+            ),
+        ])
+    }
+}
+
+impl BackendWord {
+    /// Whether the buckets are in Redis.
+    pub(crate) fn is_redis(self) -> bool {
+        matches!(self, Self::Redis | Self::RedisCluster)
+    }
+}

@@ -1,0 +1,25 @@
+#![doc = include_str!("../README.md")]
+
+mod collector;
+mod disks;
+mod incidents;
+mod metrics_router;
+mod module;
+mod ops;
+mod otlp;
+mod problems;
+mod readiness;
+mod routes;
+mod runtime_metrics;
+mod saturation;
+mod settings;
+mod upkeep;
+
+pub use disks::Directory;
+pub use incidents::{IncidentList, Incidents};
+pub use metrics_router::metrics_router;
+pub use ops::{DrillFault, Ops, OpsConfig};
+pub use otlp::OtlpReceiver;
+pub use problems::OpsProblem;
+pub use settings::IncidentSection;
+pub use upkeep::observe_process;

@@ -1,0 +1,106 @@
+//! The services of the module.
+
+use std::sync::Arc;
+
+use axum::http::HeaderValue;
+use metrics_exporter_prometheus::PrometheusHandle;
+use serde::{Deserialize, Serialize};
+use stanchion_guard::Switch;
+use stanchion_incident::ingest::Tap;
+use stanchion_store::Migrations;
+use stanchion_web::auth::Authenticator;
+use stanchion_web::static_file::StaticFile;
+use stanchion_web::{Draining, Host};
+use tokio::sync::watch;
+use utoipa::ToSchema;
+
+use crate::disks::Directory;
+use crate::incidents::Incidents;
+use crate::readiness::DatabaseCheck;
+use crate::runtime_metrics::RuntimeMetrics;
+use crate::settings::IncidentSection;
+
+/// Operations of a server.
+pub struct Ops {
+    /// The incidents of this server.
+    pub incidents: Incidents,
+    /// Check of credentials, with the API keys.
+    pub auth: Authenticator,
+    pub(crate) host: Host,
+    pub(crate) config: OpsConfig,
+    pub(crate) document: StaticFile,
+    pub(crate) runtime: RuntimeMetrics,
+    pub(crate) database_check: DatabaseCheck,
+}
+
+/// The settings of [`Ops`], and its view of the process and of the other modules.
+pub struct OpsConfig {
+    /// `[incident]`.
+    pub incident: IncidentSection,
+    /// `telemetry.service_name`.
+    pub service_name: String,
+    /// Source of `/metrics`.
+    pub metrics: PrometheusHandle,
+    /// Collector of requests and log messages.
+    pub tap: Tap,
+    /// Flag for a server that is stopping.
+    pub draining: Draining,
+    /// Receiver of the faults of drills; `None` disables drills.
+    pub drill: Option<watch::Sender<DrillFault>>,
+    /// Directories whose free space is measured.
+    pub directories: Vec<Directory>,
+    /// Switches whose names depend on the modules or the configuration.
+    pub switches: Vec<Switch>,
+    /// The schema that a ready server needs.
+    pub migrations: &'static [Migrations],
+    /// Whether the server is still useful while the database is unavailable.
+    pub can_serve_from_cache: Arc<dyn Fn() -> bool + Send + Sync>,
+}
+
+/// Fault of a drill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DrillFault {
+    /// Each search statement takes 300 ms longer.
+    SlowStatement,
+    /// A transaction repeatedly locks the stock of popular products.
+    LockPileUp,
+    /// Hundreds of buyers reserve one SKU.
+    HotSku,
+    /// A producer enqueues more jobs than the worker finishes.
+    QueueBacklog,
+    /// One API key sends hundreds of concurrent searches.
+    GreedyClient,
+    /// Only ordinary traffic.
+    NoFault,
+}
+
+impl Ops {
+    /// Creates the module. `openapi` is the document of all routes.
+    #[must_use]
+    pub fn new(host: &Host, auth: Authenticator, openapi: String, config: OpsConfig) -> Self {
+        let mut investigator = config.incident.investigator(&config.service_name);
+        let max_ttl = u32::try_from(host.guard.mitigations.max_ttl().as_secs());
+        investigator.ttl_seconds = investigator.ttl_seconds.min(max_ttl.unwrap_or(u32::MAX));
+        let incidents = Incidents::new(
+            &host.store,
+            host.guard.mitigations.clone(),
+            host.ids.clone(),
+            config.tap.clone(),
+            config.incident.window(),
+            investigator,
+        );
+        Self {
+            incidents,
+            auth,
+            host: host.clone(),
+            config,
+            document: StaticFile::plain(
+                HeaderValue::from_static("application/json"),
+                openapi.into(),
+            ),
+            runtime: RuntimeMetrics::new(host.clock.clone()),
+            database_check: DatabaseCheck::default(),
+        }
+    }
+}

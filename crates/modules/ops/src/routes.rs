@@ -1,0 +1,65 @@
+//! The routes for operators, monitoring and browsers.
+
+mod docs;
+mod drill;
+mod healthz;
+mod incidents;
+mod keys;
+mod metrics;
+mod mitigations;
+mod openapi;
+mod problems;
+mod readyz;
+mod switches;
+
+use std::sync::Arc;
+
+use stanchion_guard::Class::{Bulk, Control, Lists};
+use stanchion_web::auth::Access::{Key, Open, Operator};
+use stanchion_web::auth::Scope::{self, MetricsRead};
+use stanchion_web::{Route, RouteKind};
+use utoipa_axum::routes;
+
+use crate::Ops;
+
+pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
+    vec![
+        Route::new(
+            routes!(mitigations::list::list_mitigations),
+            Operator,
+            Control,
+        ),
+        Route::new(
+            routes!(mitigations::put::start_mitigation),
+            Operator,
+            Control,
+        ),
+        Route::new(
+            routes!(mitigations::delete::end_mitigation),
+            Operator,
+            Control,
+        ),
+        Route::new(
+            routes!(mitigations::history::list_audit_trail),
+            Operator,
+            Control,
+        ),
+        Route::new(routes!(switches::list_switches), Operator, Control),
+        Route::new(routes!(switches::update_switch), Operator, Control),
+        Route::new(routes!(incidents::list_incidents), Operator, Control),
+        Route::new(routes!(incidents::get_incident), Operator, Control),
+        Route::new(routes!(incidents::get_incident_report), Operator, Control),
+        Route::new(routes!(drill::start_drill), Operator, Control),
+        Route::new(routes!(keys::list::list_keys), Key(Scope::Ops), Control).compressed(),
+        Route::new(routes!(keys::revoke::revoke_key), Key(Scope::Ops), Control),
+        Route::new(routes!(keys::create::create_key), Key(Scope::Ops), Bulk),
+        Route::new(routes!(healthz::get_health), Open, Control).kind(RouteKind::Probe),
+        Route::new(routes!(readyz::get_readiness), Open, Control).kind(RouteKind::Probe),
+        Route::new(routes!(metrics::get_metrics), Key(MetricsRead), Control).kind(RouteKind::Probe),
+        Route::new(routes!(openapi::get_openapi), Open, Lists).kind(RouteKind::Light),
+        Route::page("/", docs::home),
+        Route::page("/docs", docs::index),
+        Route::page("/docs/{file}", docs::file),
+        Route::page("/problems/{name}", problems::page),
+    ]
+}

@@ -1,0 +1,131 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use stanchion_web::auth::{ApiKey, Caller, Scope, invalid_credentials};
+use stanchion_web::describe::ContentProblems;
+use stanchion_web::extract::Strict;
+use stanchion_web::keys::{CreateKeyError, NewKey};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::view::KeyView;
+use crate::Ops;
+
+const MAX_NAME: usize = 100;
+/// Ten years.
+const MAX_LIFE_SECONDS: u64 = 10 * 366 * 24 * 60 * 60;
+
+/// New API key.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct KeyInput {
+    /// Name with 1 to 100 characters, without control characters.
+    #[schema(min_length = 1, max_length = 100, example = "web shop")]
+    name: String,
+    /// Scopes of the key. The caller must have all of them.
+    #[schema(value_type = Vec<Scope>, min_items = 1, example = json!(["catalog:read"]))]
+    scopes: Vec<String>,
+    /// Lifetime in seconds. The key expires no later than the key that creates it, or `auth.key_max_days` after its creation with
+    /// a token. This is also the default.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 316_224_000)]
+    expires_in_seconds: Option<u64>,
+}
+
+/// Created API key.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CreatedKey {
+    /// Credential. It cannot be read again.
+    key: String,
+    #[serde(flatten)]
+    record: KeyView,
+}
+
+/// Create an API key
+///
+/// The response contains the secret. It cannot be read again, because only a keyed hash is stored. The key stays valid after its
+/// creator is revoked, unless `descendants=true` is used for the revocation.
+#[utoipa::path(post, path = "/v1/keys", tag = "keys", request_body = KeyInput, responses(
+    (status = 201, description = "The key", body = CreatedKey),
+    ContentProblems,
+))]
+pub(crate) async fn create_key(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    input: Strict<KeyInput>,
+) -> Result<(StatusCode, Json<CreatedKey>), Problem> {
+    let mut new = check(input.value, &caller)?;
+    let lives = [new.expires_in, ops.auth.max_key_life(&caller)];
+    new.expires_in = lives.into_iter().flatten().min();
+    let made = ops.auth.keys().create(new).await;
+    let made = made.map_err(|error| match error {
+        CreateKeyError::Store(error) => Problem::from(error),
+        // The key was valid when the request began.
+        _ => invalid_credentials(),
+    })?;
+    tracing::info!(id = %made.record.id, name = made.record.name, by = caller.key(), "API key made");
+    let key = ApiKey {
+        id: made.record.id,
+        secret: made.secret,
+    };
+    let view = CreatedKey {
+        key: key.to_string(),
+        record: made.record.into(),
+    };
+    Ok((StatusCode::CREATED, Json(view)))
+}
+
+fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
+    let mut errors = Vec::new();
+    let mut refuse = |pointer: String, message: String| errors.push((pointer, message));
+    let length = input.name.chars().count();
+    if !(1..=MAX_NAME).contains(&length) || input.name.chars().any(char::is_control) {
+        refuse(
+            "/name".to_owned(),
+            "must have 1 to 100 characters, no control characters".to_owned(),
+        );
+    }
+    if input.scopes.is_empty() {
+        refuse(
+            "/scopes".to_owned(),
+            "must name at least one scope".to_owned(),
+        );
+    }
+    let mut scopes: Vec<Scope> = Vec::new();
+    for (n, name) in input.scopes.iter().enumerate() {
+        match name.parse() {
+            Ok(scope) if scopes.contains(&scope) => {
+                refuse(format!("/scopes/{n}"), "is named twice".to_owned());
+            }
+            Ok(scope) => scopes.push(scope),
+            Err(error) => refuse(format!("/scopes/{n}"), error.to_string()),
+        }
+    }
+    if input
+        .expires_in_seconds
+        .is_some_and(|life| !(1..=MAX_LIFE_SECONDS).contains(&life))
+    {
+        refuse(
+            "/expires_in_seconds".to_owned(),
+            format!("must be from 1 to {MAX_LIFE_SECONDS}"),
+        );
+    }
+    if !errors.is_empty() {
+        return Err(Problem::new(ProblemKind::VALIDATION).errors(errors));
+    }
+    if let Some(scope) = scopes.iter().find(|scope| !caller.scopes.allows(**scope)) {
+        return Err(Problem::new(ProblemKind::FORBIDDEN)
+            .detail(format!("the caller lacks the scope `{scope}`"))
+            .with("scope", scope.as_str()));
+    }
+    Ok(NewKey {
+        name: input.name,
+        scopes: scopes.into_iter().map(|scope| scope.to_string()).collect(),
+        expires_in: input.expires_in_seconds.map(Duration::from_secs),
+        created_by: caller.creator(),
+    })
+}

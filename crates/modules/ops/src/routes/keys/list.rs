@@ -1,0 +1,71 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_kernel::Uuid;
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::view::KeyView;
+use crate::Ops;
+
+const MAX_LIMIT: u32 = 200;
+const DEFAULT_LIMIT: u32 = 50;
+
+/// Page of API keys.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct KeyPage {
+    /// API keys, newest first.
+    items: Vec<KeyView>,
+    /// Value of `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<Uuid>,
+}
+
+/// List API keys
+///
+/// Revoked and expired keys are included.
+#[utoipa::path(get, path = "/v1/keys", tag = "keys",
+    params(
+        ("limit" = Option<u32>, Query, description = "Maximum number of keys; default 50", minimum = 1, maximum = 200),
+        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
+    ),
+    responses((status = 200, description = "Page of results", body = KeyPage)))]
+pub(crate) async fn list_keys(
+    State(ops): State<Arc<Ops>>,
+    parameters: Parameters,
+) -> Result<Json<KeyPage>, Problem> {
+    let (limit, before) = read_page(parameters)?;
+    let mut records = ops.auth.keys().list(before, limit + 1).await?;
+    let more = records.len() > limit as usize;
+    records.truncate(limit as usize);
+    let next_cursor = records.last().filter(|_| more).map(|record| record.id);
+    Ok(Json(KeyPage {
+        items: records.into_iter().map(KeyView::from).collect(),
+        next_cursor,
+    }))
+}
+
+/// Reads `limit` and `cursor` of a list that is sorted by id.
+pub(crate) fn read_page(parameters: Parameters) -> Result<(u32, Option<Uuid>), Problem> {
+    let (mut limit, mut cursor) = (None, None);
+    for (name, value) in parameters {
+        match name.as_str() {
+            "limit" => once(&mut limit, &name, number(&name, &value)?)?,
+            "cursor" => {
+                let id: Uuid = value
+                    .parse()
+                    .map_err(|_| Problem::new(ProblemKind::INVALID_CURSOR))?;
+                once(&mut cursor, &name, id)?;
+            }
+            _ => return Err(unknown(&name)),
+        }
+    }
+    let limit = limit.unwrap_or(DEFAULT_LIMIT);
+    if !(1..=MAX_LIMIT).contains(&limit) {
+        let problem = Problem::new(ProblemKind::BAD_REQUEST);
+        return Err(problem.detail(format!("limit must be from 1 to {MAX_LIMIT}")));
+    }
+    Ok((limit, cursor))
+}

@@ -1,0 +1,75 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use serde::Serialize;
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::{Id, Parameters, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::view::KeyView;
+use crate::Ops;
+
+/// Keys that stay valid after a revocation.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ValidDescendants {
+    /// Valid keys that the revoked key has created, directly or through other keys. At most 1,000 are listed.
+    valid_descendants: Vec<KeyView>,
+}
+
+/// Revoke an API key
+///
+/// This server rejects the key immediately, all other servers within a second. The keys that it has created stay valid, and the
+/// response lists them. `descendants=true` revokes them too, even if the key itself is already revoked.
+#[utoipa::path(delete, path = "/v1/keys/{id}", tag = "keys",
+    params(
+        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the key"),
+        ("descendants" = Option<bool>, Query, description = "Whether to revoke the keys that this key has created"),
+    ),
+    responses(
+        (status = 200, description = "Revoked; other keys that it has created are valid", body = ValidDescendants),
+        (status = 204, description = "Revoked; no key that it has created is valid"),
+        (status = 404, description = "The key does not exist or is already revoked (`not-found`)",
+            body = stanchion_web::problem::ProblemSchema, content_type = "application/problem+json"),
+    ))]
+pub(crate) async fn revoke_key(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    Id(id): Id,
+    parameters: Parameters,
+) -> Result<Response, Problem> {
+    let keys = ops.auth.keys();
+    let (revoked, descendants) = if includes_descendants(parameters)? {
+        (keys.revoke_with_descendants(id).await?, Vec::new())
+    } else {
+        let revoked = keys.revoke(id).await?;
+        (usize::from(revoked), keys.descendants(id).await?)
+    };
+    if revoked == 0 {
+        return Err(Problem::new(ProblemKind::NOT_FOUND));
+    }
+    tracing::info!(%id, revoked, by = caller.key(), "API key revoked");
+    if descendants.is_empty() {
+        return Ok(StatusCode::NO_CONTENT.into_response());
+    }
+    let valid_descendants = descendants.into_iter().map(KeyView::from).collect();
+    Ok(Json(ValidDescendants { valid_descendants }).into_response())
+}
+
+fn includes_descendants(parameters: Parameters) -> Result<bool, Problem> {
+    let mut included = None;
+    for (name, value) in parameters {
+        match (name.as_str(), value.parse()) {
+            ("descendants", Ok(value)) => once(&mut included, &name, value)?,
+            ("descendants", Err(_)) => {
+                let problem = Problem::new(ProblemKind::BAD_REQUEST);
+                return Err(problem.detail("descendants must be true or false"));
+            }
+            _ => return Err(unknown(&name)),
+        }
+    }
+    Ok(included.unwrap_or(false))
+}

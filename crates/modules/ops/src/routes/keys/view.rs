@@ -1,0 +1,53 @@
+use serde::Serialize;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_web::keys::KeyRecord;
+use utoipa::ToSchema;
+
+/// API key without its secret.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Key)]
+pub(crate) struct KeyView {
+    /// Id of the key.
+    id: Uuid,
+    /// Name of the key.
+    name: String,
+    /// Scopes of the key.
+    #[schema(example = json!(["catalog:read"]))]
+    scopes: Vec<String>,
+    /// Creation time.
+    #[schema(value_type = String, format = DateTime)]
+    created_at: Timestamp,
+    /// Expiry time; `null` if the key does not expire.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    expires_at: Option<Timestamp>,
+    /// Revocation time.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    revoked_at: Option<Timestamp>,
+    /// Creator: `key:` and the id of another key, or `token:` and the subject of a token. `null` for the command line.
+    #[schema(example = "key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
+    created_by: Option<String>,
+}
+
+impl From<KeyRecord> for KeyView {
+    fn from(record: KeyRecord) -> Self {
+        let KeyRecord {
+            id,
+            name,
+            scopes,
+            created_at,
+            expires_at,
+            revoked_at,
+            created_by,
+            hash: _,
+        } = record;
+        Self {
+            id,
+            name,
+            scopes,
+            created_at,
+            expires_at,
+            revoked_at,
+            created_by: created_by.map(|creator| creator.to_string()),
+        }
+    }
+}

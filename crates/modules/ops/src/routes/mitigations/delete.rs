@@ -1,0 +1,50 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use stanchion_guard::{Action, Origin};
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::{Named, Parameters, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
+
+use super::representation::{GuardResult, apply, in_path};
+use crate::Ops;
+
+/// End a mitigation early
+///
+/// The end reaches the servers in the same way as the start.
+#[utoipa::path(delete, path = "/v1/mitigations/{name}", tag = "overload",
+    params(
+        ("name" = String, Path, description = "Name of the mitigation", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
+        ("reason" = Option<String>, Query, description = "Reason for the audit trail", max_length = 500),
+        ("author" = Option<String>, Query, description = "Name of the operator for the audit trail", max_length = 500),
+    ),
+    responses(
+        (status = 200, description = "Ended", body = GuardResult),
+        (status = 404, description = "No active mitigation has this name (`not-found`)", body = ProblemSchema,
+            content_type = "application/problem+json"),
+    ))]
+pub(crate) async fn end_mitigation(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    Named(name): Named<String>,
+    parameters: Parameters,
+) -> Result<Json<GuardResult>, Problem> {
+    let mut origin = Origin {
+        credential: caller.key(),
+        author: None,
+        reason: None,
+    };
+    for (name, value) in parameters {
+        match name.as_str() {
+            "author" => once(&mut origin.author, &name, value)?,
+            "reason" => once(&mut origin.reason, &name, value)?,
+            _ => return Err(unknown(&name)),
+        }
+    }
+    let checked = origin.check(false);
+    checked.map_err(|error| Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string()))?;
+    apply(&ops, Action::End(in_path(&name)?), origin)
+        .await
+        .map(Json)
+}

@@ -1,0 +1,48 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_kernel::Uuid;
+use stanchion_web::extract::Parameters;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use super::representation::GuardChange;
+use crate::Ops;
+use crate::routes::keys::list::read_page;
+
+/// A page of the audit trail.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct GuardChangePage {
+    /// Changes, newest first.
+    items: Vec<GuardChange>,
+    /// `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<Uuid>,
+}
+
+/// List all changes of mitigations and switches
+#[utoipa::path(get, path = "/v1/mitigation-history", tag = "overload",
+    params(
+        ("limit" = Option<u32>, Query, description = "Maximum number of changes; default 50", minimum = 1, maximum = 200),
+        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
+    ),
+    responses((status = 200, description = "Page of results", body = GuardChangePage)))]
+pub(crate) async fn list_audit_trail(
+    State(ops): State<Arc<Ops>>,
+    parameters: Parameters,
+) -> Result<Json<GuardChangePage>, Problem> {
+    let (limit, before) = read_page(parameters)?;
+    let mut entries = ops
+        .host
+        .guard
+        .mitigations
+        .history(before, limit + 1)
+        .await?;
+    let has_more = entries.len() > limit as usize;
+    entries.truncate(limit as usize);
+    Ok(Json(GuardChangePage {
+        next_cursor: entries.last().filter(|_| has_more).map(|entry| entry.id),
+        items: entries.into_iter().map(GuardChange::from).collect(),
+    }))
+}

@@ -1,0 +1,29 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use stanchion_web::problem::{Problem, ProblemKind};
+
+use crate::Ops;
+
+/// Check that the server can handle requests
+///
+/// The server is ready if the database responds, its schema is current, the server has found no damage in the database, and it is not
+/// shutting down. While the database is unavailable, the server stays ready as long as it can return cached products.
+#[utoipa::path(get, path = "/readyz", tag = "service", responses(
+    (status = 200, description = "The server is ready", body = String, content_type = "text/plain"),
+    (status = 503, description = "The server is not ready (`unavailable`)", body = stanchion_web::problem::ProblemSchema,
+        content_type = "application/problem+json"),
+))]
+pub(crate) async fn get_readiness(State(ops): State<Arc<Ops>>) -> Result<&'static str, Problem> {
+    let unavailable = |why: &str| Problem::new(ProblemKind::UNAVAILABLE).detail(why);
+    if ops.config.draining.has_begun() {
+        return Err(unavailable("the server is shutting down"));
+    }
+    if stanchion_store::observe::is_damaged() {
+        return Err(unavailable(
+            "the database is damaged; repair it and restart the server",
+        ));
+    }
+    let checked = ops.database_check.run(&ops).await;
+    checked.map_err(unavailable)
+}

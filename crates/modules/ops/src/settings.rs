@@ -1,0 +1,68 @@
+use stanchion_incident::{Detector, InvestigatorConfig, SECOND, Slo, SuggestionKind, WindowConfig};
+use stanchion_kernel::settings::{Secret, ServerUrl};
+
+const MINUTE: i64 = 60 * SECOND;
+
+stanchion_kernel::section! {
+    /// `[incident]`: detection, investigation and mitigation of latency shifts.
+    [incident] IncidentSection {
+        /// Time for which telemetry is kept.
+        window_minutes: u32 = (WindowConfig::default().retention / MINUTE) as u32, Integer(5..=60);
+        /// Approximate memory limit of the telemetry.
+        window_bytes: usize = WindowConfig::default().max_bytes, Integer(8 << 20..=4 << 30);
+        /// Smallest increase of a p95 that is an incident. The p95 must also double.
+        min_shift_ms: u32 = (Detector::default().min_shift / 1_000) as u32, Integer(1..=60_000);
+        /// Longest duration of a request that meets the service level objective.
+        slo_latency_ms: u32 = (Slo::default().latency / 1_000) as u32, Integer(1..=60_000);
+        /// Allowed number of slow, failed and rejected requests in a million. 1000 is an objective of 99.9 %.
+        slo_budget_ppm: u32 = (Slo::default().budget * 1e6).round() as u32, Integer(1..=500_000);
+        /// Kinds of mitigations that start without an operator. All others are only suggested.
+        auto: Vec<SuggestionKind> = Vec::new(), Choices(&["shed", "limit", "disable", "pause", "degrade"]);
+        /// Largest percentage of the requests that an automatic mitigation may affect.
+        auto_max_percent: u8 = (InvestigatorConfig::new("").max_share * 100.0).round() as u8, Integer(0..=100);
+        /// Time to live of suggested and automatic mitigations, at most `guard.max_ttl_seconds`.
+        ttl_seconds: u32 = InvestigatorConfig::new("").ttl_seconds, Integer(30..=3_600);
+        /// OTLP/HTTP endpoint of another server or of a collector, as in `http://10.0.0.1:4318`. It receives the sampled requests,
+        /// the metrics of the runbook and the log messages. Unset: this server investigates its own telemetry.
+        forward_to: Option<ServerUrl> = None, Url(&["https://", "http://"]);
+        /// API key with the scope `telemetry:write` for `forward_to`.
+        forward_key: Option<Secret> = None, Secret;
+    }
+}
+
+impl IncidentSection {
+    pub(crate) fn window(&self) -> WindowConfig {
+        WindowConfig {
+            retention: i64::from(self.window_minutes) * MINUTE,
+            max_bytes: self.window_bytes,
+        }
+    }
+
+    pub(crate) fn investigator(&self, service: &str) -> InvestigatorConfig {
+        InvestigatorConfig {
+            service: service.into(),
+            detector: self.detector(),
+            slo: self.slo(),
+            auto: self.auto.clone(),
+            max_share: f64::from(self.auto_max_percent) / 100.0,
+            ttl_seconds: self.ttl_seconds,
+        }
+    }
+
+    /// Returns the rule that detects a latency shift.
+    #[must_use]
+    pub fn detector(&self) -> Detector {
+        Detector {
+            min_shift: i64::from(self.min_shift_ms) * 1_000,
+        }
+    }
+
+    /// Returns the service level objective.
+    #[must_use]
+    pub fn slo(&self) -> Slo {
+        Slo {
+            latency: i64::from(self.slo_latency_ms) * 1_000,
+            budget: f64::from(self.slo_budget_ppm) / 1e6,
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Maintenance and metrics of the database and the process.
+
+use std::time::Duration;
+
+use metrics::gauge;
+use metrics_exporter_prometheus::PrometheusHandle;
+use stanchion_kernel::observe::Dependency;
+use stanchion_store::{Backend, Store};
+use stanchion_web::Host;
+
+use crate::disks::{self, Directory};
+
+/// Interval at which old changes and idempotency keys are deleted.
+const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+/// Interval at which the metrics of the connection pool are updated.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval at which an SQLite database is checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Starts the tasks that measure the database and the disks, for a server or a separate worker.
+pub fn observe_process(host: &Host, metrics: &PrometheusHandle, directories: Vec<Directory>) {
+    let background = &host.background;
+    background.run("disks", directories, disks::watch);
+    background.run("sample", (host.store.clone(), metrics.clone()), sample);
+    // The pool checks a PostgreSQL server.
+    if let Backend::Sqlite(_) = host.store.backend() {
+        background.run("database-check", host.store.clone(), check);
+    }
+}
+
+pub(crate) async fn prune(store: Store) {
+    let mut ticks = tokio::time::interval(PRUNE_INTERVAL);
+    loop {
+        ticks.tick().await;
+        match store.prune_feed().await {
+            Ok(rows) => tracing::debug!(rows, "deleted old changes"),
+            Err(error) => tracing::warn!(%error, "cannot delete old changes"),
+        }
+        match store.prune_idempotency_keys().await {
+            Ok(rows) => tracing::debug!(rows, "deleted old idempotency keys"),
+            Err(error) => tracing::warn!(%error, "cannot delete old idempotency keys"),
+        }
+    }
+}
+
+/// Updates the metrics of the connection pool, and runs the maintenance of the metrics recorder.
+async fn sample((store, metrics): (Store, PrometheusHandle)) {
+    let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
+    loop {
+        ticks.tick().await;
+        metrics.run_upkeep();
+        if let Backend::Postgres(postgres) = store.backend() {
+            let (open, idle) = (postgres.pool().size(), postgres.pool().num_idle());
+            let idle = u32::try_from(idle).unwrap_or(u32::MAX);
+            gauge!("stanchion_db_pool_connections", "state" => "idle").set(f64::from(idle));
+            gauge!("stanchion_db_pool_connections", "state" => "used")
+                .set(f64::from(open.saturating_sub(idle)));
+        }
+    }
+}
+
+async fn check(store: Store) {
+    let database = Dependency::new("database");
+    let mut ticks = tokio::time::interval(CHECK_INTERVAL);
+    loop {
+        ticks.tick().await;
+        database.record(match &store.ping().await {
+            Ok(()) => Ok(()),
+            Err(error) => Err(error),
+        });
+    }
+}

@@ -1,0 +1,28 @@
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use stanchion_web::{Host, Module, ProblemKind, Route};
+
+use crate::{Shop, ShopProblem, tasks};
+
+#[async_trait]
+impl Module for Shop {
+    fn routes() -> Vec<Route<Arc<Self>>> {
+        crate::routes::all()
+    }
+
+    fn problems() -> &'static [ProblemKind] {
+        ShopProblem::ALL
+    }
+
+    fn host(&self) -> &Host {
+        &self.host
+    }
+
+    async fn start(&self) -> anyhow::Result<()> {
+        self.start_media().await?;
+        self.start_cache().await?;
+        tasks::start_maintenance(&self.products, &self.images, &self.settings);
+        Ok(())
+    }
+}

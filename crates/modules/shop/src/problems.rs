@@ -1,0 +1,275 @@
+//! Errors of the shop as problems.
+
+use std::io::ErrorKind;
+
+use serde_json::json;
+use stanchion_catalog::{CatalogError, FieldError};
+use stanchion_media::{ErrorClass, MediaError};
+use stanchion_stock::{Invalid, Refusal, StockError};
+use stanchion_store::objects::ObjectsError;
+use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
+
+use crate::error::ShopError;
+
+/// The problem types of products, images and stock.
+#[derive(Debug)]
+pub struct ShopProblem;
+
+problem_kinds! {
+    impl ShopProblem;
+    /// Another product has the SKU; `id` names it.
+    SKU_TAKEN = "sku-taken", CONFLICT, "SKU already in use";
+    /// Fewer units are available than requested; `lines` lists them.
+    INSUFFICIENT_STOCK = "insufficient-stock", CONFLICT, "Insufficient stock";
+    /// A product is not active; `skus` lists it.
+    NOT_FOR_SALE = "not-for-sale", CONFLICT, "Product not for sale";
+    /// The reservation is already committed, released or expired.
+    RESERVATION_SETTLED = "reservation-settled", CONFLICT, "Reservation already settled";
+    /// The stock level would be lower than the reserved units, or higher than the maximum.
+    STOCK_OUT_OF_BOUNDS = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
+    /// Units are reserved, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
+    STOCK_RESERVED = "stock-reserved", CONFLICT, "Units are reserved";
+    /// Concurrent changes of the same stock made all attempts fail.
+    STOCK_CONTENDED = "stock-contended", CONFLICT, "Stock changed concurrently";
+    /// The product has the maximum number of images.
+    TOO_MANY_IMAGES = "too-many-images", CONFLICT, "Too many images";
+    /// The change feed no longer has all changes since the cursor.
+    CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
+    /// The image is damaged, too large, or in an unsupported format.
+    BAD_IMAGE = "bad-image", UNPROCESSABLE_ENTITY, "Invalid image";
+    /// No product has the SKU; `skus` lists it.
+    UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
+    /// The commit names more units than the reservation has; `lines` lists them.
+    MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
+}
+
+problem_sets! {
+    pub(crate) struct;
+    /// Problems of reading the next page.
+    PageProblems = [ProblemKind::INVALID_CURSOR];
+    /// Problems of reading the change feed.
+    ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
+    /// Problems of creating a product.
+    CreateProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
+    /// Problems of updating a product.
+    ChangeProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::STOCK_RESERVED,
+        ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+        ProblemKind::PRECONDITION_REQUIRED,
+    ];
+    /// Problems of deleting a product.
+    DeleteProblems = [
+        ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
+    ];
+    /// Problems of counting a view of a product.
+    ViewProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of creating a reservation.
+    ReserveProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::NOT_FOR_SALE, ShopProblem::STOCK_CONTENDED,
+        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::UNKNOWN_SKU,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
+    /// Problems of committing or releasing a reservation.
+    SettleProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
+    /// Problems of changing a stock level.
+    StockProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ProblemKind::PRECONDITION_FAILED,
+        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
+    /// Problems of uploading an image.
+    ImageProblems = [
+        ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ShopProblem::BAD_IMAGE,
+    ];
+    /// Problems of getting or deleting an image.
+    ImageNameProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of downloading a rendition.
+    MediaProblems = [ProblemKind::NOT_FOUND, ProblemKind::RANGE_NOT_SATISFIABLE];
+    /// Problems of an import as a whole.
+    ImportProblems = [ProblemKind::UNSUPPORTED_MEDIA_TYPE];
+}
+
+/// Converts an error of one of the libraries of the shop.
+pub(crate) fn to_problem(error: impl Into<ShopError>) -> Problem {
+    error.into().into()
+}
+
+impl From<ShopError> for Problem {
+    fn from(error: ShopError) -> Self {
+        match error {
+            ShopError::UnknownSkus(skus) => Self::new(ShopProblem::UNKNOWN_SKU).with("skus", skus),
+            ShopError::NotForSale(skus) => Self::new(ShopProblem::NOT_FOR_SALE).with("skus", skus),
+            ShopError::SwitchedOff(error) => error.into(),
+            ShopError::Once(error) => error.into(),
+            ShopError::TooManyImages { max } => {
+                Self::new(ShopProblem::TOO_MANY_IMAGES).with("max_images", max)
+            }
+            ShopError::OriginalDeleted => {
+                Self::new(ProblemKind::UNAVAILABLE).detail(error.to_string())
+            }
+            ShopError::Undecodable(reason) => Self::new(ShopProblem::BAD_IMAGE).detail(reason),
+            ShopError::Media(error) => from_media(&error),
+            ShopError::File(error) | ShopError::Objects(ObjectsError::File(error)) => {
+                from_file(&error)
+            }
+            ShopError::Objects(error) => from_objects(error),
+            ShopError::Catalog(error) => from_catalog(&error),
+            ShopError::Jobs(error) => stanchion_jobs_api::to_problem(error),
+            ShopError::Stock(error) => from_stock(error),
+            ShopError::Store(error) => error.into(),
+        }
+    }
+}
+
+fn from_media(error: &MediaError) -> Problem {
+    let kind = match error.class() {
+        ErrorClass::TooLarge => ProblemKind::PAYLOAD_TOO_LARGE,
+        ErrorClass::UnsupportedType => ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ErrorClass::Unprocessable => ShopProblem::BAD_IMAGE,
+        ErrorClass::Internal => {
+            tracing::error!(%error, "cannot check an image");
+            return ProblemKind::INTERNAL.into();
+        }
+    };
+    Problem::new(kind).detail(error.to_string())
+}
+
+fn from_file(error: &std::io::Error) -> Problem {
+    tracing::warn!(%error, "cannot write an uploaded file");
+    match error.kind() {
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
+            Problem::new(ProblemKind::STORAGE_FULL).detail("the disk for images is full")
+        }
+        _ => Problem::new(ProblemKind::UNAVAILABLE).detail("the disk for images has an error"),
+    }
+}
+
+fn from_objects(error: ObjectsError) -> Problem {
+    match error {
+        ObjectsError::NotFound => ProblemKind::NOT_FOUND.into(),
+        ObjectsError::Range { bytes } => {
+            Problem::new(ProblemKind::RANGE_NOT_SATISFIABLE).complete_bytes(bytes)
+        }
+        ObjectsError::Store(error) => error.into(),
+        ObjectsError::Full(_) => {
+            tracing::warn!(%error, "the object store failed a request");
+            Problem::new(ProblemKind::STORAGE_FULL).detail("the disk for images is full")
+        }
+        error => {
+            tracing::warn!(%error, "the object store failed a request");
+            Problem::new(ProblemKind::UNAVAILABLE).detail("the object store is unavailable")
+        }
+    }
+}
+
+/// Converts an error of the catalog.
+pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
+    match error {
+        CatalogError::NotFound => Problem::new(ProblemKind::NOT_FOUND),
+        CatalogError::RevisionConflict { current } => {
+            Problem::new(ProblemKind::PRECONDITION_FAILED)
+                .detail(format!("the current version is {}", current.version))
+                .with("current_version", current.version)
+        }
+        CatalogError::SkuTaken { sku, id } => Problem::new(ShopProblem::SKU_TAKEN)
+            .with("sku", sku.clone())
+            .with("id", id.map(|id| id.to_string())),
+        CatalogError::Invalid(errors) => {
+            let named = |error: &FieldError| (error.pointer.clone(), error.message.clone());
+            Problem::new(ProblemKind::VALIDATION).errors(errors.iter().map(named))
+        }
+        CatalogError::InvalidPatch(why) => Problem::invalid("", why),
+        CatalogError::InvalidCursor => Problem::new(ProblemKind::INVALID_CURSOR),
+        CatalogError::InvalidQuery(why) => {
+            Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone())
+        }
+        CatalogError::Store(error) => Problem::from_store(error),
+        other => {
+            tracing::error!(error = %other, "unexpected error of the catalog");
+            Problem::new(ProblemKind::INTERNAL)
+        }
+    }
+}
+
+fn from_stock(error: StockError) -> Problem {
+    match error {
+        StockError::Refused(refusal) => refused(&refusal),
+        StockError::Contended { rows } => {
+            let rows = rows.iter().map(
+                |row| json!({"sku": row.sku, "available": row.available(), "version": row.version}),
+            );
+            Problem::new(ShopProblem::STOCK_CONTENDED)
+                .with("stock", rows.collect::<Vec<_>>())
+                .retry_after(1)
+        }
+        StockError::Reserved { current, until } => Problem::new(ShopProblem::STOCK_RESERVED)
+            .detail("release the reservations, or try again after they have expired")
+            .with("sku", current.sku)
+            .with("reserved", current.reserved)
+            .with("reserved_until", json!(until)),
+        StockError::Busy { retry_after } => {
+            let seconds = u32::try_from(retry_after.as_secs()).unwrap_or(u32::MAX);
+            Problem::new(ProblemKind::OVERLOADED)
+                .detail("too many changes are waiting, or another client has locked the stock")
+                .retry_after(seconds.max(1))
+        }
+        StockError::Invalid(invalid) => not_valid(&invalid),
+        StockError::Store(error) => Problem::from_store(&error),
+        other => {
+            tracing::error!(error = %other, "unexpected error of the stock");
+            Problem::new(ProblemKind::INTERNAL)
+        }
+    }
+}
+
+fn refused(refusal: &Refusal) -> Problem {
+    let because = |kind| Problem::new(kind).detail(refusal.to_string());
+    match refusal {
+        Refusal::Insufficient { lines } => {
+            because(ShopProblem::INSUFFICIENT_STOCK).with("lines", json!(lines))
+        }
+        Refusal::UnknownSkus { skus } => {
+            because(ShopProblem::UNKNOWN_SKU).with("skus", skus.clone())
+        }
+        Refusal::NoReservation { .. } => Problem::new(ProblemKind::NOT_FOUND),
+        Refusal::Settled { reservation } => {
+            because(ShopProblem::RESERVATION_SETTLED).with("reservation", json!(reservation))
+        }
+        Refusal::MoreThanReserved { lines } => {
+            because(ShopProblem::MORE_THAN_RESERVED).with("lines", json!(lines))
+        }
+        Refusal::VersionConflict { current } => {
+            because(ProblemKind::PRECONDITION_FAILED).with("current_version", current.version)
+        }
+        Refusal::OutOfBounds { current } => because(ShopProblem::STOCK_OUT_OF_BOUNDS)
+            .with("on_hand", current.on_hand)
+            .with("reserved", current.reserved),
+        Refusal::KeyReused => Problem::new(ProblemKind::IDEMPOTENCY_KEY_REUSED),
+        other => {
+            tracing::error!(refusal = %other, "unexpected refusal of the stock");
+            Problem::new(ProblemKind::INTERNAL)
+        }
+    }
+}
+
+fn not_valid(invalid: &Invalid) -> Problem {
+    let pointer = match invalid {
+        Invalid::Lines(error) => match error.index() {
+            Some(index) => format!("/lines/{index}"),
+            None => "/lines".to_owned(),
+        },
+        Invalid::Ttl { .. } => "/ttl_seconds".to_owned(),
+        Invalid::Delta => "/delta".to_owned(),
+        Invalid::Reason => "/reason".to_owned(),
+        Invalid::Threshold => "/threshold".to_owned(),
+        Invalid::Sku | Invalid::Key | _ => String::new(),
+    };
+    Problem::invalid(pointer, invalid)
+}

@@ -1,0 +1,311 @@
+//! Writes of products, and the rules that all writes to the catalog share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures_util::future::BoxFuture;
+use serde::Deserialize;
+use stanchion_cache::Redis;
+use stanchion_catalog::{
+    Catalog, CatalogError, Edit, ImportError, ImportEvent, ImportOptions, ImportSummary,
+    NewProduct, Precondition, Product, Status, View,
+};
+use stanchion_guard::Switch;
+use stanchion_kernel::{Entropy, Uuid};
+use stanchion_stock::{Stock, StockConfig};
+use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
+use stanchion_store::{StoreError, Tx};
+use stanchion_web::Host;
+use stanchion_web::guard::SwitchedOff;
+use stanchion_web::idempotency::{KeyedResponse, run_once};
+use tokio::io::AsyncRead;
+use tokio::sync::mpsc;
+
+use crate::catalog_cache::CatalogCache;
+use crate::error::ShopError;
+use crate::settings::ShopSettings;
+use crate::status_cache::StatusCache;
+
+/// Largest number of attempts at a transaction.
+pub(crate) const ATTEMPTS: u32 = 5;
+
+/// The products of a process, with their cache and their stock. Cheap to clone.
+///
+/// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. It is applied to the cache before it
+/// returns, so that the next read of this process contains it.
+#[derive(Clone, Debug)]
+pub struct Products(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    host: Host,
+    catalog: Catalog,
+    cache: CatalogCache,
+    stock: Stock,
+    statuses: StatusCache,
+}
+
+impl Products {
+    /// Opens the catalog and the stock. All reads use the database until [`CatalogCache::follow`] runs.
+    ///
+    /// # Errors
+    /// If an address in `cache.redis_urls` is invalid.
+    pub fn new(host: &Host, settings: &ShopSettings) -> anyhow::Result<Self> {
+        let store = &host.store;
+        let catalog = Catalog::with_language(store, host.ids.clone(), settings.catalog.language);
+        let redis = settings
+            .cache
+            .redis_config(&settings.format)
+            .map(Redis::new);
+        let redis = redis.transpose().context("cannot use `cache.redis_urls`")?;
+        // A seeded generator avoids system calls. Its numbers are not secret.
+        let entropy = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));
+        let stock = StockConfig {
+            keep_outcomes: Duration::from_secs(host.http.idempotency_keep_seconds),
+            ..settings.stock.config()
+        };
+        Ok(Self(Arc::new(Inner {
+            cache: CatalogCache::new(
+                store,
+                catalog.clone(),
+                &entropy,
+                &settings.cache,
+                redis.as_ref(),
+            ),
+            stock: Stock::new(
+                store,
+                host.ids.clone(),
+                store.clock().clone(),
+                host.entropy.clone(),
+                stock,
+            ),
+            statuses: StatusCache::new(host.clock.clone()),
+            host: host.clone(),
+            catalog,
+        })))
+    }
+
+    /// Returns the catalog, for reads that bypass the cache. A write to it skips the rules of this type.
+    #[must_use]
+    pub fn catalog(&self) -> &Catalog {
+        &self.0.catalog
+    }
+
+    /// Returns the cache of products and lists.
+    #[must_use]
+    pub fn cache(&self) -> &CatalogCache {
+        &self.0.cache
+    }
+
+    /// Returns the stock, for reads. [`Sales`](crate::Sales) changes it.
+    #[must_use]
+    pub fn stock(&self) -> &Stock {
+        &self.0.stock
+    }
+
+    /// Creates a product.
+    ///
+    /// # Errors
+    /// [`CatalogError::SkuTaken`], errors of the database.
+    pub async fn create(&self, new: NewProduct) -> Result<Product, ShopError> {
+        let create = async { Ok(self.0.catalog.create(None, new).await?) };
+        self.write(create, |product| Some(product.id)).await
+    }
+
+    /// Creates a product once for each idempotency key. The result of `respond`, whose body is the product, is stored for retries.
+    ///
+    /// # Errors
+    /// Those of [`Products::create`] and of `respond`, and [`ShopError::Once`].
+    pub async fn create_once(
+        &self,
+        new: NewProduct,
+        key: &IdempotencyKey,
+        respond: impl FnOnce(&Product) -> Result<StoredResponse, ShopError>,
+    ) -> Result<KeyedResponse, ShopError> {
+        #[derive(Deserialize)]
+        struct Created {
+            id: Uuid,
+        }
+        let create = async |tx: &mut Tx| respond(&self.0.catalog.create(Some(tx), new).await?);
+        // A retry acknowledges the write too, and another server may have made it.
+        let id = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
+            let created = serde_json::from_slice::<Created>(&response.body);
+            created.ok().map(|created| created.id)
+        };
+        self.write(run_once(&self.0.host, key, create), id).await
+    }
+
+    /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction.
+    ///
+    /// # Errors
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while units are reserved; errors of
+    /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update) and of the stock.
+    pub async fn update(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Edit,
+    ) -> Result<Product, ShopError> {
+        let update = async {
+            // On SQLite, an update without a shared transaction is faster, because it shares its commit with other writes.
+            if matches!(&edit, Edit::Patch(patch) if patch.get("sku").is_none()) {
+                return Ok(self.0.catalog.update(None, id, precondition, edit).await?);
+            }
+            let updated = self.change_product(id, precondition, Some(edit)).await?;
+            updated.ok_or_else(|| CatalogError::NotFound.into())
+        };
+        self.write(update, |_| Some(id)).await
+    }
+
+    /// Deletes a product and writes off its stock in the same transaction.
+    ///
+    /// # Errors
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) while units are reserved; errors of
+    /// [`Catalog::delete`](stanchion_catalog::backend::CatalogStore::delete) and of the stock.
+    pub async fn delete(&self, id: Uuid, precondition: &Precondition) -> Result<(), ShopError> {
+        let delete = self.change_product(id, precondition, None);
+        self.write(delete, |_| Some(id)).await.map(drop)
+    }
+
+    /// Returns an import of JSON lines, which runs when it is awaited. See [`Catalog::import`].
+    ///
+    /// # Errors
+    /// If the switch `read-only` or `imports` stops it. An import that has begun is not stopped.
+    pub fn import(
+        &self,
+        input: Box<dyn AsyncRead + Send + Unpin>,
+        options: ImportOptions,
+        events: mpsc::Sender<ImportEvent>,
+    ) -> Result<BoxFuture<'static, Result<ImportSummary, ImportError>>, SwitchedOff> {
+        self.check_writable()?;
+        self.0.host.guard.require_default(&Switch::Imports)?;
+        let Self(inner) = self.clone();
+        Ok(Box::pin(async move {
+            let outcome = inner.catalog.import(input, options, events).await;
+            // An import that an outage has stopped before its first commit must not empty the cache.
+            if !matches!(&outcome, Err(error) if error.committed == ImportSummary::default()) {
+                inner.cache.apply_write(None).await;
+            }
+            outcome
+        }))
+    }
+
+    /// Counts a view. It changes neither the version of the product nor the cache.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`], errors of the database.
+    pub async fn count_view(&self, view: View) -> Result<(), ShopError> {
+        self.check_writable()?;
+        Ok(self.0.catalog.count_view(view).await?)
+    }
+
+    pub(crate) fn host(&self) -> &Host {
+        &self.0.host
+    }
+
+    pub(crate) fn check_writable(&self) -> Result<(), SwitchedOff> {
+        self.0.host.guard.require_default(&Switch::ReadOnly)
+    }
+
+    /// Checks that a product exists and can be changed, before the work for a change begins.
+    pub(crate) async fn require_writable(&self, id: Uuid) -> Result<(), ShopError> {
+        self.check_writable()?;
+        if self.0.catalog.product(id).await?.is_none() {
+            self.0.cache.catch_up().await;
+            return Err(CatalogError::NotFound.into());
+        }
+        Ok(())
+    }
+
+    /// Runs a write to the catalog with its rules. `product` names the changed product, which is evicted if the feed cannot be read.
+    pub(crate) async fn write<T>(
+        &self,
+        write: impl Future<Output = Result<T, ShopError>>,
+        product: impl FnOnce(&T) -> Option<Uuid>,
+    ) -> Result<T, ShopError> {
+        self.check_writable()?;
+        let result = write.await;
+        match &result {
+            Ok(written) => {
+                let id = product(written);
+                self.0
+                    .cache
+                    .apply_write(id.as_ref().map(std::slice::from_ref))
+                    .await;
+            }
+            Err(error) if error.depends_on_state() => self.0.cache.catch_up().await,
+            Err(_) => {}
+        }
+        result
+    }
+
+    /// Returns the status of the product of each SKU. An active one may be up to 500 ms old.
+    pub(crate) async fn statuses(
+        &self,
+        skus: &[&str],
+    ) -> Result<Vec<Option<Status>>, CatalogError> {
+        if let Some(statuses) = self.0.statuses.get(skus) {
+            return Ok(statuses);
+        }
+        let statuses = self.0.catalog.statuses(skus).await?;
+        self.0.statuses.put(skus, &statuses);
+        Ok(statuses)
+    }
+
+    /// Begins a transaction that changes stock.
+    pub(crate) async fn begin(&self) -> Result<Tx, StoreError> {
+        let begin = tokio::time::timeout(self.0.stock.config().deadline, self.0.host.store.begin());
+        let busy = || StoreError::Busy("other changes take too long");
+        begin.await.unwrap_or_else(|_| Err(busy()))
+    }
+
+    /// Changes a product, or deletes it without an edit.
+    async fn change_product(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Option<Edit>,
+    ) -> Result<Option<Product>, ShopError> {
+        let mut attempts = 1..ATTEMPTS;
+        loop {
+            match self.try_change(id, precondition, edit.clone()).await {
+                Err(error) if error.is_conflict() && attempts.next().is_some() => {
+                    tracing::debug!(%error, "repeating a change of a product");
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    async fn try_change(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Option<Edit>,
+    ) -> Result<Option<Product>, ShopError> {
+        let mut tx = self.begin().await?;
+        let before = self.0.catalog.lock_product(&mut tx, id).await?;
+        let after = match edit {
+            Some(edit) => {
+                let update = self.0.catalog.update(Some(&mut tx), id, precondition, edit);
+                Some(update.await?)
+            }
+            None => {
+                let delete = self.0.catalog.delete(Some(&mut tx), id, precondition);
+                delete.await?;
+                None
+            }
+        };
+        let sku = after.as_ref().map(|product| product.sku.as_str());
+        if sku == Some(&before.sku) {
+            tx.commit().await?;
+            return Ok(after);
+        }
+        self.0.stock.transfer(&before.sku, sku, &mut tx).await?;
+        tx.commit().await?;
+        let changed = [before.sku.as_str()].into_iter().chain(sku);
+        self.0.statuses.remove(changed);
+        Ok(after)
+    }
+}

@@ -1,0 +1,102 @@
+//! The routes of products, images, stock and the change feed.
+
+mod cache_status;
+mod categories;
+mod changes;
+mod extract;
+mod images;
+mod media;
+mod products;
+mod replay;
+mod reservations;
+mod stock;
+mod visibility;
+
+use std::sync::Arc;
+
+use stanchion_guard::Class::{Bulk, Lists, Reads, Sales, Writes};
+use stanchion_web::auth::Access::{self, AnonymousRead, Key};
+use stanchion_web::auth::Scope::{CatalogRead, CatalogWrite, ChangesRead, StockRead, StockWrite};
+use stanchion_web::{Route, RouteKind};
+use utoipa_axum::routes;
+
+use crate::Shop;
+
+/// Access to the public part of the catalog.
+const READ: Access = AnonymousRead(CatalogRead);
+const EDIT: Access = Key(CatalogWrite);
+const SELL: Access = Key(StockWrite);
+
+pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
+    [of_products(), of_images(), of_stock()].concat()
+}
+
+fn of_products() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(products::get::get_product), READ, Reads).kind(RouteKind::Light),
+        Route::new(routes!(products::list::list_products), READ, Lists)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(categories::list_categories), READ, Lists)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(products::view::count_product_view), READ, Lists).kind(RouteKind::Light),
+        Route::new(routes!(products::create::create_product), EDIT, Writes),
+        Route::new(routes!(products::replace::replace_product), EDIT, Writes),
+        Route::new(routes!(products::patch::update_product), EDIT, Writes),
+        Route::new(routes!(products::delete::delete_product), EDIT, Writes),
+        Route::new(routes!(products::import::import_products), EDIT, Bulk)
+            .kind(RouteKind::Stream)
+            .schema::<products::import::ImportLine>(),
+        Route::new(
+            routes!(products::export::export_products),
+            Key(CatalogRead),
+            Bulk,
+        )
+        .kind(RouteKind::Stream)
+        .compressed(),
+        Route::new(routes!(changes::list_changes), Key(ChangesRead), Reads)
+            .kind(RouteKind::LongPoll),
+    ]
+}
+
+fn of_images() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(images::get::get_image), READ, Reads),
+        Route::new(routes!(media::get_rendition), READ, Reads).kind(RouteKind::Download),
+        Route::new(routes!(images::add::create_image), EDIT, Writes).kind(RouteKind::Upload),
+        Route::new(routes!(images::delete::delete_image), EDIT, Writes),
+    ]
+}
+
+fn of_stock() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(stock::get::get_stock), Key(StockRead), Reads),
+        Route::new(routes!(stock::adjust::adjust_stock), SELL, Writes),
+        Route::new(
+            routes!(stock::low_stock::update_low_stock_threshold),
+            SELL,
+            Writes,
+        ),
+        Route::new(
+            routes!(reservations::get::get_reservation),
+            Key(StockRead),
+            Reads,
+        ),
+        Route::new(
+            routes!(reservations::create::create_reservation),
+            SELL,
+            Sales,
+        ),
+        Route::new(
+            routes!(reservations::commit::commit_reservation),
+            SELL,
+            Sales,
+        ),
+        Route::new(
+            routes!(reservations::release::release_reservation),
+            SELL,
+            Sales,
+        ),
+    ]
+}

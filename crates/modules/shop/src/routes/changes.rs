@@ -1,0 +1,254 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::{ClientPosition, Entry, Kind};
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use crate::Shop;
+use crate::problems::{ChangeFeedProblems, ShopProblem};
+use crate::shop::MAX_WAITING;
+
+/// Maximum number of changes in a response.
+const PAGE: usize = 500;
+/// Maximum wait time, and the default. The server can respond earlier.
+const LONGEST_WAIT_SECONDS: u32 = 20;
+/// Interval at which a waiting request reads the feed, in addition to notifications.
+const POLL: Duration = Duration::from_secs(1);
+/// Shortest interval between two reads of all waiting requests together. It bounds the load of the database while other topics
+/// change all the time.
+const READ_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Kind of the changed resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Topic {
+    /// Product; the key is its id.
+    Product,
+    /// Stock level; the key is the SKU. Reservations are announced only if they change the level between enough, low and sold out.
+    Stock,
+    /// Image; the key is its id.
+    Image,
+    /// Job; the key is its id.
+    Job,
+    /// Reservation; the key is its id.
+    Reservation,
+}
+
+impl Topic {
+    const ALL: [(&'static str, Self); 5] = [
+        (stanchion_catalog::backend::TOPIC, Self::Product),
+        (stanchion_stock::TOPIC, Self::Stock),
+        (stanchion_catalog::backend::IMAGE_TOPIC, Self::Image),
+        (stanchion_jobs::TOPIC, Self::Job),
+        (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
+    ];
+
+    /// Finds a topic by its name. The feed has other topics for the servers themselves.
+    fn named(name: &str) -> Option<Self> {
+        let mut all = Self::ALL.into_iter();
+        all.find_map(|(known, topic)| (known == name).then_some(topic))
+    }
+}
+
+/// Kind of a change.
+#[derive(Clone, Copy, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ChangeKind {
+    Created,
+    Updated,
+    Deleted,
+}
+
+/// Change of a resource.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ChangeView {
+    topic: Topic,
+    /// Id or SKU of the resource.
+    key: String,
+    /// Version of the resource after the change. It increases with each change of the same key.
+    version: i64,
+    /// Time of the change.
+    #[schema(value_type = String, format = DateTime)]
+    time: Timestamp,
+    kind: ChangeKind,
+}
+
+/// Page of changes.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ChangePage {
+    /// Changes, at most 500. Those of the same key are in commit order. The list is empty if there was no change in time.
+    items: Vec<ChangeView>,
+    /// `after` for the next request. It is never `null`.
+    next_cursor: String,
+}
+
+/// Get changes
+///
+/// Waits until there is a change or the wait time is over. Every committed change is returned at least once, to each client that
+/// continues with `next_cursor`. To copy the data, get a cursor with `after=now`, read the export, then read the changes since the
+/// cursor.
+#[utoipa::path(get, path = "/v1/changes", tag = "changes",
+    params(
+        ("after" = String, Query, description = "`next_cursor` of the previous response, or `now` for a cursor at the newest change"),
+        ("topic" = Option<Vec<Topic>>, Query, description = "One or more topics; default all"),
+        ("wait_seconds" = Option<u32>, Query, description = "Maximum time to wait for a change; default 20. The response can be \
+            empty even before this time is over.", minimum = 0, maximum = 20),
+    ),
+    responses((status = 200, description = "Changes after the cursor", body = ChangePage), ChangeFeedProblems))]
+pub(crate) async fn list_changes(
+    State(shop): State<Arc<Shop>>,
+    parameters: Parameters,
+) -> Result<Json<ChangePage>, Problem> {
+    let mut request = Request::read(&shop, parameters)?;
+    let (items, position) = match request.after.take() {
+        Some(after) => wait(&shop, &request, after).await?,
+        None => (Vec::new(), shop.host.store.newest_change().await?),
+    };
+    Ok(Json(ChangePage {
+        items,
+        next_cursor: shop.host.store.change_cursor(&position),
+    }))
+}
+
+/// Waits for changes. It uses a connection of the database only while it reads.
+async fn wait(
+    shop: &Shop,
+    request: &Request,
+    mut position: ClientPosition,
+) -> Result<(Vec<ChangeView>, ClientPosition), Problem> {
+    let mut hints = shop.host.store.listen();
+    let waiting = &shop.waiting_for_changes;
+    let started = shop.host.clock.monotonic();
+    let mut permit = None;
+    loop {
+        let page = shop.host.store.changes(&position, PAGE).await?;
+        let page = page.ok_or_else(too_old)?;
+        position = page.next;
+        let is_last = page.entries.len() < PAGE;
+        let entries = page.entries.into_iter();
+        let items: Vec<ChangeView> = entries.filter_map(|entry| request.view(entry)).collect();
+        // Changes of other topics are skipped without waiting.
+        let longest = if is_last {
+            request.wait
+        } else {
+            shop.host.http.max_wait()
+        };
+        let took = shop.host.clock.monotonic().saturating_sub(started);
+        if !items.is_empty() {
+            // The client reads the changed products next.
+            shop.products
+                .cache()
+                .apply_write(products(&items).as_deref())
+                .await;
+            return Ok((items, position));
+        }
+        if took >= longest || shop.host.stop.is_cancelled() {
+            return Ok((items, position));
+        }
+        if !is_last {
+            continue;
+        }
+        if permit.is_none() {
+            let free = waiting.try_acquire();
+            permit = Some(free.map_err(|_| crowded())?);
+        }
+        let requests = u32::try_from(MAX_WAITING - waiting.available_permits()).unwrap_or(u32::MAX);
+        let news = async {
+            tokio::time::sleep(READ_INTERVAL * requests).await;
+            hints.wait(POLL.min(request.wait - took)).await
+        };
+        tokio::select! {
+            _ = news => {}
+            () = shop.host.stop.cancelled() => {}
+        }
+    }
+}
+
+struct Request {
+    /// `None` for the newest change.
+    after: Option<ClientPosition>,
+    /// Empty for all topics.
+    topics: Vec<Topic>,
+    wait: Duration,
+}
+
+impl Request {
+    fn read(shop: &Shop, parameters: Parameters) -> Result<Self, Problem> {
+        let bad = |why: &str| Problem::new(ProblemKind::BAD_REQUEST).detail(why);
+        let (mut after, mut topics, mut wait) = (None, Vec::new(), None);
+        for (name, value) in parameters {
+            match name.as_str() {
+                "after" => once(&mut after, &name, value)?,
+                "topic" => topics.push(Topic::named(&value).ok_or_else(|| {
+                    let names = Topic::ALL.map(|(name, _)| name).join(", ");
+                    bad(&format!("`topic` must be one of: {names}"))
+                })?),
+                "wait_seconds" => once(&mut wait, &name, number(&name, &value)?)?,
+                _ => return Err(unknown(&name)),
+            }
+        }
+        let after = after.ok_or_else(|| bad("`after` is required: a `next_cursor`, or `now`"))?;
+        let after = match after.as_str() {
+            "now" => None,
+            cursor => {
+                let position = shop.host.store.read_change_cursor(cursor);
+                Some(position.ok_or_else(|| Problem::new(ProblemKind::INVALID_CURSOR))?)
+            }
+        };
+        let wait = wait.unwrap_or(LONGEST_WAIT_SECONDS);
+        if wait > LONGEST_WAIT_SECONDS {
+            return Err(bad(&format!(
+                "`wait_seconds` must be at most {LONGEST_WAIT_SECONDS}"
+            )));
+        }
+        Ok(Self {
+            after,
+            topics,
+            wait: Duration::from_secs(wait.into()).min(shop.host.http.max_wait()),
+        })
+    }
+
+    /// Returns a change if its topic was requested.
+    fn view(&self, entry: Entry) -> Option<ChangeView> {
+        let topic = Topic::named(&entry.change.topic)?;
+        let is_requested = self.topics.is_empty() || self.topics.contains(&topic);
+        is_requested.then_some(ChangeView {
+            topic,
+            key: entry.change.key,
+            version: entry.change.version,
+            time: entry.at,
+            kind: match entry.change.kind {
+                Kind::Created => ChangeKind::Created,
+                Kind::Updated => ChangeKind::Updated,
+                Kind::Deleted => ChangeKind::Deleted,
+            },
+        })
+    }
+}
+
+/// Returns the ids of the changed products; `None` if there is an image, because its change does not name its product.
+fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
+    let id = |item: &ChangeView| match item.topic {
+        Topic::Product => Some(item.key.parse().ok()),
+        Topic::Image => Some(None),
+        Topic::Stock | Topic::Job | Topic::Reservation => None,
+    };
+    items.iter().filter_map(id).collect()
+}
+
+fn too_old() -> Problem {
+    Problem::new(ShopProblem::CURSOR_EXPIRED).detail(
+        "changes after this cursor were deleted, or the database was restored; get a new cursor with `after=now`, read the export, then \
+         continue with the new cursor",
+    )
+}
+
+fn crowded() -> Problem {
+    Problem::new(ProblemKind::OVERLOADED).detail("too many requests wait for changes")
+}

@@ -1,0 +1,38 @@
+//! Path parameters of the shop.
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use stanchion_stock::MAX_SKU;
+use stanchion_web::extract::named;
+use stanchion_web::problem::Problem;
+
+/// SKU in a path. An invalid SKU returns `not-found`.
+pub(crate) struct Sku(pub(crate) String);
+
+impl<S: Send + Sync> FromRequestParts<S> for Sku {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let can_be = |sku: &str| sku.chars().count() <= MAX_SKU && !sku.contains('\0');
+        let sku = named(parts, state, |sku| can_be(&sku).then_some(sku));
+        sku.await.map(Self)
+    }
+}
+
+/// File name of a rendition in a path. An invalid name returns `not-found`.
+pub(crate) struct RenditionName(pub(crate) String);
+
+/// Maximum length of the file name of a rendition.
+const MAX_RENDITION_NAME: usize = 100;
+
+impl<S: Send + Sync> FromRequestParts<S> for RenditionName {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let is_plain =
+            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b".-".contains(&byte);
+        let can_be = |name: &str| name.len() <= MAX_RENDITION_NAME && name.bytes().all(is_plain);
+        let name = named(parts, state, |name| can_be(&name).then_some(name));
+        name.await.map(Self)
+    }
+}

@@ -1,0 +1,186 @@
+mod form;
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Extension, Request, State};
+use axum::http::header::LOCATION;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use futures_util::stream::{BoxStream, StreamExt as _};
+use metrics::counter;
+use serde::Serialize;
+use stanchion_jobs::Traceparent;
+use stanchion_kernel::Uuid;
+use stanchion_web::body::{self, BodyError, Drainable};
+use stanchion_web::extract::{Id, media_type};
+use stanchion_web::problem::{Problem, ProblemKind};
+use stanchion_web::trace_context::TraceText;
+use utoipa::ToSchema;
+
+use crate::images::Upload;
+use crate::problems::{ImageProblems, ShopProblem};
+use crate::{Shop, ShopError};
+use form::{Form, too_large};
+
+/// Content of an image as a stream.
+type ImageBytes = BoxStream<'static, Result<Bytes, Problem>>;
+
+/// Maximum number of bytes that are read from a rejected body, so that the client sees the response.
+const DRAINED_BYTES: u64 = 4 << 20;
+
+/// Binary content of an image.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+#[expect(
+    dead_code,
+    reason = "it describes binary content in the OpenAPI document"
+)]
+pub(crate) struct ImageFile(Vec<u8>);
+
+/// Form with images.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it describes a form in the OpenAPI document")]
+pub(crate) struct ImageForm {
+    /// One part for each image. Other fields are ignored, and can have 64 KiB together.
+    file: Vec<ImageFile>,
+}
+
+/// Accepted images.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct AcceptedImage {
+    /// Id of the first image.
+    image_id: Uuid,
+    /// Id of the job that creates its renditions.
+    job_id: Uuid,
+    /// Ids of all images, in the order of the form. Each job has the id of its image.
+    image_ids: Vec<Uuid>,
+}
+
+/// Upload a product image
+///
+/// Accepts JPEG, PNG, WebP and GIF, as the request body or as the parts `file` of a form. The format is detected from the
+/// content; the file name and the declared media type are ignored. Renditions are created in the background, JPEG first.
+/// A form creates all its images or none. Uploading the same bytes again returns the existing image, and starts it again if
+/// it has failed.
+#[utoipa::path(post, path = "/v1/products/{id}/images", tag = "images",
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the product")),
+    request_body(
+        content(
+            (ImageFile = "image/jpeg"), (ImageFile = "image/png"), (ImageFile = "image/webp"), (ImageFile = "image/gif"),
+            (ImageFile = "application/octet-stream"), (ImageForm = "multipart/form-data"),
+        ),
+        description = "The image",
+    ),
+    responses(
+        (status = 202, description = "Accepted; renditions are created in the background", body = AcceptedImage, headers(
+            ("Location" = String, description = "URL of the new resource"),
+        )),
+        ImageProblems,
+    ))]
+pub(crate) async fn create_image(
+    State(shop): State<Arc<Shop>>,
+    Id(product): Id,
+    trace: Option<Extension<TraceText>>,
+    request: Request,
+) -> Result<Response, Problem> {
+    let settings = shop.images.settings();
+    let trace = trace.and_then(|trace| Traceparent::new(trace.text()).ok());
+    let (parts, body) = request.into_parts();
+    let body = Drainable::new(body, shop.host.http.body_limits().read_timeout);
+    let upload = async {
+        let uploaded = async {
+            let uploads = receive(&shop, product, &parts.headers, &body).await?;
+            Ok(shop.images.add(product, &uploads, trace).await?)
+        };
+        let uploaded = uploaded.await;
+        count(&uploaded);
+        if uploaded.is_err() {
+            body.drain(DRAINED_BYTES).await;
+        }
+        uploaded
+    };
+    let uploaded = tokio::time::timeout(settings.upload_timeout, upload).await;
+    let image_ids = uploaded.map_err(|_| Problem::new(ProblemKind::REQUEST_TIMEOUT))??;
+    let id = *image_ids.first().ok_or(ProblemKind::INTERNAL)?;
+    let location = format!("/v1/images/{id}");
+    let view = AcceptedImage {
+        image_id: id,
+        job_id: id,
+        image_ids,
+    };
+    Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(view)).into_response())
+}
+
+fn count(uploaded: &Result<Vec<Uuid>, Problem>) {
+    let (outcome, count) = match uploaded {
+        Ok(ids) => ("taken", ids.len() as u64),
+        Err(problem) => (problem.kind().name(), 1),
+    };
+    counter!("stanchion_images_uploads_total", "outcome" => outcome).increment(count);
+}
+
+/// Receives and checks the image in the body, or all images of a form.
+async fn receive(
+    shop: &Shop,
+    product: Uuid,
+    headers: &HeaderMap,
+    body: &Drainable,
+) -> Result<Vec<Upload>, Problem> {
+    let settings = shop.images.settings();
+    let max_bytes = settings.pipeline.limits.bytes;
+    if media_type(headers).0 != "multipart/form-data" {
+        let bytes = image(headers, body, max_bytes)?;
+        return Ok(vec![shop.images.receive(product, bytes).await?]);
+    }
+    let mut form = Form::new(headers, body, max_bytes)?;
+    let (mut uploads, mut rejected) = (Vec::new(), Vec::new());
+    while let Some(mut bytes) = form.next_image().await? {
+        let (index, max) = (uploads.len() + rejected.len(), settings.max_per_product);
+        if index == max {
+            return Err(ShopError::TooManyImages { max }.into());
+        }
+        match shop.images.receive(product, bytes.by_ref().boxed()).await {
+            Ok(upload) => uploads.push(upload),
+            Err(problem)
+                if matches!(
+                    problem.kind(),
+                    ShopProblem::BAD_IMAGE | ProblemKind::UNSUPPORTED_MEDIA_TYPE
+                ) =>
+            {
+                rejected.push((index, problem));
+                while bytes.next().await.transpose()?.is_some() {}
+            }
+            Err(problem) => return Err(problem),
+        }
+    }
+    let error = |(index, problem): &(usize, Problem)| {
+        (
+            format!("/file/{index}"),
+            problem.detail_text().unwrap_or_default().to_owned(),
+        )
+    };
+    let errors: Vec<_> = rejected.iter().map(error).collect();
+    match rejected.into_iter().next() {
+        Some((_, first)) => Err(first.errors(errors)),
+        None => Ok(uploads),
+    }
+}
+
+/// Returns the body as the content of an image.
+fn image(headers: &HeaderMap, body: &Drainable, max_bytes: u64) -> Result<ImageBytes, Problem> {
+    let (kind, _) = media_type(headers);
+    // Some clients do not know the type of the file and send a general one. Other types are a mistake of the client.
+    if !(kind.starts_with("image/") || kind == "application/octet-stream" || kind.is_empty()) {
+        return Err(Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE)
+            .detail("send the image itself as `image/…`, or a form as `multipart/form-data`"));
+    }
+    if body::announced(headers).is_some_and(|bytes| bytes > max_bytes) {
+        return Err(too_large(max_bytes));
+    }
+    Ok(body
+        .chunks()
+        .map(|chunk| chunk.map_err(|BodyError(problem)| problem))
+        .boxed())
+}

@@ -1,0 +1,23 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use stanchion_web::extract::Id;
+use stanchion_web::problem::Problem;
+
+use crate::Shop;
+use crate::problems::ImageNameProblems;
+
+/// Delete a product image
+///
+/// The URLs of its renditions may keep working for a while.
+#[utoipa::path(delete, path = "/v1/images/{id}", tag = "images",
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
+    responses((status = 204, description = "Deleted"), ImageNameProblems))]
+pub(crate) async fn delete_image(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    shop.images.delete(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

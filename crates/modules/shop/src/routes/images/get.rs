@@ -1,0 +1,41 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use stanchion_catalog::{Image, ImageState};
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::Id;
+use stanchion_web::problem::{Problem, ProblemKind};
+
+use crate::Shop;
+use crate::problems::{ImageNameProblems, to_problem};
+use crate::routes::visibility::sees;
+
+/// Get a product image
+///
+/// Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being
+/// processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+#[utoipa::path(get, path = "/v1/images/{id}", tag = "images",
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
+    responses((status = 200, description = "The image", body = Image), ImageNameProblems))]
+pub(crate) async fn get_image(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+    caller: Caller,
+) -> Result<Json<Image>, Problem> {
+    let product = shop
+        .products
+        .catalog()
+        .product_of_image(id)
+        .await
+        .map_err(to_problem)?;
+    let product = product.filter(|product| sees(&caller, product.status));
+    let product = product.ok_or(ProblemKind::NOT_FOUND)?;
+    let mut images = product.images.into_iter();
+    let image = images.find(|image| image.id == id);
+    let mut image = image.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
+    if image.state == ImageState::Failed {
+        image.failure = Some(shop.images.failure(id).await?);
+    }
+    Ok(Json(image))
+}

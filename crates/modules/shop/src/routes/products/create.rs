@@ -1,0 +1,56 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::header::LOCATION;
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use stanchion_catalog::{NewProduct, Product, ProductInput};
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::Strict;
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+
+use super::representation::document;
+use crate::problems::{CreateProblems, to_problem};
+use crate::{Shop, ShopError};
+
+/// Create a product
+///
+/// With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
+#[utoipa::path(post, path = "/v1/products", tag = "catalog", request_body = ProductInput,
+    params(IdempotencyKey),
+    responses(
+        (status = 201, description = "The product", body = Product, headers(
+            ("Location" = String, description = "URL of the new resource"),
+            ("ETag" = String, description = "Current version of the product"),
+        )),
+        CreateProblems,
+    ))]
+pub(crate) async fn create_product(
+    State(shop): State<Arc<Shop>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Strict<serde_json::Value>,
+) -> Result<Response, Problem> {
+    let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
+    let new = NewProduct::from_json(input.value).map_err(to_problem)?;
+    let Some(key) = key else {
+        let (headers, body) = created(&shop, &shop.products.create(new).await?)?;
+        return Ok((StatusCode::CREATED, headers, body).into_response());
+    };
+    let respond = |product: &Product| {
+        let (headers, body) = created(&shop, product)?;
+        Ok(idempotency::stored(StatusCode::CREATED, &headers, &body))
+    };
+    idempotency::respond(shop.products.create_once(new, &key, respond).await?)
+}
+
+fn created(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {
+    let (mut headers, body) = document(shop, product)?;
+    if let Ok(location) = HeaderValue::from_str(&format!("/v1/products/{}", product.id)) {
+        headers.insert(LOCATION, location);
+    }
+    Ok((headers, body))
+}

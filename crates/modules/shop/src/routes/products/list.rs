@@ -1,0 +1,194 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use serde::Serialize;
+use stanchion_catalog::{CatalogError, ListQuery, Product, Sort, Status};
+use stanchion_guard::{Class, Switch};
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::problems::{PageProblems, from_catalog};
+use crate::routes::cache_status::{self, NoCache};
+use crate::routes::visibility::sees_everything;
+use crate::{Freshness, ListKey, Shop, json};
+
+/// A page of products.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ProductPage {
+    /// Products in order. There can be fewer than `limit` although more pages follow.
+    items: Vec<Product>,
+    /// `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<String>,
+}
+
+/// Name of a sort order, for the OpenAPI document.
+struct SortName;
+
+impl PartialSchema for SortName {
+    fn schema() -> RefOr<Schema> {
+        let names = Sort::ALL.map(|(name, _)| name);
+        ObjectBuilder::new()
+            .schema_type(Type::String)
+            .enum_values(Some(names))
+            .into()
+    }
+}
+
+impl ToSchema for SortName {}
+
+/// List or search products
+///
+/// Pages are stable: a product that does not change is returned exactly once, even if other products are written between two
+/// pages. With `sort=popular`, this applies until the next calculation of the order, which takes place every 10 minutes. A page ends
+/// early after about 1 MB. Callers without `catalog:write` see only active products, and can get a page that is up to `cache.list_ms` old,
+/// unless they send `Cache-Control: no-cache`.
+#[utoipa::path(get, path = "/v1/products", tag = "catalog",
+    params(
+        ("limit" = Option<u32>, Query, description = "Maximum number of products; default 50", minimum = 1, maximum = 200),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same query"),
+        ("q" = Option<String>, Query, description = "Search text. All words must match, or the 16 most selective ones of a longer \
+            text. An empty text lists all products"),
+        ("sku" = Option<String>, Query, description = "Exact SKU; the page has one product at most"),
+        ("category" = Option<String>, Query, description = "Name of a category"),
+        ("status" = Option<Vec<Status>>, Query, description = "One or more product statuses"),
+        ("attribute" = Option<Vec<String>>, Query, description = "Required attributes, each as `NAME:VALUE`; at most 8 with \
+            different names. `attr.NAME=VALUE` has the same meaning"),
+        ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise `newest`"),
+    ),
+    responses(
+        (status = 200, description = "Page of results", body = ProductPage, headers(
+            ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
+        )),
+        PageProblems,
+    ))]
+pub(crate) async fn list_products(
+    State(shop): State<Arc<Shop>>,
+    caller: Caller,
+    no_cache: NoCache,
+    parameters: Parameters,
+) -> Result<Response, Problem> {
+    let mut query = read(parameters)?;
+    if query.search_text().is_some() {
+        shop.host.guard.require_default(&Switch::Search)?;
+    }
+    if query.sort == Some(Sort::Popular) {
+        shop.host.guard.require_default(&Switch::SortPopular)?;
+    }
+    if !sees_everything(&caller) {
+        let requested = std::mem::replace(&mut query.statuses, vec![Status::Active]);
+        if !requested.is_empty() && !requested.contains(&Status::Active) {
+            let nothing = ProductPage {
+                items: Vec::new(),
+                next_cursor: None,
+            };
+            return Ok(axum::Json(nothing).into_response());
+        }
+    }
+    let load = || {
+        let (catalog, query) = (shop.products.catalog().clone(), query.clone());
+        async move {
+            let page = catalog.list(&query).await?;
+            json(&ProductPage {
+                items: page.items,
+                next_cursor: page.next_cursor,
+            })
+        }
+    };
+    let key = ListKey::Products(query.clone());
+    cached_list(&shop, &caller, &no_cache, &key, load).await
+}
+
+/// Responds with a cached list, or loads it within the concurrency limit of lists.
+pub(crate) async fn cached_list<F>(
+    shop: &Shop,
+    caller: &Caller,
+    no_cache: &NoCache,
+    key: &ListKey,
+    load: impl Fn() -> F,
+) -> Result<Response, Problem>
+where
+    F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+{
+    let freshness = freshness(shop, caller, no_cache);
+    if let Some(found) = shop.products.cache().try_list(key, freshness, &load) {
+        return Ok(cache_status::list(found));
+    }
+    let list = Box::pin(shop.products.cache().list(key, freshness, load));
+    let found = match shop.products.cache().is_loading(key) {
+        // Callers that share a load need no slot.
+        true => list.await.map_err(|error| from_catalog(&error))?,
+        false => cache_status::load(&shop.host.guard, Class::Lists, caller, list).await?,
+    };
+    Ok(cache_status::list(found))
+}
+
+/// Callers that write get lists with all changes that this server knows.
+fn freshness(shop: &Shop, caller: &Caller, NoCache(no_cache): &NoCache) -> Freshness {
+    let stale_reads = || {
+        shop.host
+            .guard
+            .mitigations
+            .check_switch(&Switch::StaleReads)
+    };
+    match no_cache {
+        true => Freshness::Latest,
+        false if sees_everything(caller) => Freshness::Known,
+        false if stale_reads().is_enabled => Freshness::Stale,
+        false => Freshness::Recent,
+    }
+}
+
+fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
+    let mut query = ListQuery::default();
+    for (name, value) in parameters {
+        match name.as_str() {
+            "limit" => once(&mut query.limit, &name, number(&name, &value)?)?,
+            "cursor" => once(&mut query.cursor, &name, value)?,
+            "q" => once(&mut query.search, &name, value)?,
+            "sku" => once(&mut query.sku, &name, value)?,
+            "attribute" => {
+                let form = "`attribute` must have the form `NAME:VALUE`";
+                let malformed = || Problem::new(ProblemKind::BAD_REQUEST).detail(form);
+                let (attribute, value) = value.split_once(':').ok_or_else(malformed)?;
+                filter(&mut query, attribute, value)?;
+            }
+            "category" => once(&mut query.category, &name, value)?,
+            "sort" => {
+                let sort = Sort::named(&value).ok_or_else(|| one_of(&name, &sorts()))?;
+                once(&mut query.sort, &name, sort)?;
+            }
+            "status" => {
+                let statuses = Status::ALL.map(Status::as_str).join(", ");
+                let status = value.parse().map_err(|()| one_of(&name, &statuses))?;
+                query.statuses.push(status);
+            }
+            _ => match name.strip_prefix("attr.") {
+                Some(attribute) => filter(&mut query, attribute, &value)?,
+                None => return Err(unknown(&name)),
+            },
+        }
+    }
+    Ok(query)
+}
+
+fn filter(query: &mut ListQuery, name: &str, value: &str) -> Result<(), Problem> {
+    match query.attributes.insert(name.to_owned(), value.to_owned()) {
+        None => Ok(()),
+        Some(_) => Err(Problem::new(ProblemKind::BAD_REQUEST)
+            .detail(format!("duplicate filter for the attribute `{name}`"))),
+    }
+}
+
+fn sorts() -> String {
+    Sort::ALL.map(|(name, _)| name).join(", ")
+}
+
+fn one_of(name: &str, values: &str) -> Problem {
+    Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`{name}` must be one of: {values}"))
+}

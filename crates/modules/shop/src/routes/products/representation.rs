@@ -1,0 +1,84 @@
+//! Responses with products, and their entity tags.
+
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG};
+use axum::http::{HeaderMap, HeaderValue};
+use bytes::Bytes;
+use stanchion_catalog::{Precondition, Product, Revision, Status};
+use stanchion_kernel::Timestamp;
+use stanchion_web::conditional::{ETag, Tags, required_if_match};
+use stanchion_web::problem::Problem;
+
+use crate::{CachedProduct, Shop, ShopError};
+
+pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
+
+/// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
+pub(super) fn etag(shop: &Shop, product: &CachedProduct) -> ETag {
+    let incarnation = shop.host.store.incarnation();
+    let (version, hash) = (product.revision.version, product.hash);
+    let at = product.revision.updated_at.as_micros();
+    ETag::new(format_args!("{incarnation:x}.{version:x}.{at:x}.{hash:x}"))
+}
+
+/// Parses an entity tag and ignores its hash; `None` if it is invalid or belongs to another incarnation of the database.
+fn revision(shop: &Shop, opaque: &str) -> Option<Revision> {
+    let mut parts = opaque.split('.');
+    let incarnation = u64::from_str_radix(parts.next()?, 16).ok()?;
+    let version = i64::from_str_radix(parts.next()?, 16).ok()?;
+    let at = i64::from_str_radix(parts.next()?, 16).ok()?;
+    let revision = Revision {
+        version,
+        updated_at: Timestamp::from_micros(at),
+    };
+    let is_valid = incarnation == shop.host.store.incarnation() && parts.count() == 1;
+    is_valid.then_some(revision)
+}
+
+/// Whether a tag of the client can belong to a newer revision than `current`, which comes from a cache.
+pub(super) fn may_be_newer(shop: &Shop, tags: &Tags, current: Option<Revision>) -> bool {
+    let Tags::List(tags) = tags else {
+        return false;
+    };
+    tags.iter().any(|tag| match (revision(shop, tag), current) {
+        (Some(known), Some(current)) => known != current && known.version >= current.version,
+        // The product may have been created in the meantime, or the database may have a new incarnation.
+        _ => true,
+    })
+}
+
+/// Reads the precondition of a change from `If-Match`.
+///
+/// # Errors
+/// `precondition-required` without `If-Match`, `bad-request` if it is malformed.
+pub(super) fn precondition(shop: &Shop, headers: &HeaderMap) -> Result<Precondition, Problem> {
+    Ok(match required_if_match(headers)? {
+        Tags::Any => Precondition::Exists,
+        tags => Precondition::OneOf(
+            tags.listed()
+                .into_iter()
+                .flatten()
+                .filter_map(|tag| revision(shop, tag))
+                .collect(),
+        ),
+    })
+}
+
+/// Returns the headers and the body of a response with a product.
+pub(super) fn document(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {
+    let document = CachedProduct::new(product)?;
+    let mut headers = HeaderMap::new();
+    headers.insert(CONTENT_TYPE, JSON);
+    describe(shop, &document, &mut headers);
+    Ok((headers, document.json))
+}
+
+/// Adds `ETag` and `Cache-Control`. Only active products can be stored by shared caches.
+pub(super) fn describe(shop: &Shop, product: &CachedProduct, headers: &mut HeaderMap) {
+    headers.insert(ETAG, etag(shop, product).header());
+    let caching = if shop.settings.anonymous_read && product.status == Status::Active {
+        shop.public_caching.clone()
+    } else {
+        HeaderValue::from_static("private, no-cache")
+    };
+    headers.insert(CACHE_CONTROL, caching);
+}

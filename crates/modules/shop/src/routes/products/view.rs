@@ -1,0 +1,32 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use stanchion_catalog::View;
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::Id;
+use stanchion_web::problem::Problem;
+
+use crate::Shop;
+use crate::problems::ViewProblems;
+use crate::routes::visibility::sees_everything;
+
+/// Count a view of a product
+///
+/// Send this request when a customer opens the page of a product. `GET` requests are not counted, because crawlers and caches would
+/// distort the numbers. `sort=popular` sorts products by their views. The response follows the commit. A retry can count a view twice.
+#[utoipa::path(post, path = "/v1/products/{id}/views", tag = "catalog",
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the product")),
+    responses((status = 204, description = "Counted"), ViewProblems))]
+pub(crate) async fn count_product_view(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+    caller: Caller,
+) -> Result<StatusCode, Problem> {
+    let view = View {
+        product: id,
+        sees_everything: sees_everything(&caller),
+    };
+    shop.products.count_view(view).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,61 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use serde::Deserialize;
+use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::{Id, Optional};
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::Shop;
+use crate::problems::{SettleProblems, to_problem};
+use crate::routes::replay::once_in_stock;
+
+/// The sold units of a reservation.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Commit)]
+pub(crate) struct CommitInput {
+    /// The lines to sell, with at most the reserved quantity of each. The rest is released. The default is all lines.
+    #[serde(default)]
+    #[schema(min_items = 1, max_items = 100)]
+    lines: Option<Vec<Line>>,
+}
+
+/// Commit a reservation
+///
+/// Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
+/// safe. A reservation that was settled in another way returns 409.
+#[utoipa::path(post, path = "/v1/reservations/{id}/commit", tag = "stock", request_body = Option<CommitInput>,
+    params(
+        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),
+        IdempotencyKey,
+    ),
+    responses((status = 200, description = "The reservation", body = Reservation), SettleProblems))]
+pub(crate) async fn commit_reservation(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Optional<CommitInput>,
+) -> Result<Response, Problem> {
+    let route = "POST /v1/reservations/{id}/commit";
+    let target = id.to_string();
+    let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
+    let lines = input.value.and_then(|input| input.lines);
+    let lines = lines.map(Lines::new).transpose();
+    let lines = lines
+        .map_err(|error| StockError::Invalid(Invalid::Lines(error)))
+        .map_err(to_problem)?;
+    let change = async |key| Ok(Json(shop.sales.commit(id, lines, key).await?).into_response());
+    let replay = async |outcome| {
+        Ok(Json(Reservation::try_from(outcome).map_err(to_problem)?).into_response())
+    };
+    once_in_stock(&shop, key, change, replay).await
+}

@@ -1,0 +1,87 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::header::LOCATION;
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use serde::Deserialize;
+use stanchion_stock::{Invalid, Line, Lines, Reservation, Reserve, StockError};
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::Strict;
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::Shop;
+use crate::problems::{ReserveProblems, to_problem};
+use crate::routes::replay::once_in_stock;
+
+/// A new reservation.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReservationInput {
+    /// The units, with at most one line for each SKU.
+    #[schema(min_items = 1, max_items = 100)]
+    lines: Vec<Line>,
+    /// Lifetime of the reservation, from 1 second to 7 days. The default is 15 minutes.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 604_800, example = 900)]
+    ttl_seconds: Option<u64>,
+}
+
+/// Create a reservation
+///
+/// Reserves all lines or none. The units stay reserved until the reservation is committed, released or expired (`expires_at`).
+/// With an `Idempotency-Key`, a retry gets the first status code, including a refusal, and the reservation in its present state.
+#[utoipa::path(post, path = "/v1/reservations", tag = "stock", request_body = ReservationInput,
+    params(IdempotencyKey),
+    responses(
+        (status = 201, description = "The reservation", body = Reservation, headers(
+            ("Location" = String, description = "URL of the new resource"),
+        )),
+        ReserveProblems,
+    ))]
+pub(crate) async fn create_reservation(
+    State(shop): State<Arc<Shop>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Strict<ReservationInput>,
+) -> Result<Response, Problem> {
+    let key = idempotency::key(
+        &caller,
+        "POST /v1/reservations",
+        Some(""),
+        &headers,
+        &input.bytes,
+    )?;
+    let lines = Lines::new(input.value.lines)
+        .map_err(|error| StockError::Invalid(Invalid::Lines(error)))
+        .map_err(to_problem)?;
+    for sku in lines.skus() {
+        stanchion_kernel::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
+    }
+    let ttl = input.value.ttl_seconds.map(Duration::from_secs);
+    let change = async |key| {
+        let lines = lines.clone();
+        Ok(created(
+            &shop.sales.reserve(Reserve { lines, ttl, key }).await?,
+        ))
+    };
+    let replay = async |outcome| {
+        Ok(created(
+            &shop.sales.replay_reservation(outcome, &lines).await?,
+        ))
+    };
+    once_in_stock(&shop, key, change, replay).await
+}
+
+fn created(made: &Reservation) -> Response {
+    let mut response = (StatusCode::CREATED, Json(made)).into_response();
+    if let Ok(location) = HeaderValue::from_str(&format!("/v1/reservations/{}", made.id)) {
+        response.headers_mut().insert(LOCATION, location);
+    }
+    response
+}

@@ -1,0 +1,50 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use serde::Deserialize;
+use stanchion_stock::Reservation;
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::{Id, Optional};
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::Shop;
+use crate::problems::{SettleProblems, to_problem};
+use crate::routes::replay::once_in_stock;
+
+/// An empty object.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Release)]
+pub(crate) struct ReleaseInput {}
+
+/// Release a reservation
+///
+/// Repeating the request is safe. A reservation that was settled in another way returns 409.
+#[utoipa::path(post, path = "/v1/reservations/{id}/release", tag = "stock", request_body = Option<ReleaseInput>,
+    params(
+        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),
+        IdempotencyKey,
+    ),
+    responses((status = 200, description = "The reservation", body = Reservation), SettleProblems))]
+pub(crate) async fn release_reservation(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Optional<ReleaseInput>,
+) -> Result<Response, Problem> {
+    let route = "POST /v1/reservations/{id}/release";
+    let target = id.to_string();
+    let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
+    let change = async |key| Ok(Json(shop.sales.release(id, key).await?).into_response());
+    let replay = async |outcome| {
+        Ok(Json(Reservation::try_from(outcome).map_err(to_problem)?).into_response())
+    };
+    once_in_stock(&shop, key, change, replay).await
+}

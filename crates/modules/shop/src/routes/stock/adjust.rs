@@ -1,0 +1,82 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use serde::Deserialize;
+use stanchion_stock::{Adjust, StockRow};
+use stanchion_web::auth::Caller;
+use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::extract::Strict;
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use super::representation::{StockView, demanded_version};
+use crate::Shop;
+use crate::problems::{StockProblems, to_problem};
+use crate::routes::extract::Sku;
+use crate::routes::replay::once_in_stock;
+
+/// A change of the quantity on hand.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Adjustment)]
+pub(crate) struct AdjustmentInput {
+    /// Units to add, or to remove if negative; not 0.
+    #[schema(
+        minimum = -1_000_000_000_000_i64,
+        maximum = 1_000_000_000_000_i64,
+        example = 25
+    )]
+    delta: i64,
+    /// The reason of the change, for people.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 200, example = "delivery 4711")]
+    reason: Option<String>,
+}
+
+/// Adjust the stock level of a SKU
+///
+/// Adds received units or corrects `on_hand`, which cannot be lower than the number of reserved units. With `If-Match`, the stock
+/// is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
+#[utoipa::path(post, path = "/v1/stock/{sku}/adjustments", tag = "stock", request_body = AdjustmentInput,
+    params(
+        ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
+        IdempotencyKey,
+        ("If-Match" = Option<String>, Header, description = "`ETag` of the version to change",
+            pattern = r#"^(\*|(W/)?"[!#-~]*")$"#),
+    ),
+    responses(
+        (status = 200, description = "New stock level", body = StockView, headers(
+            ("ETag" = String, description = "Current version of the stock level"),
+        )),
+        (status = 404, description = "No product has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+            content_type = "application/problem+json"),
+        StockProblems,
+    ))]
+pub(crate) async fn adjust_stock(
+    State(shop): State<Arc<Shop>>,
+    Sku(sku): Sku,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Strict<AdjustmentInput>,
+) -> Result<Response, Problem> {
+    let route = "POST /v1/stock/{sku}/adjustments";
+    let key = idempotency::key(&caller, route, Some(&sku), &headers, &input.bytes)?;
+    let change = async |key| {
+        let adjust = Adjust {
+            delta: input.value.delta,
+            reason: input.value.reason,
+            if_version: demanded_version(&shop, &headers)?,
+            key,
+            sku,
+        };
+        let row = shop.sales.adjust(adjust).await?;
+        Ok(StockView::from(row).respond(&shop))
+    };
+    let replay = async |outcome| {
+        Ok(StockView::from(StockRow::try_from(outcome).map_err(to_problem)?).respond(&shop))
+    };
+    once_in_stock(&shop, key, change, replay).await
+}

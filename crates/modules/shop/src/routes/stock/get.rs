@@ -1,0 +1,42 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use stanchion_web::problem::{Problem, ProblemKind};
+
+use super::representation::StockView;
+use crate::Shop;
+use crate::problems::to_problem;
+use crate::routes::extract::Sku;
+
+/// Get the stock level of a SKU
+///
+/// The stock level of a product without any stock movement is 0.
+#[utoipa::path(get, path = "/v1/stock/{sku}", tag = "stock",
+    params(("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64)),
+    responses(
+        (status = 200, description = "Stock level", body = StockView, headers(
+            ("ETag" = String, description = "Current version of the stock level"),
+        )),
+        (status = 404, description = "No product has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+            content_type = "application/problem+json"),
+    ))]
+pub(crate) async fn get_stock(
+    State(shop): State<Arc<Shop>>,
+    Sku(sku): Sku,
+) -> Result<Response, Problem> {
+    let view = match shop.products.stock().row(&sku).await.map_err(to_problem)? {
+        // The row of an earlier product remains without units.
+        Some(row)
+            if row.on_hand > 0 || shop.sales.has_product(&sku).await.map_err(to_problem)? =>
+        {
+            StockView::from(row)
+        }
+        Some(_) => return Err(Problem::new(ProblemKind::NOT_FOUND)),
+        None if shop.sales.has_product(&sku).await.map_err(to_problem)? => {
+            StockView::none(sku.clone())
+        }
+        None => return Err(Problem::new(ProblemKind::NOT_FOUND)),
+    };
+    Ok(view.respond(&shop))
+}

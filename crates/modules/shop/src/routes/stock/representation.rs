@@ -1,0 +1,92 @@
+//! The JSON form of a stock level, and its entity tag.
+
+use axum::http::HeaderMap;
+use axum::http::header::IF_MATCH;
+use axum::response::Response;
+use serde::Serialize;
+use stanchion_kernel::Timestamp;
+use stanchion_stock::StockRow;
+use stanchion_web::conditional::{Tags, version, versioned};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use crate::Shop;
+
+/// A version that no row can have.
+const NO_VERSION: i64 = -1;
+
+/// The stock level of a SKU.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Stock)]
+pub(crate) struct StockView {
+    /// The SKU.
+    sku: String,
+    /// Units in the warehouse, including reserved ones.
+    on_hand: i64,
+    /// Reserved units.
+    reserved: i64,
+    /// Units that are on hand and not reserved.
+    available: i64,
+    /// Number of movements of this SKU.
+    version: i64,
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
+    low_stock: i64,
+    /// Time of the last movement, by the database's clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    updated_at: Option<Timestamp>,
+}
+
+impl StockView {
+    /// The stock level of a SKU without any receipt.
+    pub(super) fn none(sku: String) -> Self {
+        Self {
+            sku,
+            on_hand: 0,
+            reserved: 0,
+            available: 0,
+            version: 0,
+            low_stock: 0,
+            updated_at: None,
+        }
+    }
+
+    /// The response with its entity tag.
+    pub(super) fn respond(self, shop: &Shop) -> Response {
+        versioned(&shop.host, Some(self.version), &self)
+    }
+}
+
+impl From<StockRow> for StockView {
+    fn from(row: StockRow) -> Self {
+        Self {
+            available: row.available(),
+            on_hand: row.on_hand,
+            reserved: row.reserved,
+            version: row.version,
+            low_stock: row.low_stock,
+            updated_at: Some(row.updated_at),
+            sku: row.sku,
+        }
+    }
+}
+
+/// The version that the `If-Match` header requires, if there is one.
+///
+/// # Errors
+/// `bad-request` if the header is malformed or names several versions.
+pub(super) fn demanded_version(shop: &Shop, headers: &HeaderMap) -> Result<Option<i64>, Problem> {
+    let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
+        return Ok(None);
+    };
+    let Some(tags) = tags.listed() else {
+        return Ok(None);
+    };
+    let ours: Vec<i64> = tags.filter_map(|tag| version(&shop.host, tag)).collect();
+    match ours.as_slice() {
+        [] => Ok(Some(NO_VERSION)),
+        [version] => Ok(Some(*version)),
+        _ => Err(Problem::new(ProblemKind::BAD_REQUEST)
+            .detail("`If-Match` may name only one version of the stock")),
+    }
+}

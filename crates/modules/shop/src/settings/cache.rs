@@ -1,0 +1,62 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use stanchion_cache::{RedisAddress, RedisConfig};
+use stanchion_kernel::section;
+use stanchion_kernel::settings::ServerUrl;
+
+section! {
+    /// `[cache]`: the cache of products and lists in the memory of each server.
+    [cache] CacheSection {
+        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and searches.
+        l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
+        /// `aside`: a changed product is loaded by its next reader. `through`: each server loads it immediately.
+        policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);
+        /// Time after which an entry is loaded again, also without a change.
+        ttl_seconds: u64 = 3_600, Integer(1..=604_800);
+        /// Maximum age of lists and searches after a change of any product. Callers with the scope `catalog:write` always get
+        /// current lists.
+        list_ms: u64 = 1_000, Integer(0..=60_000);
+        /// Time for which cached products are returned while the database is unavailable. API keys that this server knows stay valid
+        /// for reads.
+        stale_if_error_seconds: u64 = 300, Integer(0..=86_400);
+        /// Number of the most popular products that a server loads before it accepts requests; 0 disables this. It takes 3 seconds at most.
+        warm_products: u32 = 1_000, Integer(0..=100_000);
+        /// Redis in which servers share products and lists; empty: none. Its URL; with `redis_sentinel` the URLs of the Sentinels, with
+        /// `redis_cluster` those of some nodes. User and password are taken from the first one. Needs PostgreSQL.
+        redis_urls: Vec<ServerUrl> = Vec::new(), Urls(&["redis://", "rediss://"]);
+        /// Name under which the Sentinels monitor the primary.
+        redis_sentinel: Option<String> = None, Text;
+        /// Whether `redis_urls` are nodes of a Redis Cluster.
+        redis_cluster: bool = false, Boolean;
+        /// Prefix of all keys in Redis.
+        redis_prefix: String = "stanchion:cache".to_owned(), Text;
+        /// Timeout for a response of Redis. After a timeout, a server does not use Redis for a second.
+        redis_reply_ms: u64 = 50, Integer(1..=1_000);
+    }
+}
+
+impl CacheSection {
+    /// Returns the settings of the Redis in which servers share values of this `format`; `None` if there is none.
+    #[must_use]
+    pub fn redis_config(&self, format: &str) -> Option<RedisConfig> {
+        let (urls, sentinel) = (&self.redis_urls, self.redis_sentinel.as_deref());
+        (!urls.is_empty()).then(|| RedisConfig {
+            place: RedisAddress::new(urls, sentinel, self.redis_cluster),
+            prefix: self.redis_prefix.clone(),
+            format: format.to_owned(),
+            reply_within: Duration::from_millis(self.redis_reply_ms),
+        })
+    }
+}
+
+/// Policy of the cache after a write.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CachePolicy {
+    /// The next reader of a changed product loads it.
+    #[default]
+    Aside,
+    /// A changed product is loaded immediately.
+    Through,
+}

@@ -1,0 +1,85 @@
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use stanchion_kernel::section;
+use stanchion_kernel::settings::{ServerUrl, variables};
+use stanchion_media::{ImageLimits, Light, Recipe};
+use stanchion_store::Store;
+use stanchion_store::objects::Objects;
+
+section! {
+    /// `[media]`: images.
+    [media] MediaSection {
+        /// Location of the images: a directory, an S3 bucket or an Azure container. The credentials of a cloud come from its
+        /// usual environment variables, `AWS_…` or `AZURE_…`.
+        store: ServerUrl = ServerUrl::new("file:stanchion-data/media"), Url(&["file:", "s3://", "az://"]);
+        /// Directory, bucket or container from which `image.import` reads. Its files are never changed. Servers and workers need it.
+        inbox: Option<ServerUrl> = None, Url(&["file:", "s3://", "az://"]);
+        /// Timeout for a request to `store`, with its retries: the start of a read, or a write of up to 5 MiB.
+        store_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
+        /// Directory for temporary files of uploads and renditions; unset: the system's temporary directory.
+        directory: Option<PathBuf> = None, Path;
+        /// Maximum size of an original; larger ones get 413.
+        max_bytes: u64 = ImageLimits::default().bytes, Integer(1_000..=1_000_000_000);
+        /// Maximum number of pixels of an original; larger ones get 422.
+        max_pixels: u64 = ImageLimits::default().pixels, Integer(1..=200_000_000);
+        /// Maximum number of images of a product; a further one gets 409.
+        max_per_product: usize = 50, Integer(1..=1_000);
+        /// Timeout for an upload, which then gets 408.
+        upload_timeout_ms: u64 = 60_000, Integer(100..=3_600_000);
+        /// Whether a server decodes an upload before it accepts it. With `false`, some damaged images are accepted and fail later.
+        decode_uploads: bool = true, Boolean;
+        /// Timeout for the process that renders an image. It limits the CPU time too.
+        render_timeout_ms: u64 = 30_000, Integer(100..=3_600_000);
+        /// Whether renditions are created as WebP in addition to JPEG.
+        webp: bool = true, Boolean;
+        /// Quality of JPEG renditions.
+        jpeg_quality: u8 = Recipe::default().jpeg_quality, Integer(1..=100);
+        /// Quality of WebP renditions.
+        webp_quality: u8 = Recipe::default().webp_quality, Integer(1..=100);
+        /// Color space in which images are resized. `linear` is more accurate and slower.
+        light: Light = Recipe::default().light, Choice(&["gamma", "linear"]);
+        /// Whether unused objects are deleted. Set it to `false` on a copy of the database that a disk snapshot or a physical backup
+        /// created, if the copy uses the same `media.store`.
+        collect: bool = true, Boolean;
+        /// Retention time of an object without references. Its URL works until then.
+        collect_grace_seconds: u64 = 3_600, Integer(1..=31_536_000);
+        /// Interval at which each server marks images as failed whose job has failed, and deletes unused objects.
+        sweep_ms: u64 = 2_000, Integer(100..=3_600_000);
+    }
+}
+
+impl MediaSection {
+    /// Opens the object store.
+    ///
+    /// # Errors
+    /// If `store` is invalid or needs a feature that this build lacks.
+    pub fn objects(&self, store: &Store) -> anyhow::Result<Objects> {
+        let objects = Objects::open(store, self.store.reveal(), &variables());
+        let objects = objects.with_context(|| format!("cannot open {}", self.store))?;
+        Ok(objects.with_timeout(Duration::from_millis(self.store_timeout_ms)))
+    }
+
+    /// Returns the directory for temporary files.
+    #[must_use]
+    pub fn directory(&self) -> PathBuf {
+        self.directory.clone().unwrap_or_else(std::env::temp_dir)
+    }
+
+    /// Creates the directory for temporary files.
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub fn create_directory(&self) -> anyhow::Result<PathBuf> {
+        let directory = self.directory();
+        let failure = || {
+            format!(
+                "cannot create the directory `media.directory`, {}",
+                directory.display()
+            )
+        };
+        std::fs::create_dir_all(&directory).with_context(failure)?;
+        Ok(directory)
+    }
+}

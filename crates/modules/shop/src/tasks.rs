@@ -1,0 +1,63 @@
+//! The background tasks of the shop.
+
+pub(crate) mod cache;
+mod popularity;
+mod search_index;
+mod stock;
+
+use std::time::Duration;
+
+use stanchion_kernel::observe::Dependency;
+use stanchion_web::Background;
+
+use crate::images::Images;
+use crate::products::Products;
+use crate::settings::ShopSettings;
+
+/// Interval at which the image store is checked, and timeout for a check.
+const CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire.
+pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: &ShopSettings) {
+    let (host, stock) = (products.host(), products.stock());
+    let background = &host.background;
+    let catalog = (host.store.clone(), products.catalog().clone());
+    background.run("search-index", catalog.clone(), search_index::maintain);
+    background.run("popularity", catalog, popularity::maintain);
+    let interval = Duration::from_millis(settings.stock.sweep_ms);
+    background.run("stock-sweep", stock.clone(), move |stock| {
+        stock::sweep(stock, interval)
+    });
+    background.run("stock-prune", stock.clone(), stock::prune);
+    let interval = Duration::from_millis(settings.media.sweep_ms);
+    background.run("image-sweep", images.clone(), move |images| async move {
+        images.sweep(interval).await;
+    });
+    background.run("unfinished-objects", images.clone(), |images| async move {
+        images.remove_unfinished_objects().await;
+    });
+}
+
+/// Starts the tasks that servers and separate workers have in common.
+pub(crate) fn start_media(background: &Background, images: &Images) {
+    background.run("leftovers", images.clone(), |images| async move {
+        images.remove_leftovers().await;
+    });
+    background.run("heartbeat", images.clone(), |images| async move {
+        images.heartbeat().await;
+    });
+    background.run("image-store-check", images.clone(), check_image_store);
+}
+
+async fn check_image_store(images: Images) {
+    let image_store = Dependency::new("image_store");
+    let mut ticks = tokio::time::interval(CHECK_INTERVAL);
+    loop {
+        ticks.tick().await;
+        match tokio::time::timeout(CHECK_INTERVAL, images.ping()).await {
+            Ok(Ok(())) => image_store.record(Ok(())),
+            Ok(Err(error)) => image_store.record(Err(&error)),
+            Err(_) => image_store.record(Err(&"timeout")),
+        }
+    }
+}

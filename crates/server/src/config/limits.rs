@@ -1,0 +1,118 @@
+//! Validation of `[[limiter.limits]]` and `[[limiter.envoy_rules]]`.
+
+use stanchion_limiter::backend::MAX_CHECKS;
+use stanchion_limits_api::grpc::Rules;
+use stanchion_limits_api::{BackendWord, FallbackWord, LimitEntry, Per};
+use stanchion_web::{Callers, RouteKind};
+
+use crate::config::file::{clip, nearest};
+
+const NAMES: &[&str] = &[
+    "name", "rate", "burst", "per", "callers", "routes", "fallback", "servers", "shared", "parts",
+    "initial", "shadow", "enabled",
+];
+/// Last part of the route `POST /v1/limits/check`, which is not a valid name.
+const RESERVED: &str = "check";
+
+/// Returns an error message for each problem of the limits, with the number and the name of the limit.
+pub(super) fn limit_errors(tables: &[toml::Table]) -> Vec<String> {
+    let mut errors = Vec::new();
+    let mut entries: Vec<LimitEntry> = Vec::new();
+    for (n, table) in tables.iter().enumerate() {
+        let name = table.get("name").and_then(toml::Value::as_str);
+        let shown: String = name.unwrap_or_default().chars().take(64).collect();
+        let place = format!("`limiter.limits` {} ({shown:?})", n + 1);
+        match read(table) {
+            Ok(entry) => {
+                if entries.iter().any(|other| other.name == entry.name) {
+                    errors.push(format!("{place}: the name is not unique"));
+                }
+                let found = check(&entry);
+                errors.extend(found.into_iter().map(|what| format!("{place}: {what}")));
+                entries.push(entry);
+            }
+            Err(what) => errors.push(format!("{place}: {what}")),
+        }
+    }
+    if entries.iter().filter(|entry| entry.is_in_front()).count() > MAX_CHECKS {
+        let error = format!("`limiter.limits`: at most {MAX_CHECKS} limits can apply to routes");
+        errors.push(error);
+    }
+    errors
+}
+
+/// Returns the first error of the rules for Envoy.
+pub(super) fn rule_error(tables: &[toml::Table]) -> Option<String> {
+    let tables = tables.iter().cloned().map(toml::Value::Table);
+    let rules = serde_path_to_error::deserialize(toml::Value::Array(tables.collect()));
+    let wrong = match rules {
+        Ok(rules) => Rules::new(rules).err()?.to_string(),
+        Err(error) => {
+            let what = error.inner().message().replace('\n', ", ");
+            format!("{}: {what}", error.path())
+        }
+    };
+    Some(format!("`limiter.envoy_rules`: {wrong}"))
+}
+
+fn read(table: &toml::Table) -> Result<LimitEntry, String> {
+    if let Some(unknown) = table.keys().find(|key| !NAMES.contains(&key.as_str())) {
+        let nearest = nearest(unknown, NAMES.iter().copied());
+        let shown = clip(unknown);
+        return Err(format!("unknown key `{shown}`; the nearest is `{nearest}`"));
+    }
+    serde_path_to_error::deserialize(table.clone()).map_err(|error| {
+        let what = error.inner().message().replace('\n', ", ");
+        match error.path().iter().next() {
+            Some(_) => format!("`{}`: {what}", error.path()),
+            None => what,
+        }
+    })
+}
+
+fn check(entry: &LimitEntry) -> Vec<String> {
+    let mut found = Vec::new();
+    if let Err(error) = entry.limit(BackendWord::default()) {
+        found.push(error.to_string());
+    }
+    if entry.name == RESERVED {
+        found.push(format!(
+            "`{RESERVED}` is reserved for a route; choose another name"
+        ));
+    }
+    let falls_back_whole = matches!(
+        entry.fallback,
+        Some(FallbackWord::Deny | FallbackWord::Allow)
+    );
+    if falls_back_whole && entry.servers.is_some() {
+        found.push("`servers` needs the fallback `share`".to_owned());
+    }
+    match (entry.per, entry.callers) {
+        (Per::Key, Callers::Anonymous) => {
+            found.push("anonymous callers have no key; use `per = \"client\"`".to_owned());
+        }
+        (Per::Check, Callers::Anonymous | Callers::Authenticated) => {
+            found.push("`per = \"check\"` cannot be combined with `callers`".to_owned());
+        }
+        (Per::Check, _) if !entry.routes.is_empty() => {
+            found.push("`per = \"check\"` cannot be combined with `routes`".to_owned());
+        }
+        _ => {}
+    }
+    found.extend(entry.routes.iter().filter_map(|route| unknown_route(route)));
+    found
+}
+
+fn unknown_route(route: &str) -> Option<String> {
+    let routes = crate::modules::api(None).routes().into_iter();
+    let routes = routes.filter(|known| known.kind != RouteKind::Probe);
+    let routes: Vec<String> = routes.map(|known| known.name()).collect();
+    if routes.iter().any(|known| known == route) {
+        return None;
+    }
+    let nearest = nearest(route, routes.iter().map(String::as_str));
+    let shown = clip(route);
+    Some(format!(
+        "`{shown}` is not a route with limits; the nearest is `{nearest}`"
+    ))
+}

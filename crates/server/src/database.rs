@@ -1,0 +1,93 @@
+//! Connection to the database, and migration of its schema.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use stanchion_store::{Backend, Store, StoreConfig};
+
+use crate::commands::Session;
+use crate::config::{Config, PoolerWord};
+use crate::modules::MIGRATIONS;
+use crate::permissions;
+
+/// Effect of a missing SQLite database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum IfMissing {
+    Create,
+    Fail,
+}
+
+/// Connects without a check of the schema.
+pub(crate) async fn connect(session: &Session, if_missing: IfMissing) -> anyhow::Result<Store> {
+    let settings = store_config(&session.config, if_missing);
+    let store = Store::open(settings, session.clock.clone(), session.entropy.clone()).await;
+    let store = store.with_context(|| format!("cannot open {}", session.config.database.url))?;
+    session.close_at_end(&store);
+    Ok(store)
+}
+
+/// Connects to an existing database and checks the schema.
+///
+/// An SQLite database is migrated automatically. An old PostgreSQL schema is an error, unless `database.auto_migrate` is set,
+/// because the operator decides on the time of a migration.
+pub(crate) async fn open(session: &Session) -> anyhow::Result<Store> {
+    prepare(session, connect(session, IfMissing::Fail).await?).await
+}
+
+/// Like [`open`], but creates a missing SQLite database. In a wrong directory other commands must fail instead.
+pub(crate) async fn create(session: &Session) -> anyhow::Result<Store> {
+    prepare(session, connect(session, IfMissing::Create).await?).await
+}
+
+/// Checks that this process can write, and warns if every local user can read the database.
+pub(crate) async fn check_access(store: &Store) -> anyhow::Result<()> {
+    store.check_writable().await?;
+    if let Backend::Sqlite(sqlite) = store.backend()
+        && permissions::is_public(sqlite.path())
+    {
+        let path = sqlite.path().display();
+        tracing::warn!("every local user can read {path}: run `chmod 600`");
+    }
+    Ok(())
+}
+
+async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
+    let sqlite = matches!(store.backend(), Backend::Sqlite(_));
+    if sqlite || session.config.database.auto_migrate {
+        let applied = store.migrate(&MIGRATIONS).await?;
+        if applied > 0 {
+            tracing::info!(applied, "migrated the schema");
+        }
+    } else {
+        store.check_schema(&MIGRATIONS).await?;
+    }
+    store.ready().await?;
+    Ok(store)
+}
+
+pub(crate) fn store_config(config: &Config, if_missing: IfMissing) -> StoreConfig {
+    let (database, feed) = (&config.database, &config.feed);
+    let acquire_timeout = Duration::from_millis(database.acquire_timeout_ms);
+    StoreConfig {
+        create: if_missing == IfMissing::Create,
+        pooler: database.pooler == PoolerWord::Transaction,
+        direct_url: database
+            .direct_url
+            .as_ref()
+            .map(|url| url.reveal().to_owned()),
+        max_connections: database.max_connections,
+        acquire_timeout,
+        lock_timeout: acquire_timeout.min(Duration::from_millis(config.stock.deadline_ms)),
+        statement_timeout: Duration::from_millis(database.statement_timeout_ms),
+        idle_transaction_timeout: Duration::from_millis(database.idle_transaction_timeout_ms),
+        max_bytes: database.max_bytes,
+        feed_poll: Duration::from_millis(feed.poll_ms),
+        feed_retention: Duration::from_secs(feed.retention_seconds),
+        secret: config
+            .auth
+            .secret
+            .as_ref()
+            .map(|secret| secret.reveal().as_bytes().to_vec()),
+        ..StoreConfig::new(database.url.reveal())
+    }
+}

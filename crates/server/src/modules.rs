@@ -1,0 +1,198 @@
+//! The list of modules. A new module is added here, and its settings to [`Config`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures_util::future::join_all;
+use metrics_exporter_prometheus::PrometheusHandle;
+use stanchion_events::{Events, Plan};
+use stanchion_guard::Switch;
+use stanchion_incident::ingest::Tap;
+use stanchion_jobs::LinkTrace;
+use stanchion_jobs_api::{JobsApi, OwnKinds};
+use stanchion_kernel::Clock;
+use stanchion_limiter::backend::Backend;
+use stanchion_limits_api::{LimitsApi, buckets};
+use stanchion_ops::{DrillFault, Ops, OpsConfig};
+use stanchion_shop::{Shop, ShopSettings};
+use stanchion_store::Migrations;
+use stanchion_web::auth::Authenticator;
+use stanchion_web::keys::Keys;
+use stanchion_web::{AdoptContext, Api, Draining, Host, MiddlewareConfig, Module, Routers};
+use tokio::sync::watch;
+
+use crate::config::Config;
+
+/// Migrations of all crates. Later ones depend on earlier ones.
+pub const MIGRATIONS: [Migrations; 9] = [
+    stanchion_store::MIGRATIONS,
+    stanchion_web::keys::MIGRATIONS,
+    stanchion_catalog::MIGRATIONS,
+    stanchion_stock::MIGRATIONS,
+    stanchion_jobs::MIGRATIONS,
+    stanchion_limiter::registry::MIGRATIONS,
+    stanchion_guard::MIGRATIONS,
+    stanchion_incident::MIGRATIONS,
+    stanchion_events::MIGRATIONS,
+];
+
+/// Returns the kinds of jobs that the binary runs itself.
+#[must_use]
+pub fn job_kinds() -> OwnKinds {
+    let kinds = [stanchion_shop::job_kinds(), stanchion_events::job_kinds()];
+    kinds.into_iter().flatten().collect()
+}
+
+/// Returns the routes of all modules. Without a server, they are only described.
+#[must_use]
+pub fn api(modules: Option<&Modules>) -> Api {
+    Api::default()
+        .with(modules.map(|it| &it.jobs))
+        .with(modules.map(|it| &it.shop))
+        .with(modules.map(|it| &it.limits))
+        .with(modules.map(|it| &it.events))
+        .with(modules.map(|it| &it.ops))
+}
+
+/// The modules of a server.
+pub struct Modules {
+    /// Jobs and workers.
+    pub jobs: Arc<JobsApi>,
+    /// Products, images and stock.
+    pub shop: Arc<Shop>,
+    /// Rate limits.
+    pub limits: Arc<LimitsApi>,
+    /// Sources and subscriptions.
+    pub events: Arc<Events>,
+    /// Health, API keys, mitigations and incidents.
+    pub ops: Arc<Ops>,
+}
+
+/// The parts of a server that exist before its database is opened.
+pub struct Startup {
+    /// Source of `/metrics`.
+    pub metrics: PrometheusHandle,
+    /// Collector of requests and log messages.
+    pub tap: Tap,
+    /// Hook that continues the trace of a request in its job.
+    pub link_trace: Option<LinkTrace>,
+    /// Flag for a server that is stopping.
+    pub draining: Draining,
+    /// Receiver of the faults of drills; `None` disables drills.
+    pub drill: Option<watch::Sender<DrillFault>>,
+    events: Plan,
+    local_buckets: Arc<dyn Backend>,
+}
+
+impl Startup {
+    /// Checks the sources and subscriptions, and creates the local buckets of rate limits, which fill up during the rest of the start.
+    ///
+    /// # Errors
+    /// The first setting of a source or subscription that cannot work.
+    pub fn new(config: &Config, clock: &Clock, metrics: PrometheusHandle) -> anyhow::Result<Self> {
+        Ok(Self {
+            metrics,
+            tap: Tap::default(),
+            link_trace: None,
+            draining: Draining::default(),
+            drill: None,
+            events: Plan::new(&config.events(job_kinds()), clock)?,
+            local_buckets: buckets::local(&config.limiter, clock),
+        })
+    }
+}
+
+impl Modules {
+    /// Opens all modules on a database with the schema of [`MIGRATIONS`]. Their background tasks wait for [`Modules::start`].
+    ///
+    /// # Errors
+    /// A setting that cannot be used, and errors of the database.
+    pub async fn open(host: &Host, config: &Config, startup: Startup) -> anyhow::Result<Self> {
+        let openapi = api(None).openapi();
+        let jobs = Arc::new(JobsApi::new(
+            host,
+            &config.jobs,
+            job_kinds(),
+            startup.link_trace,
+        ));
+        let settings = ShopSettings {
+            format: openapi.clone(),
+            ..config.shop()
+        };
+        let shop = Shop::open(host, &jobs, settings)?;
+        let limits = LimitsApi::open(host, &config.limiter, startup.local_buckets).await?;
+        let events = Events::open(host, &jobs, startup.events).await?;
+        let queues = shop.work()?.queues;
+        let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
+        let cache = shop.products.cache().clone();
+        let ops = OpsConfig {
+            incident: config.incident.clone(),
+            service_name: config.telemetry.service_name.clone(),
+            metrics: startup.metrics,
+            tap: startup.tap,
+            draining: startup.draining,
+            drill: startup.drill,
+            directories: config.directories(),
+            switches: queues.map(Switch::Queue).chain(events.switches()).collect(),
+            migrations: &MIGRATIONS,
+            can_serve_from_cache: Arc::new(move || cache.can_serve()),
+        };
+        let auth = authenticator(host, config).await?;
+        Ok(Self {
+            jobs,
+            shop: Arc::new(shop),
+            limits: Arc::new(limits),
+            events: Arc::new(events),
+            ops: Arc::new(Ops::new(host, auth, openapi, ops)),
+        })
+    }
+
+    fn all(&self) -> [&dyn Module; 5] {
+        [
+            &*self.jobs,
+            &*self.shop,
+            &*self.limits,
+            &*self.events,
+            &*self.ops,
+        ]
+    }
+
+    /// Creates the routers. `adopt_context` is called for every request, for exporters of traces.
+    ///
+    /// # Errors
+    /// If `server.cors_origins` is invalid.
+    pub fn routers(&self, adopt_context: Option<AdoptContext>) -> anyhow::Result<Routers> {
+        let middleware = MiddlewareConfig {
+            auth: self.ops.auth.clone(),
+            limiter: self.limits.registry.limiter().clone(),
+            route_limits: self.limits.route_limits.clone(),
+            tap: self.ops.incidents.tap().clone(),
+            adopt_context,
+        };
+        Ok(Routers::new(self.ops.host(), api(Some(self)), middleware)?)
+    }
+
+    /// Starts the background tasks and the embedded worker.
+    ///
+    /// # Errors
+    /// A reason why the server must not start.
+    pub async fn start(&self) -> anyhow::Result<()> {
+        for module in self.all() {
+            module.start().await?;
+        }
+        self.jobs.start_embedded_worker(self.shop.work()?)
+    }
+
+    /// Saves state and returns leases. Call it after the background tasks have ended.
+    pub async fn stop(&self) {
+        join_all(self.all().map(Module::stop)).await;
+    }
+}
+
+async fn authenticator(host: &Host, config: &Config) -> anyhow::Result<Authenticator> {
+    let in_outage = Duration::from_secs(config.cache.stale_if_error_seconds);
+    let keys = Keys::new(&host.store, host.ids.clone()).valid_in_outage(in_outage);
+    let auth = Authenticator::open(&config.auth, keys, host.clock.clone()).await;
+    auth.context("cannot use `auth.jwks`")
+}

@@ -1,0 +1,209 @@
+//! OpenAPI document and pages for browsers.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use reqwest::StatusCode;
+use serde_json::Value;
+use stanchion::modules::api;
+use stanchion_web::auth::Access;
+use stanchion_web::{MEDIA_TYPE, ProblemKind};
+
+use crate::world::{Fetch as _, World};
+
+#[test]
+fn the_document_is_the_one_in_the_repository() {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/openapi.json");
+    if std::env::var_os("STANCHION_BLESS").is_some() {
+        std::fs::write(&file, api(None).openapi()).unwrap();
+    }
+    let kept = std::fs::read_to_string(&file).unwrap_or_default();
+    assert!(
+        kept == api(None).openapi(),
+        "docs/openapi.json is not current: run cargo xtask openapi"
+    );
+}
+
+#[test]
+fn no_two_schemas_have_the_same_name() {
+    assert_eq!(
+        api(None).ambiguous_schemas(),
+        BTreeSet::new(),
+        "use `#[schema(as = …)]`"
+    );
+}
+
+fn operations(document: &Value) -> Vec<(String, &Value)> {
+    let paths = document["paths"].as_object().unwrap();
+    let named = paths.iter().flat_map(|(path, item)| {
+        let methods = item.as_object().unwrap().iter();
+        methods.map(move |(method, operation)| {
+            (format!("{} {path}", method.to_uppercase()), operation)
+        })
+    });
+    named.collect()
+}
+
+#[tokio::test]
+async fn the_document_contains_the_access_of_every_route() {
+    let world = World::start().await;
+    let document: Value = world.get("/openapi.json").read_json().await;
+    assert_eq!(document["openapi"], "3.1.0");
+    let described = operations(&document);
+    for route in api(None).routes() {
+        let name = format!("{} {}", route.method, route.path);
+        if ["/", "/docs", "/docs/{file}", "/problems/{name}"].contains(&&*route.path) {
+            continue;
+        }
+        let (_, operation) = described.iter().find(|(known, _)| *known == name).unwrap();
+        assert_eq!(operation["x-access"], route.access.to_string(), "{name}");
+        let security = operation["security"].as_array().unwrap();
+        match route.access {
+            Access::Open => assert!(security.is_empty()),
+            Access::AnonymousRead(_) => assert_eq!(security.len(), 2, "{name}"),
+            Access::Operator => assert_eq!(security[0]["bearer"][0], "ops", "{name}"),
+            Access::Key(scope) => assert_eq!(security[0]["bearer"][0], scope.as_str(), "{name}"),
+        }
+    }
+}
+
+#[test]
+fn every_problem_is_documented_by_an_operation() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let mut described = BTreeSet::new();
+    for (_, operation) in operations(&document) {
+        for (status, response) in operation["responses"].as_object().unwrap() {
+            if response["content"].get(MEDIA_TYPE).is_some() {
+                described.insert((
+                    status.clone(),
+                    response["description"].as_str().unwrap().to_owned(),
+                ));
+            }
+        }
+    }
+    // The router returns `method-not-allowed`, not an operation.
+    for kind in api(None)
+        .problems()
+        .iter()
+        .filter(|kind| **kind != ProblemKind::METHOD_NOT_ALLOWED)
+    {
+        let (status, name) = (
+            kind.status().as_str().to_owned(),
+            format!("`{}`", kind.name()),
+        );
+        let found = described
+            .iter()
+            .any(|(known, text)| *known == status && text.contains(&name));
+        assert!(found, "no operation documents {name}");
+    }
+}
+
+#[tokio::test]
+async fn browsers_are_redirected_from_the_root_to_the_documentation() {
+    let world = World::start().await;
+    let browser = world.get("/").header("accept", "text/html,*/*;q=0.8");
+    let redirect = browser.fetch().await;
+    assert_eq!(redirect.status(), StatusCode::TEMPORARY_REDIRECT);
+    assert_eq!(redirect.headers()["location"], "/docs");
+    let other = world.get("/").header("accept", "application/json");
+    assert_eq!(other.status().await, StatusCode::NOT_FOUND);
+}
+
+#[tokio::test]
+async fn the_documentation_page_loads_only_files_of_this_server() {
+    let world = World::start().await;
+    let moved = world.get("/docs").fetch().await;
+    assert_eq!(moved.status(), StatusCode::PERMANENT_REDIRECT);
+    let place = moved.headers()["location"].to_str().unwrap().to_owned();
+    let page = world.get(&place).fetch().await;
+    let policy = page.headers()["content-security-policy"]
+        .to_str()
+        .unwrap()
+        .to_owned();
+    assert!(
+        policy.contains("default-src 'none'") && policy.contains("script-src 'self';"),
+        "{policy}"
+    );
+    let page = page.text().await.unwrap();
+    assert!(
+        !page.contains("http://") && !page.contains("https://"),
+        "{page}"
+    );
+    let quoted = page
+        .split('"')
+        .filter(|text| text.ends_with(".js") || text.ends_with(".css"));
+    let files: Vec<&str> = quoted.map(|text| text.trim_start_matches("./")).collect();
+    assert!(files.len() >= 4, "{page}");
+    for file in files {
+        let response = world.get(&format!("/docs/{file}")).fetch().await;
+        assert_eq!(response.status(), StatusCode::OK, "{file}");
+        assert!(!response.bytes().await.unwrap().is_empty());
+    }
+    let scripts = page
+        .split("<script")
+        .skip(1)
+        .map(|rest| rest.split('>').nth(1).unwrap());
+    assert!(
+        scripts
+            .into_iter()
+            .all(|inline| inline.split('<').next().unwrap().trim().is_empty())
+    );
+    let setup = world
+        .get("/docs/swagger-initializer.js")
+        .fetch()
+        .await
+        .text()
+        .await
+        .unwrap();
+    assert!(setup.contains("/openapi.json"), "{setup}");
+}
+
+#[tokio::test]
+async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
+    let world = World::start().await;
+    for kind in api(None).problems() {
+        let response = world
+            .get(&format!("/problems/{}", kind.name()))
+            .fetch()
+            .await;
+        assert_eq!(response.status(), StatusCode::OK);
+        assert!(
+            response.headers()["content-type"]
+                .to_str()
+                .unwrap()
+                .starts_with("text/markdown")
+        );
+        let section = response.text().await.unwrap();
+        let (name, status) = (kind.name(), kind.status().as_u16());
+        let first = format!("## {name}\n\n{status} · {}", kind.title());
+        assert!(section.starts_with(&first), "{section}");
+        assert_eq!(section.matches("\n## ").count(), 0);
+    }
+    let sections = include_str!("../../../../docs/problems.md").matches("\n## ");
+    assert_eq!(
+        sections.count(),
+        api(None).problems().len(),
+        "every section is a type"
+    );
+    let unknown = world.get("/problems/unknown").fetch().await;
+    assert_eq!(unknown.status(), StatusCode::NOT_FOUND);
+}
+
+#[test]
+fn all_tests_in_the_security_chapter_exist() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let chapter = std::fs::read_to_string(root.join("docs/security.md")).unwrap();
+    let named = chapter
+        .lines()
+        .filter_map(|line| line.strip_prefix("* `crates/")?.strip_suffix('`'));
+    let mut checked = 0;
+    for (file, test) in named.filter_map(|name| name.split_once("::")) {
+        let source = std::fs::read_to_string(root.join("crates").join(file)).unwrap();
+        assert!(
+            source.contains(&format!("fn {test}(")),
+            "{file} has no test {test}"
+        );
+        checked += 1;
+    }
+    assert!(checked > 40, "the list of tests is incomplete");
+}

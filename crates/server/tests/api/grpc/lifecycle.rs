@@ -1,0 +1,170 @@
+//! Reflection, health and shutdown.
+
+use axum::http::uri::PathAndQuery;
+use futures_util::StreamExt as _;
+use prost::Message as _;
+use stanchion_limits_api::grpc::{RateLimitConfig, SERVICE};
+use stanchion_testkit::eventually;
+use stanchion_web::Drained;
+use tonic::client::Grpc;
+use tonic::transport::Channel;
+use tonic::{Code, Streaming};
+use tonic_health::pb::health_check_response::ServingStatus;
+use tonic_health::pb::health_client::HealthClient;
+use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
+use tonic_prost::ProstCodec;
+use tonic_reflection::pb::v1::ServerReflectionRequest;
+use tonic_reflection::pb::v1::server_reflection_client::ServerReflectionClient;
+use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
+use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
+
+use super::service::{Service, address, ask, request};
+use crate::world::SOON;
+
+async fn reflected(channel: Channel, owned_check: MessageRequest) -> MessageResponse {
+    let owned_check = ServerReflectionRequest {
+        host: String::new(),
+        message_request: Some(owned_check),
+    };
+    let owned_checks = futures_util::stream::iter([owned_check]);
+    let mut client = ServerReflectionClient::new(channel);
+    let responses = client.server_reflection_info(owned_checks).await;
+    let mut responses = responses.unwrap().into_inner();
+    responses
+        .next()
+        .await
+        .unwrap()
+        .unwrap()
+        .message_response
+        .unwrap()
+}
+
+#[tokio::test]
+async fn reflection_describes_the_service() {
+    let service = Service::start().await;
+    let listed = MessageRequest::ListServices(String::new());
+    let MessageResponse::ListServicesResponse(listed) =
+        reflected(service.channel().await, listed).await
+    else {
+        panic!("expected a list of services");
+    };
+    assert!(
+        listed.service.iter().any(|one| one.name == SERVICE),
+        "{listed:?}"
+    );
+    let symbol = MessageRequest::FileContainingSymbol(SERVICE.to_owned());
+    let MessageResponse::FileDescriptorResponse(described) =
+        reflected(service.channel().await, symbol).await
+    else {
+        panic!("expected a file descriptor");
+    };
+    let file = &described.file_descriptor_proto[0];
+    let file = prost_types::FileDescriptorProto::decode(&**file).unwrap();
+    assert_eq!(file.service[0].method[0].name(), "ShouldRateLimit");
+    for import in file.dependency {
+        let named = MessageRequest::FileByFilename(import.clone());
+        let found = reflected(service.channel().await, named).await;
+        let is_file = matches!(found, MessageResponse::FileDescriptorResponse(_));
+        assert!(is_file, "{import}: {found:?}");
+    }
+}
+
+fn of(service: &str) -> HealthCheckRequest {
+    let service = service.to_owned();
+    HealthCheckRequest { service }
+}
+
+async fn health(channel: Channel, service: &str) -> ServingStatus {
+    let response = HealthClient::new(channel).check(of(service)).await;
+    response.unwrap().into_inner().status()
+}
+
+/// Next status of a health stream; `None` at its end.
+async fn next(watch: &mut Streaming<HealthCheckResponse>) -> Option<ServingStatus> {
+    let next = watch.next().await?;
+    Some(next.unwrap().status())
+}
+
+#[tokio::test]
+async fn a_draining_server_is_unhealthy_but_still_responds() {
+    let service = Service::start().await;
+    let channel = service.channel().await;
+    for name in ["", SERVICE] {
+        let status = health(channel.clone(), name).await;
+        assert_eq!(status, ServingStatus::Serving);
+    }
+    let watched = HealthClient::new(channel.clone()).watch(of(SERVICE)).await;
+    let mut watched = watched.unwrap().into_inner();
+    assert_eq!(next(&mut watched).await, Some(ServingStatus::Serving));
+    service.draining.cancel();
+    assert_eq!(next(&mut watched).await, Some(ServingStatus::NotServing));
+    for name in ["", SERVICE] {
+        let status = health(channel.clone(), name).await;
+        assert_eq!(status, ServingStatus::NotServing);
+    }
+    let asked = ask(channel.clone(), request(vec![address("a")])).await;
+    assert!(asked.is_ok());
+    let address = service.address;
+    assert_eq!(
+        service.end().await,
+        Drained::Clean,
+        "an open health stream does not delay the shutdown"
+    );
+    assert_eq!(next(&mut watched).await, None);
+    assert!(tokio::net::TcpStream::connect(address).await.is_err());
+}
+
+#[tokio::test]
+async fn a_stopping_server_ends_health_streams() {
+    let service = Service::start().await;
+    let watched = HealthClient::new(service.channel().await)
+        .watch(of(""))
+        .await;
+    let mut watched = watched.unwrap().into_inner();
+    assert_eq!(next(&mut watched).await, Some(ServingStatus::Serving));
+    assert_eq!(service.end().await, Drained::Clean);
+    assert_eq!(next(&mut watched).await, Some(ServingStatus::NotServing));
+    assert_eq!(next(&mut watched).await, None);
+}
+
+#[tokio::test]
+async fn health_streams_are_limited_and_do_not_block_rate_limit_requests() {
+    let config = RateLimitConfig {
+        max_watchers: 1,
+        ..RateLimitConfig::default()
+    };
+    let service = Service::with(config).await;
+    let channel = service.channel().await;
+    let mut health = HealthClient::new(channel.clone());
+    let watched = health.watch(of("")).await.unwrap();
+    let refused = health.check(of("")).await.unwrap_err();
+    assert_eq!(refused.code(), Code::ResourceExhausted);
+    assert!(
+        ask(channel.clone(), request(vec![address("a")]))
+            .await
+            .is_ok()
+    );
+    drop(watched);
+    let is_free = || {
+        let mut health = health.clone();
+        async move { health.check(of("")).await.is_ok() }
+    };
+    eventually("the permit is released", SOON, is_free).await;
+}
+
+#[tokio::test]
+async fn an_unknown_method_is_unimplemented() {
+    let service = Service::start().await;
+    let channel = service.channel().await;
+    for path in [
+        "/no.such.Service/Method",
+        "/envoy.service.ratelimit.v3.RateLimitService/No",
+    ] {
+        let mut grpc = Grpc::new(channel.clone());
+        grpc.ready().await.unwrap();
+        let codec = ProstCodec::<HealthCheckRequest, HealthCheckResponse>::default();
+        let path = PathAndQuery::from_static(path);
+        let response = grpc.unary(tonic::Request::new(of("")), path, codec).await;
+        assert_eq!(response.unwrap_err().code(), Code::Unimplemented);
+    }
+}

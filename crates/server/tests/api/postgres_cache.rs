@@ -1,0 +1,337 @@
+//! The cache of products and lists, on both databases.
+
+use std::time::Duration;
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_shop::{CacheSection, CatalogCache};
+use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, SOON, World, problem, product};
+
+/// Two servers with one database. They read the change feed only for requests that need it.
+async fn two_servers(url: &str) -> [World; 2] {
+    let options = || Options {
+        database: Some(|config| config.feed_poll = Duration::from_mins(10)),
+        cache: CacheSection {
+            list_ms: 600_000,
+            ..CacheSection::default()
+        },
+        ..Options::default()
+    };
+    let servers = [
+        World::over(url, options()).await,
+        World::over(url, options()).await,
+    ];
+    for server in &servers {
+        let follows =
+            || async { status_of(server, "/v1/categories").await != "stanchion; fwd=bypass" };
+        eventually("the cache follows the feed", SOON, follows).await;
+    }
+    servers
+}
+
+async fn status_of(world: &World, path: &str) -> String {
+    let response = world.get(path).fetch().await;
+    assert_eq!(response.status(), StatusCode::OK);
+    cache_status(&response).to_owned()
+}
+
+fn cache_status(response: &reqwest::Response) -> &str {
+    response.headers()["cache-status"].to_str().unwrap()
+}
+
+struct Shop {
+    servers: [World; 2],
+    writer: String,
+    path: String,
+}
+
+impl Shop {
+    async fn open(url: &str) -> Self {
+        let servers = two_servers(url).await;
+        let writer = servers[0].key(&[Scope::CatalogWrite]).await;
+        let (made, _) = servers[0].product(&writer, "LAMP", "active").await;
+        let path = format!("/v1/products/{}", made["id"].as_str().unwrap());
+        Self {
+            servers,
+            writer,
+            path,
+        }
+    }
+
+    /// Changes the product on a server. Returns the response.
+    async fn rename(&self, server: usize, tag: &str, name: &str) -> reqwest::Response {
+        let request = self.servers[server].request(Method::PATCH, &self.path);
+        let request = request.bearer_auth(&self.writer).header("if-match", tag);
+        request.json(&json!({"name": name})).fetch().await
+    }
+
+    /// Name of the product on a server.
+    async fn name(&self, server: usize, headers: &[(&'static str, &str)]) -> String {
+        let mut request = self.servers[server].get(&self.path);
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        let body = request.read_json().await;
+        body["name"].as_str().unwrap().to_owned()
+    }
+}
+
+fn tag(response: &reqwest::Response) -> String {
+    assert_eq!(response.status(), StatusCode::OK);
+    response.headers()["etag"].to_str().unwrap().to_owned()
+}
+
+async fn a_server_returns_its_writes_and_those_that_a_client_names(shop: Shop) {
+    for server in &shop.servers {
+        // The server reads the feed first, so that no later notification removes the entry.
+        let request = server.get(&shop.path).header("cache-control", "no-cache");
+        assert_eq!(cache_status(&request.fetch().await), "stanchion; fwd=miss");
+        assert_eq!(status_of(server, &shop.path).await, "stanchion; hit");
+    }
+    for round in 0..5 {
+        let new = format!("Lamp {round}");
+        let renamed = shop.rename(0, "*", &new).await;
+        assert_eq!(shop.name(0, &[]).await, new, "read after write");
+        let newer = tag(&renamed);
+        assert_eq!(
+            shop.name(1, &[("if-none-match", "\"1\", W/\"2\"")]).await,
+            new
+        );
+        let newest = tag(&shop.rename(0, &newer, "Newest").await);
+        let headers = [("if-none-match", newest.as_str())];
+        let request = shop.servers[1]
+            .get(&shop.path)
+            .header(headers[0].0, headers[0].1);
+        assert_eq!(request.status().await, StatusCode::NOT_MODIFIED);
+        shop.rename(0, "*", &new).await;
+        assert_eq!(shop.name(1, &[("cache-control", "no-cache")]).await, new);
+    }
+}
+
+async fn a_client_can_repeat_a_rejected_write(shop: Shop) {
+    let old = tag(&shop.servers[1].get(&shop.path).fetch().await);
+    shop.rename(0, "*", "New").await;
+    problem(shop.rename(1, &old, "Lost").await, "precondition-failed").await;
+    let present = tag(&shop.servers[1].get(&shop.path).fetch().await);
+    assert_eq!(
+        shop.rename(1, &present, "Newer").await.status(),
+        StatusCode::OK
+    );
+}
+
+async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
+    let [server, _] = &shop.servers;
+    let names = async |key: Option<&str>, no_cache: bool| {
+        let mut request = server.get("/v1/products?q=lamp");
+        request = match key {
+            Some(key) => request.bearer_auth(key),
+            None => request,
+        };
+        if no_cache {
+            request = request.header("cache-control", "no-cache");
+        }
+        let page = request.read_json().await;
+        page["items"].as_array().unwrap().len()
+    };
+    assert_eq!(names(None, false).await, 1);
+    server.product(&shop.writer, "SECOND", "active").await;
+    assert_eq!(names(Some(&shop.writer), false).await, 2);
+    let (_, tag) = server.product(&shop.writer, "THIRD", "active").await;
+    assert!(tag.starts_with('"'));
+    assert_eq!(names(None, true).await, 3);
+    server.product(&shop.writer, "FOURTH", "active").await;
+    let outdated = server.get("/v1/products?q=lamp").fetch().await;
+    assert_eq!(cache_status(&outdated), "stanchion; hit; detail=updating");
+}
+
+async fn an_announced_change_can_be_read(shop: Shop) {
+    let server = &shop.servers[1];
+    let reader = server.key(&[Scope::ChangesRead]).await;
+    let changes = async |after: &str| {
+        let path = format!("/v1/changes?topic=product&after={after}");
+        server.get(&path).bearer_auth(&reader).read_json().await
+    };
+    let mut page = changes("now").await;
+    for round in 0..3 {
+        let cached = server.get(&shop.path).header("cache-control", "no-cache");
+        assert_eq!(cached.status().await, StatusCode::OK);
+        let new = format!("Lamp {round}");
+        shop.rename(0, "*", &new).await;
+        page = changes(page["next_cursor"].as_str().unwrap()).await;
+        assert_eq!(page["items"].as_array().unwrap().len(), 1, "{page}");
+        assert_eq!(shop.name(1, &[]).await, new);
+    }
+}
+
+macro_rules! on_both {
+    ($($case:ident)+) => {
+        mod sqlite {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            async fn $case() {
+                let directory = super::TempDir::new().unwrap();
+                let url = format!("sqlite:{}", directory.path().join("shop.db").display());
+                super::$case(super::Shop::open(&url).await).await;
+            })+
+        }
+        mod postgres {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
+            async fn $case() {
+                let database = super::Postgres::shared().await.empty_database().await;
+                super::$case(super::Shop::open(database.url()).await).await;
+            })+
+        }
+    };
+}
+
+on_both! {
+    a_server_returns_its_writes_and_those_that_a_client_names
+    a_client_can_repeat_a_rejected_write
+    lists_are_current_for_callers_that_write_or_revalidate
+    an_announced_change_can_be_read
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_manual_change_gives_a_new_etag_that_names_the_same_version() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let old = tag(&server.get(&shop.path).fetch().await);
+    let change = "UPDATE stanchion_catalog.products SET name = 'Manual'";
+    database.psql(change).await;
+    CatalogCache::purge(&server.store, None).await.unwrap();
+    let revalidate = |tag: &str| server.get(&shop.path).header("if-none-match", tag);
+    let changed = revalidate(&old).header("cache-control", "no-cache");
+    let new = tag(&changed.fetch().await);
+    assert_eq!(revalidate(&new).status().await, StatusCode::NOT_MODIFIED);
+    assert_eq!(shop.name(0, &[("if-none-match", &old)]).await, "Manual");
+    assert_eq!(shop.rename(0, &old, "New").await.status(), StatusCode::OK);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
+    let database = Postgres::shared().await.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
+    world.product(&key, "A", "active").await;
+    let adjust = world.request(Method::POST, "/v1/stock/A/adjustments");
+    adjust
+        .bearer_auth(&key)
+        .json(&json!({"delta": 1}))
+        .fetch()
+        .await;
+    let read = async || tag(&world.get("/v1/stock/A").bearer_auth(&key).fetch().await);
+    let old = read().await;
+    let change = "UPDATE stanchion_stock.stock SET on_hand = 9";
+    database.psql(change).await;
+    assert_ne!(read().await, old);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_write_evicts_only_its_product_and_the_lists_if_the_feed_cannot_be_read() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let (other, _) = server.product(&shop.writer, "OTHER", "active").await;
+    let other = format!("/v1/products/{}", other["id"].as_str().unwrap());
+    for path in [&other, &shop.path, "/v1/products"] {
+        status_of(server, path).await;
+    }
+    // Only readers of the feed need this table, so writes still commit.
+    let break_feed = "ALTER TABLE stanchion_store.feed_pruned RENAME TO gone";
+    database.psql(break_feed).await;
+    let write = |method, path| server.request(method, path).bearer_auth(&shop.writer);
+
+    shop.rename(0, "*", "Renamed").await;
+    assert_eq!(status_of(server, &other).await, "stanchion; hit");
+    assert_eq!(shop.name(0, &[]).await, "Renamed");
+    let list = server.get("/v1/products").read_json().await;
+    assert!(list.to_string().contains("Renamed"), "{list}");
+
+    let create = write(Method::POST, "/v1/products").header("idempotency-key", "1");
+    let create = create.json(&product("NEW", "active"));
+    assert_eq!(create.status().await, StatusCode::CREATED);
+    let delete = write(Method::DELETE, &shop.path).header("if-match", "*");
+    assert_eq!(delete.status().await, StatusCode::NO_CONTENT);
+    problem(server.get(&shop.path).fetch().await, "not-found").await;
+    let import = || write(Method::POST, "/v1/products/import");
+    let import = || import().header("content-type", "application/x-ndjson");
+    let refuse = "ALTER TABLE stanchion_catalog.products ADD CHECK (sku <> 'BAD')";
+    database.psql(refuse).await;
+    let failed = import().json(&product("BAD", "active")).status().await;
+    assert!(!failed.is_success());
+    assert_eq!(status_of(server, &other).await, "stanchion; hit");
+
+    // The server does not know the products of an import.
+    import().json(&product("OTHER", "draft")).read_json().await;
+    problem(server.get(&other).fetch().await, "not-found").await;
+}
+
+/// Number of products that are read during an outage.
+const PRODUCTS: usize = 1_000;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let world = World::over(&postgres.url(), Options::default()).await;
+    let keys = world.keys.clone();
+    let follow = async move { keys.follow().await };
+    tokio::spawn(world.stop.clone().run_until_cancelled_owned(follow));
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let reader = world.key(&[Scope::CatalogRead]).await;
+    let lines = (0..PRODUCTS).map(|n| product(&format!("LAMP-{n}"), "active").to_string() + "\n");
+    let import = world.request(Method::POST, "/v1/products/import");
+    let import = import.bearer_auth(&writer).body(lines.collect::<String>());
+    let import = import.header("content-type", "application/x-ndjson");
+    let imported = import.fetch().await.text().await.unwrap();
+    assert!(imported.contains("\"created\":1000"), "{imported}");
+    let paths = paths(&world).await;
+    assert_eq!(paths.len(), PRODUCTS);
+    for path in &paths {
+        assert_eq!(
+            world.get(path).bearer_auth(&reader).status().await,
+            StatusCode::OK
+        );
+    }
+
+    postgres.stop().await;
+    let is_stale = || async { status_of(&world, &paths[0]).await.ends_with("detail=stale") };
+    eventually("the cache is stale", SOON, is_stale).await;
+    for path in &paths {
+        for request in [world.get(path), world.get(path).bearer_auth(&reader)] {
+            let response = request.fetch().await;
+            assert_eq!(response.status(), StatusCode::OK);
+            assert!(cache_status(&response).ends_with("detail=stale"));
+        }
+    }
+    assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    let rename = world.request(Method::PATCH, &paths[0]).bearer_auth(&writer);
+    let rename = rename.header("if-match", "*").json(&json!({"name": "New"}));
+    problem(rename.fetch().await, "unavailable").await;
+
+    postgres.start_again().await;
+    let is_current = || async { status_of(&world, &paths[0]).await == "stanchion; hit" };
+    eventually("the cache is current", Duration::from_secs(30), is_current).await;
+}
+
+/// Paths of all products.
+async fn paths(world: &World) -> Vec<String> {
+    let mut paths = Vec::new();
+    let mut next = "/v1/products?limit=200".to_owned();
+    loop {
+        let page: Value = world.get(&next).read_json().await;
+        let items = page["items"].as_array().unwrap().iter();
+        paths.extend(items.map(|item| format!("/v1/products/{}", item["id"].as_str().unwrap())));
+        let Some(cursor) = page["next_cursor"].as_str() else {
+            return paths;
+        };
+        next = format!("/v1/products?limit=200&cursor={cursor}");
+    }
+}

@@ -1,0 +1,120 @@
+//! Common headers, health checks and metrics.
+
+use std::time::Duration;
+
+use reqwest::{Method, StatusCode};
+use stanchion_testkit::{Postgres, PostgresOptions, eventually};
+use stanchion_web::HttpConfig;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, SOON, World, problem};
+
+#[tokio::test]
+async fn every_response_has_a_request_id_a_trace_and_security_headers() {
+    let world = World::start().await;
+    let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    for path in ["/v1/products", "/healthz", "/nowhere", "/v1/keys"] {
+        let request = world
+            .get(path)
+            .header("x-request-id", "mine-1")
+            .header("traceparent", parent);
+        let response = request.fetch().await;
+        let header = |name: &str| response.headers()[name].to_str().unwrap().to_owned();
+        assert_eq!(header("x-request-id"), "mine-1", "{path}");
+        assert!(header("traceresponse").starts_with("00-0af7651916cd43dd8448eb211c80319c-"));
+        assert_eq!(header("x-content-type-options"), "nosniff");
+        assert_eq!(header("referrer-policy"), "no-referrer");
+        assert_eq!(
+            header("content-security-policy"),
+            "default-src 'none'; frame-ancestors 'none'"
+        );
+        assert_eq!(header("cache-control"), "no-store");
+        assert!(
+            !response.headers().contains_key("strict-transport-security"),
+            "not over plain HTTP"
+        );
+        assert!(!response.headers().contains_key("server"));
+    }
+    let first = world.get("/healthz").fetch().await.headers()["x-request-id"].clone();
+    let second = world.get("/healthz").fetch().await.headers()["x-request-id"].clone();
+    assert_ne!(first, second);
+}
+
+#[tokio::test]
+async fn metrics_contain_requests_errors_and_durations_by_route() {
+    let world = World::start().await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (made, _) = world.product(&writer, "A", "active").await;
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    world.get(&place).fetch().await;
+    world.request(Method::DELETE, &place).fetch().await;
+    let text = world.get("/metrics").fetch().await.text().await.unwrap();
+    for wanted in [
+        "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{id}\",status=\"200\"}",
+        "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{id}\",status=\"401\"}",
+        "stanchion_http_request_duration_seconds",
+        "stanchion_http_requests_in_flight",
+        "stanchion_http_connections",
+        "stanchion_db_statement_seconds",
+        "stanchion_runtime_queue_depth",
+        "stanchion_runtime_worker_busy_ratio",
+        "process_cpu_seconds_total",
+        "process_resident_memory_bytes",
+        "process_open_fds",
+    ] {
+        assert!(text.contains(wanted), "{wanted} is not in\n{text}");
+    }
+    assert!(!text.contains(&place), "labels must not contain ids");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn requests_fail_while_postgres_is_unavailable() {
+    let server = Postgres::start(PostgresOptions::default()).await;
+    let database = server.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (made, _) = world.product(&writer, "A", "active").await;
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    server.kill9().await;
+    eventually("the server reports the failure", SOON, || async {
+        world.get("/readyz").status().await == StatusCode::SERVICE_UNAVAILABLE
+    })
+    .await;
+    problem(world.get("/readyz").fetch().await, "unavailable").await;
+    let read = world
+        .get(&place)
+        .timeout(Duration::from_secs(20))
+        .fetch()
+        .await;
+    assert_eq!(read.headers()["retry-after"], "1");
+    problem(read, "unavailable").await;
+    let with_key = world
+        .get("/v1/keys")
+        .bearer_auth(&writer)
+        .timeout(Duration::from_secs(20));
+    problem(with_key.fetch().await, "unavailable").await;
+    assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
+    server.start_again().await;
+    eventually(
+        "the server has recovered",
+        Duration::from_secs(30),
+        || async { world.get("/readyz").status().await == StatusCode::OK },
+    )
+    .await;
+    assert_eq!(world.get(&place).status().await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn metrics_with_a_separate_listener_are_not_public() {
+    let world = World::with(Options {
+        http: HttpConfig {
+            metrics_listen: Some(([127, 0, 0, 1], 0).into()),
+            ..HttpConfig::default()
+        },
+        ..Options::default()
+    })
+    .await;
+    problem(world.get("/metrics").fetch().await, "not-found").await;
+    assert!(world.routes.iter().all(|route| route.path != "/metrics"));
+}

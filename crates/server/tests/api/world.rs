@@ -1,0 +1,346 @@
+//! Server on a free port with a new database.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion::config::Config;
+use stanchion::modules::{MIGRATIONS, Modules, Startup};
+use stanchion_catalog::Catalog;
+use stanchion_jobs::JobStore;
+use stanchion_kernel::settings::ServerUrl;
+use stanchion_kernel::{Clock, Entropy};
+use stanchion_limiter::Limiter;
+use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
+use stanchion_limiter::registry::Registry;
+use stanchion_limits_api::BackendWord;
+use stanchion_shop::CacheSection;
+use stanchion_stock::Stock;
+use stanchion_store::{Store, StoreConfig};
+use stanchion_testkit::{Database, Postgres, TempDir};
+use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::keys::{Keys, NewKey};
+use stanchion_web::{
+    AuthConfig, Drained, Draining, Guard, Host, HttpConfig, Listener, RouteInfo, RouteLimit,
+};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+/// Timeout for expected events.
+pub(crate) const SOON: Duration = Duration::from_secs(10);
+
+/// Path of the rendition of a server with [`Options::rendition_bytes`].
+pub(crate) const RENDITION: &str =
+    "/media/r-0000000000000000000000000000000000000000000000000000000000000000.jpg";
+
+/// Settings of a test server.
+#[derive(Default)]
+pub(crate) struct Options {
+    pub(crate) http: HttpConfig,
+    pub(crate) auth: AuthConfig,
+    pub(crate) cache: CacheSection,
+    pub(crate) on_postgres: bool,
+    pub(crate) database: Option<fn(&mut StoreConfig)>,
+    /// Rate limits of routes, with the clock of their buckets.
+    pub(crate) route_limits: Option<(Vec<RouteLimit>, Clock)>,
+    /// Size of a rendition of zeros at [`RENDITION`]; there is none without it.
+    pub(crate) rendition_bytes: Option<u64>,
+}
+
+/// Location of the database, which is deleted on drop.
+enum Home {
+    Directory(#[expect(dead_code, reason = "kept for its drop")] TempDir),
+    Postgres(#[expect(dead_code, reason = "kept for its drop")] Database),
+    Elsewhere,
+}
+
+/// Running server.
+pub(crate) struct World {
+    pub(crate) address: SocketAddr,
+    pub(crate) client: reqwest::Client,
+    pub(crate) store: Store,
+    pub(crate) catalog: Catalog,
+    pub(crate) keys: Keys,
+    pub(crate) stock: Stock,
+    pub(crate) job_store: Arc<dyn JobStore>,
+    pub(crate) limits: Registry,
+    pub(crate) guard: Guard,
+    pub(crate) routes: Vec<RouteInfo>,
+    pub(crate) draining: Draining,
+    pub(crate) stop: CancellationToken,
+    pub(crate) served: Option<JoinHandle<Drained>>,
+    scheme: &'static str,
+    _home: Home,
+    _media: TempDir,
+}
+
+impl World {
+    pub(crate) async fn start() -> Self {
+        Self::with(Options::default()).await
+    }
+
+    pub(crate) async fn with(options: Options) -> Self {
+        let (url, home) = database(options.on_postgres).await;
+        Self::at(&url, home, options).await
+    }
+
+    /// Starts a server with an existing database.
+    pub(crate) async fn over(url: &str, options: Options) -> Self {
+        Self::at(url, Home::Elsewhere, options).await
+    }
+
+    /// Opens the modules as `stanchion serve` does. Of their background tasks only that of the cache runs, so that a test decides when
+    /// jobs run and reservations expire.
+    async fn at(url: &str, home: Home, options: Options) -> Self {
+        let (metrics, media) = (recorder(), media(options.rendition_bytes));
+        let store = open_with(url, options.database).await;
+        let config = config(&options, &media);
+        let startup = Startup::new(&config, store.clock(), metrics).unwrap();
+        let (draining, stop) = (startup.draining.clone(), CancellationToken::new());
+        let (listener, address) = listen(&config.server, &draining).await;
+        let host = Host::open(
+            store.clone(),
+            config.host(address.to_string()),
+            stop.clone(),
+        );
+        let host = host.await.unwrap();
+        let mut modules = Modules::open(&host, &config, startup).await.unwrap();
+        if let Some((route_limits, clock)) = options.route_limits {
+            let limits = Arc::get_mut(&mut modules.limits).unwrap();
+            limits.registry = registry(&store, clock, &route_limits).await;
+            limits.route_limits = route_limits;
+        }
+        modules.shop.start_cache().await.unwrap();
+        let routers = modules.routers(None).unwrap();
+        Self {
+            served: Some(tokio::spawn(listener.serve(routers.public, stop.clone()))),
+            address,
+            client: client().build().unwrap(),
+            store,
+            catalog: modules.shop.products.catalog().clone(),
+            keys: modules.ops.auth.keys().clone(),
+            stock: modules.shop.products.stock().clone(),
+            job_store: modules.jobs.jobs.job_store().clone(),
+            limits: modules.limits.registry.clone(),
+            guard: host.guard,
+            routes: routers.routes,
+            draining,
+            stop,
+            scheme: if config.server.tls() { "https" } else { "http" },
+            _home: home,
+            _media: media,
+        }
+    }
+
+    /// Creates an API key with these scopes.
+    pub(crate) async fn key(&self, scopes: &[Scope]) -> String {
+        let new = NewKey {
+            name: "test".to_owned(),
+            scopes: scopes.iter().map(ToString::to_string).collect(),
+            expires_in: None,
+            created_by: None,
+        };
+        let made = self.keys.create(new).await.unwrap();
+        ApiKey {
+            id: made.record.id,
+            secret: made.secret,
+        }
+        .to_string()
+    }
+
+    pub(crate) fn url(&self, path: &str) -> String {
+        format!("{}://localhost:{}{path}", self.scheme, self.address.port())
+    }
+
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.client.request(method, self.url(path))
+    }
+
+    pub(crate) fn get(&self, path: &str) -> RequestBuilder {
+        self.request(Method::GET, path)
+    }
+
+    /// Creates a product. Returns the response and the `ETag`.
+    pub(crate) async fn product(&self, writer: &str, sku: &str, status: &str) -> (Value, String) {
+        let request = self
+            .request(Method::POST, "/v1/products")
+            .bearer_auth(writer);
+        let response = request.json(&product(sku, status)).send().await.unwrap();
+        assert_eq!(response.status(), StatusCode::CREATED);
+        let tag = response.headers()["etag"].to_str().unwrap().to_owned();
+        (response.json().await.unwrap(), tag)
+    }
+}
+
+/// Server with further state of a test.
+pub(crate) trait FromWorld {
+    async fn from_world(world: World) -> Self;
+}
+
+impl FromWorld for World {
+    async fn from_world(world: World) -> Self {
+        world
+    }
+}
+
+/// Starts a server on SQLite or PostgreSQL.
+pub(crate) async fn on<F: FromWorld>(on_postgres: bool) -> F {
+    let options = Options {
+        on_postgres,
+        ..Options::default()
+    };
+    F::from_world(World::with(options).await).await
+}
+
+/// Shortcuts for requests that must get a response.
+pub(crate) trait Fetch {
+    async fn fetch(self) -> Response;
+    async fn status(self) -> StatusCode;
+    async fn read_json(self) -> Value;
+}
+
+impl Fetch for RequestBuilder {
+    async fn fetch(self) -> Response {
+        self.send().await.unwrap()
+    }
+
+    async fn status(self) -> StatusCode {
+        self.fetch().await.status()
+    }
+
+    async fn read_json(self) -> Value {
+        self.fetch().await.json().await.unwrap()
+    }
+}
+
+impl Drop for World {
+    fn drop(&mut self) {
+        self.stop.cancel();
+    }
+}
+
+/// HTTP client without redirects and proxies.
+pub(crate) fn client() -> reqwest::ClientBuilder {
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    reqwest::Client::builder()
+        .timeout(SOON)
+        .no_proxy()
+        .resolve("localhost", SocketAddr::from(([127, 0, 0, 1], 0)))
+        .redirect(reqwest::redirect::Policy::none())
+}
+
+/// Request body for a new product.
+pub(crate) fn product(sku: &str, status: &str) -> Value {
+    json!({
+        "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "category": "lamps",
+        "price": {"amount": 4999, "currency": "EUR"}, "attributes": {"color": "moss"}, "status": status,
+    })
+}
+
+/// Checks that the response is a problem of this type, and returns it.
+pub(crate) async fn problem(response: Response, name: &str) -> Value {
+    let status = response.status();
+    let headers = response.headers().clone();
+    let text = response.text().await.unwrap();
+    assert_eq!(
+        headers["content-type"], "application/problem+json",
+        "{status} {text}"
+    );
+    let problem: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(problem["type"], format!("/problems/{name}"), "{problem}");
+    assert_eq!(problem["status"], status.as_u16(), "{problem}");
+    assert_eq!(
+        problem["instance"],
+        headers["x-request-id"].to_str().unwrap(),
+        "{problem}"
+    );
+    assert_eq!(headers["cache-control"], "no-store");
+    problem
+}
+
+async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr) {
+    let loopback = "127.0.0.1:0".parse().unwrap();
+    let listener = Listener::bind(loopback, http).await.unwrap();
+    let address = listener.local_addr().unwrap();
+    (listener.announce(draining.clone()), address)
+}
+
+fn config(options: &Options, media: &TempDir) -> Config {
+    let mut config = Config {
+        server: options.http.clone(),
+        auth: options.auth.clone(),
+        cache: options.cache.clone(),
+        ..Config::default()
+    };
+    config.cache.warm_products = 0;
+    config.jobs.max_waiting = 2;
+    (config.limiter.backend, config.limiter.limits) = (BackendWord::Memory, Vec::new());
+    config.media.store = ServerUrl::new(format!("file:{}", media.path().display()));
+    // The test binary cannot be started as the sandbox.
+    config.media.decode_uploads = false;
+    config
+}
+
+/// Image store with one rendition of this size. The file is sparse, so that it can be large.
+fn media(rendition_bytes: Option<u64>) -> TempDir {
+    let media = TempDir::new().unwrap();
+    if let Some(bytes) = rendition_bytes {
+        let name = RENDITION.trim_start_matches("/media/");
+        let file = std::fs::File::create(media.path().join(name)).unwrap();
+        file.set_len(bytes).unwrap();
+    }
+    media
+}
+
+/// Registry with these limits and the stored ones, whose buckets have this clock.
+async fn registry(store: &Store, clock: Clock, fixed: &[RouteLimit]) -> Registry {
+    let buckets = Memory::new(MemoryConfig::default(), clock);
+    let limiter = Limiter::new(Arc::new(Shadow::new(Arc::new(buckets))));
+    let fixed = fixed.iter().map(|limit| (*limit.limit).clone());
+    let limits = Registry::new(store, limiter, fixed.collect::<Vec<_>>());
+    limits.reload().await.unwrap();
+    limits
+}
+
+async fn database(on_postgres: bool) -> (String, Home) {
+    if on_postgres {
+        let server = Postgres::shared().await;
+        let migrate = |url: String| async move { drop(open(&url).await) };
+        let database = server.database("http", migrate).await;
+        (database.url().to_owned(), Home::Postgres(database))
+    } else {
+        let directory = TempDir::new().unwrap();
+        (
+            format!("sqlite:{}", directory.path().join("shop.db").display()),
+            Home::Directory(directory),
+        )
+    }
+}
+
+pub(crate) async fn open(url: &str) -> Store {
+    open_with(url, None).await
+}
+
+pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -> Store {
+    let mut config = StoreConfig::new(url);
+    if let Some(change) = change {
+        change(&mut config);
+    }
+    let store = Store::open(config, Clock::system(), Entropy::system())
+        .await
+        .unwrap();
+    store.migrate(&MIGRATIONS).await.unwrap();
+    store.ready().await.unwrap();
+    store
+}
+
+/// Metrics recorder of the test process.
+fn recorder() -> PrometheusHandle {
+    static HANDLE: OnceLock<PrometheusHandle> = OnceLock::new();
+    HANDLE
+        .get_or_init(|| PrometheusBuilder::new().install_recorder().unwrap())
+        .clone()
+}

@@ -1,0 +1,153 @@
+//! The state of the middleware: one part for all routes, and one for each.
+
+use std::sync::Arc;
+
+use stanchion_guard::Class;
+use stanchion_incident::ingest::{RouteTap, Tap};
+use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_limiter::Limiter;
+use tracing::Span;
+
+use super::metrics::{RouteMetrics, SharedMetrics};
+use super::permits::{Admission, CallerStreams};
+use super::security_headers::SecurityHeaders;
+use crate::auth::{Access, Authenticator};
+use crate::client_addr::TrustedProxies;
+use crate::config::HttpConfig;
+use crate::guard::Guard;
+use crate::gzip::Threads;
+use crate::host::Host;
+use crate::limits::{RouteLimit, RouteLimits};
+use crate::route::{RouteInfo, RouteKind};
+use crate::trace_context::TraceContext;
+
+/// Function that is called with the span and the trace context of every request. Exporters use it to set the parent span.
+pub type AdoptContext = fn(&Span, &TraceContext);
+
+/// The services that the middleware uses.
+pub struct MiddlewareConfig {
+    /// Check of credentials.
+    pub auth: Authenticator,
+    /// Limiter for `route_limits`.
+    pub limiter: Limiter,
+    /// Rate limits of routes.
+    pub route_limits: Vec<RouteLimit>,
+    /// Collector of requests for the investigation of incidents.
+    pub tap: Tap,
+    /// Function that is called for every request, for exporters of traces.
+    pub adopt_context: Option<AdoptContext>,
+}
+
+/// State that the middleware of all routes shares.
+pub(crate) struct Shared {
+    pub(super) services: MiddlewareConfig,
+    pub(super) config: Arc<HttpConfig>,
+    pub(super) guard: Guard,
+    pub(super) clock: Clock,
+    pub(super) ids: Ids,
+    pub(super) trace_ids: Entropy,
+    pub(super) proxies: TrustedProxies,
+    pub(super) permits: Permits,
+    pub(super) metrics: SharedMetrics,
+    pub(super) security: SecurityHeaders,
+    pub(crate) compression: Threads,
+}
+
+/// Limits on concurrent requests.
+pub(super) struct Permits {
+    pub(super) requests: Admission,
+    pub(super) streams: Admission,
+    pub(super) uploads: Admission,
+    pub(super) downloads: Admission,
+    pub(super) caller_streams: CallerStreams,
+}
+
+impl Shared {
+    pub(crate) fn new(host: &Host, services: MiddlewareConfig) -> Self {
+        let (config, metrics) = (&host.http, SharedMetrics::new());
+        // Request and trace ids are not secret. A seeded generator avoids a system call for each request.
+        let trace_ids = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));
+        let streams = "imports and exports";
+        let permits = Permits {
+            requests: Admission::new("requests", config.max_in_flight, metrics.in_flight.clone()),
+            streams: Admission::new(streams, config.max_streams, metrics.streams.clone()),
+            uploads: Admission::new("uploads", config.max_uploads, metrics.uploads.clone()),
+            downloads: Admission::new("downloads", config.max_downloads, metrics.downloads.clone()),
+            caller_streams: CallerStreams::new(config.max_streams_per_key),
+        };
+        Self {
+            services,
+            config: Arc::clone(config),
+            guard: host.guard.clone(),
+            clock: host.clock.clone(),
+            ids: Ids::new(host.clock.clone(), trace_ids.clone()),
+            trace_ids,
+            proxies: TrustedProxies::new(config.trusted_proxies.clone(), config.forwarded_header),
+            permits,
+            metrics,
+            security: SecurityHeaders::new(config),
+            compression: Threads::new(),
+        }
+    }
+}
+
+/// Properties, limits and metrics of a route.
+pub(super) struct RouteState {
+    pub(super) info: RouteInfo,
+    pub(super) span_name: String,
+    /// `None` if mitigations cannot limit the route.
+    pub(super) traffic: Option<Arc<stanchion_guard::Route>>,
+    /// `None` for routes whose latency is not monitored.
+    pub(super) tap: Option<Arc<RouteTap>>,
+    pub(super) metrics: RouteMetrics,
+    pub(super) limits: RouteLimits,
+}
+
+impl RouteState {
+    fn new(shared: &Shared, info: RouteInfo) -> Self {
+        let name = info.name();
+        let is_monitored = info.class != Class::Control
+            && matches!(
+                info.kind,
+                RouteKind::Ordinary | RouteKind::Light | RouteKind::Download
+            );
+        // An orchestrator restarts a server whose probes fail. A probe with credentials is limited, because a client could guess them.
+        let limits = match (info.kind, info.access) {
+            (RouteKind::Probe, Access::Open) => &[],
+            _ => shared.services.route_limits.as_slice(),
+        };
+        Self {
+            tap: is_monitored.then(|| shared.services.tap.route(&name)),
+            traffic: shared.guard.mitigations.route(name.clone(), info.class),
+            span_name: name,
+            metrics: RouteMetrics::new(info.method, &info.path),
+            limits: RouteLimits::new(limits, info.method, &info.path),
+            info,
+        }
+    }
+}
+
+/// The middleware of one route.
+#[derive(Clone)]
+pub(crate) struct Middleware {
+    pub(super) shared: Arc<Shared>,
+    pub(super) route: Arc<RouteState>,
+}
+
+impl Middleware {
+    pub(crate) fn new(shared: Arc<Shared>, info: RouteInfo) -> Self {
+        let route = Arc::new(RouteState::new(&shared, info));
+        Self { shared, route }
+    }
+
+    /// Creates the middleware for CORS preflights. They have no rate limits, because browsers add them to other requests.
+    pub(crate) fn for_preflights(shared: Arc<Shared>) -> Self {
+        let info = RouteInfo::open("OPTIONS", "preflight", Class::Sales);
+        let route = Arc::new(RouteState {
+            limits: RouteLimits::new(&[], info.method, &info.path),
+            traffic: None,
+            ..RouteState::new(&shared, info)
+        });
+        Self { shared, route }
+    }
+}

@@ -1,0 +1,135 @@
+//! The steps between the admission of a request and its handler.
+
+use std::any::Any;
+
+use axum::extract::Request;
+use axum::http::{HeaderMap, Uri};
+use axum::middleware::Next;
+use axum::response::Response;
+use stanchion_guard::{Class, Slot};
+use stanchion_incident::Tag;
+use stanchion_kernel::calls::{self, CallKind};
+
+use super::admission::Client;
+use super::permits::CallerPermit;
+use super::state::Middleware;
+use crate::auth::{Access, Caller, Identity};
+use crate::authority::Authority;
+use crate::body;
+use crate::limits::{self, ClientLimits, LimitHeaders, LimitResult};
+use crate::problem::{Problem, ProblemKind};
+use crate::route::RouteKind;
+
+impl Middleware {
+    /// Returns the caller, and a problem if the route refuses its credentials. A refused caller may be anonymous.
+    pub(super) async fn authenticate(
+        &self,
+        headers: &HeaderMap,
+        client: Client,
+    ) -> (Caller, Option<Problem>) {
+        let services = &self.shared.services;
+        let limits = ClientLimits {
+            limits: &self.route.limits,
+            limiter: &services.limiter,
+        };
+        let access = self.route.info.access;
+        let (mut caller, refusal) = services
+            .auth
+            .admit(access, headers, client.address, Some(limits))
+            .await;
+        caller.id = client.id;
+        if let Identity::Key(key) = &caller.identity {
+            calls::tag(Tag::Client.attribute(), key);
+        }
+        (caller, refusal)
+    }
+
+    /// Takes the tokens of a request. An operator with valid credentials is never limited.
+    pub(super) async fn check_rate_limits(
+        &self,
+        caller: &Caller,
+        is_refused: bool,
+        uri: &Uri,
+    ) -> LimitResult {
+        if self.route.info.access == Access::Operator && !is_refused {
+            return LimitResult::Allowed(LimitHeaders::default());
+        }
+        let (limiter, cost) = (&self.shared.services.limiter, limits::cost(uri));
+        let mut check = std::pin::pin!(self.route.limits.check(limiter, caller, cost));
+        // A check in memory is not recorded as a call, because it takes less time than the record.
+        if let Some(result) = futures_util::future::poll_immediate(&mut check).await {
+            return result;
+        }
+        let _call = calls::begin(CallKind::Dependency, "rate limiter");
+        check.await
+    }
+
+    /// Rejects a request that exceeds a limit that an operator has set for a time.
+    pub(super) fn apply_mitigations(&self, caller: &Caller) -> Result<(), Problem> {
+        match &self.route.traffic {
+            Some(traffic) => self.shared.guard.check_limits(traffic, caller),
+            None => Ok(()),
+        }
+    }
+
+    /// Waits for a slot of the adaptive limit. The body of a write is read first, so that a slow client holds no slot.
+    pub(super) async fn wait_for_slot(
+        &self,
+        caller: &Caller,
+        request: &mut Request,
+    ) -> Result<Option<Slot<'_>>, Problem> {
+        let route = &self.route.info;
+        if route.kind != RouteKind::Ordinary {
+            return Ok(None);
+        }
+        if route.class == Class::Writes {
+            let (body, limits) = (
+                std::mem::take(request.body_mut()),
+                self.shared.config.body_limits(),
+            );
+            *request.body_mut() = body::read(request.headers(), body, limits).await?.into();
+        }
+        self.shared.guard.admit(route.class, caller).await.map(Some)
+    }
+
+    /// Counts a stream or an upload of a caller, so that one caller cannot use all permits.
+    pub(super) fn count_stream(&self, caller: &Caller) -> Result<Option<CallerPermit>, Problem> {
+        if !matches!(self.route.info.kind, RouteKind::Stream | RouteKind::Upload) {
+            return Ok(None);
+        }
+        let permit = self.shared.permits.caller_streams.try_acquire(caller.key());
+        let why = "these credentials have the maximum number of open streams";
+        permit
+            .map(Some)
+            .ok_or_else(|| Problem::new(ProblemKind::OVERLOADED).detail(why))
+    }
+
+    /// Calls the handler. A long request ends when its credentials expire or are revoked.
+    pub(super) async fn call_handler(
+        &self,
+        caller: Caller,
+        mut request: Request,
+        next: Next,
+    ) -> Response {
+        let (auth, route) = (&self.shared.services.auth, &self.route.info);
+        let authority = (route.kind.is_long() && caller.identity != Identity::Anonymous)
+            .then(|| Authority::follow(auth, route.access, request.headers(), caller.client));
+        request.extensions_mut().insert(caller);
+        match authority {
+            Some(authority) => authority.run(next, request).await,
+            None => next.run(request).await,
+        }
+    }
+
+    /// Logs and counts a panic. The client does not see its message.
+    pub(super) fn panicked(&self, panic: &(dyn Any + Send)) -> Problem {
+        self.shared.metrics.panics.increment(1);
+        let message = panic
+            .downcast_ref::<&str>()
+            .copied()
+            .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
+            .unwrap_or("unknown panic");
+        tracing::error!(panic = message, "panic in a handler");
+        Problem::new(ProblemKind::INTERNAL)
+    }
+}

@@ -1,0 +1,195 @@
+//! The declaration of a route: its handler, its access, and the way in which the middleware treats it.
+
+use axum::handler::Handler;
+use axum::routing::{MethodRouter, get};
+use stanchion_guard::Class;
+use utoipa::ToSchema;
+use utoipa::openapi::path::{Operation, PathItem};
+use utoipa::openapi::{Paths, RefOr, Schema};
+use utoipa_axum::router::UtoipaMethodRouter;
+
+use crate::auth::Access;
+
+/// A route whose handler has the state `S`.
+///
+/// ```
+/// use stanchion_guard::Class;
+/// use stanchion_web::auth::{Access, Scope};
+/// use stanchion_web::{Route, RouteKind};
+/// use utoipa_axum::routes;
+///
+/// /// List the brands
+/// #[utoipa::path(get, path = "/v1/brands", responses((status = 200, description = "The brands", body = String)))]
+/// async fn list_brands() -> &'static str {
+///     "[]"
+/// }
+///
+/// let route: Route = Route::new(routes!(list_brands), Access::Key(Scope::CatalogRead), Class::Lists)
+///     .kind(RouteKind::Light)
+///     .compressed();
+/// ```
+#[derive(Clone)]
+pub struct Route<S = ()> {
+    pub(crate) info: RouteInfo,
+    pub(crate) is_compressed: bool,
+    pub(crate) schemas: Vec<(String, RefOr<Schema>)>,
+    /// The OpenAPI operation; empty for a page.
+    pub(crate) paths: Paths,
+    pub(crate) handler: MethodRouter<S>,
+}
+
+/// The properties of a route.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RouteInfo {
+    /// HTTP method.
+    pub method: &'static str,
+    /// Path with parameters in braces.
+    pub path: String,
+    /// Required credentials.
+    pub access: Access,
+    /// Importance of the route when the server sheds load.
+    pub class: Class,
+    /// Limits on concurrency and time.
+    pub kind: RouteKind,
+}
+
+/// Kind of a route, which determines its limits on concurrency and time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RouteKind {
+    /// Limited in concurrency and time.
+    Ordinary,
+    /// Like `Ordinary`, but most requests need no statement of their own. The handler takes a slot of the adaptive limit if necessary.
+    Light,
+    /// Like `Ordinary`, but waiting is expected, so that slow requests are not logged.
+    LongPoll,
+    /// Limited in concurrency until the end of the response body. It has a stall timeout for the client instead of a timeout.
+    Stream,
+    /// Like `Stream`, with its own concurrency limit.
+    Upload,
+    /// Like `Ordinary` until the response headers. The response body has its own concurrency limit and a stall timeout.
+    Download,
+    /// Health check or metrics. Succeeds even if the server is overloaded, and is also served at `server.metrics_listen`.
+    Probe,
+}
+
+impl RouteKind {
+    /// Whether the credentials of a request can expire or be revoked while it runs.
+    pub(crate) fn is_long(self) -> bool {
+        match self {
+            Self::LongPoll | Self::Stream | Self::Upload | Self::Download => true,
+            Self::Ordinary | Self::Light | Self::Probe => false,
+        }
+    }
+}
+
+impl<S: Clone + Send + Sync + 'static> Route<S> {
+    /// Declares an ordinary route with an uncompressed response. `operation` is `routes!(handler)`.
+    ///
+    /// # Panics
+    /// Unless `operation` has exactly one handler.
+    #[must_use]
+    pub fn new(operation: UtoipaMethodRouter<S>, access: Access, class: Class) -> Self {
+        let (schemas, mut paths, handler) = operation;
+        let (method, path) = only_operation(&mut paths);
+        Self {
+            info: RouteInfo {
+                method,
+                path,
+                access,
+                class,
+                kind: RouteKind::Ordinary,
+            },
+            is_compressed: false,
+            schemas,
+            paths,
+            handler,
+        }
+    }
+
+    /// Declares a page for browsers, which needs no credentials and is not part of the OpenAPI document.
+    pub fn page<T: 'static>(path: &str, handler: impl Handler<T, S>) -> Self {
+        Self {
+            info: RouteInfo::open("GET", path, Class::Lists),
+            is_compressed: true,
+            schemas: Vec::new(),
+            paths: Paths::new(),
+            handler: get(handler),
+        }
+    }
+
+    /// Sets the limits on concurrency and time.
+    #[must_use]
+    pub fn kind(mut self, kind: RouteKind) -> Self {
+        self.info.kind = kind;
+        self
+    }
+
+    /// Compresses the response. This pays for lists, but would delay the lines of a stream that reports progress.
+    #[must_use]
+    pub fn compressed(mut self) -> Self {
+        self.is_compressed = true;
+        self
+    }
+
+    /// Adds a schema that the operation cannot refer to, such as that of a line of NDJSON.
+    #[must_use]
+    pub fn schema<T: ToSchema>(mut self) -> Self {
+        self.schemas.push((T::name().into_owned(), T::schema()));
+        T::schemas(&mut self.schemas);
+        self
+    }
+
+    /// Gives the handler its state. Without one, only the description remains.
+    pub(crate) fn with_state(self, state: Option<S>) -> Route {
+        Route {
+            info: self.info,
+            is_compressed: self.is_compressed,
+            schemas: self.schemas,
+            paths: self.paths,
+            handler: state.map_or_else(MethodRouter::new, |it| self.handler.with_state(it)),
+        }
+    }
+}
+
+impl RouteInfo {
+    /// Describes a light route that needs no credentials.
+    pub(crate) fn open(method: &'static str, path: &str, class: Class) -> Self {
+        Self {
+            method,
+            path: path.to_owned(),
+            access: Access::Open,
+            class,
+            kind: RouteKind::Light,
+        }
+    }
+
+    /// Returns the method and the path, as in `GET /v1/products`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("{} {}", self.method, self.path)
+    }
+}
+
+fn only_operation(paths: &mut Paths) -> (&'static str, String) {
+    let mut found = Vec::new();
+    for (path, item) in &mut paths.paths {
+        found.extend(operations(item).map(|(method, _)| (method, path.clone())));
+    }
+    assert_eq!(found.len(), 1, "each handler needs its own route");
+    found.remove(0)
+}
+
+/// Operations of a path with their methods.
+pub(crate) fn operations(
+    item: &mut PathItem,
+) -> impl Iterator<Item = (&'static str, &mut Operation)> {
+    [
+        ("GET", &mut item.get),
+        ("PUT", &mut item.put),
+        ("POST", &mut item.post),
+        ("DELETE", &mut item.delete),
+        ("PATCH", &mut item.patch),
+    ]
+    .into_iter()
+    .filter_map(|(method, operation)| operation.as_mut().map(|operation| (method, operation)))
+}
