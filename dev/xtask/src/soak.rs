@@ -10,7 +10,8 @@ pub(crate) struct Options {
 
 struct Run {
     name: &'static str,
-    arguments: &'static [&'static str],
+    /// Arguments of cargo, separated by spaces.
+    arguments: &'static str,
     /// Size of the run. Variables that the caller has set take precedence.
     environment: &'static [(&'static str, &'static str)],
 }
@@ -19,83 +20,33 @@ const MANY_CASES: &[(&str, &str)] = &[("PROPTEST_CASES", "100000")];
 const RUNS: &[Run] = &[
     Run {
         name: "kernel-properties",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-kernel",
-        ],
+        arguments: "test --release --locked --package stanchion-kernel",
         environment: MANY_CASES,
     },
     Run {
         name: "store-properties",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-store",
-        ],
+        arguments: "test --release --locked --package stanchion-store",
         environment: MANY_CASES,
     },
     Run {
         name: "catalog-properties",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-catalog",
-        ],
+        arguments: "test --release --locked --package stanchion-catalog",
         environment: MANY_CASES,
     },
     Run {
         name: "limiter-properties",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-limiter",
-            "--all-features",
-            "--test",
-            "it",
-            "properties",
-        ],
+        arguments: "test --release --locked --package stanchion-limiter --all-features --test it properties",
         environment: MANY_CASES,
     },
     Run {
         name: "jobs-faults",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-jobs",
-            "--all-features",
-            "--test",
-            "it",
-            "faults::",
-            "--",
-            "--nocapture",
-            "--test-threads",
-            "1",
-        ],
+        arguments: "test --release --locked --package stanchion-jobs --all-features --test it faults:: -- --nocapture --test-threads 1",
         environment: &[("STANCHION_JOBS_FAULT_JOBS", "20000")],
     },
     Run {
         name: "brokers",
         // `xtask test` installs the brokers. Its build is fast enough, because most of the time passes in faults.
-        arguments: &[
-            "xtask",
-            "test",
-            "--servers",
-            "--package",
-            "stanchion",
-            "--",
-            "events::brokers::",
-        ],
+        arguments: "xtask test --servers --package stanchion -- events::brokers::",
         environment: &[
             ("STANCHION_BROKER_MESSAGES", "20000"),
             ("NEXTEST_SUCCESS_OUTPUT", "final"),
@@ -103,46 +54,27 @@ const RUNS: &[Run] = &[
     },
     Run {
         name: "sim",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion-sim",
-        ],
+        arguments: "test --release --locked --package stanchion-sim",
         environment: &[("STANCHION_SIM_SEEDS", "100000")],
     },
     Run {
         name: "audit",
-        arguments: &[
-            "test",
-            "--release",
-            "--locked",
-            "--package",
-            "stanchion",
-            "--test",
-            "it",
-            "an_audit_names",
-            "--",
-            "--nocapture",
-            "--test-threads",
-            "1",
-        ],
+        arguments: "test --release --locked --package stanchion --test it an_audit_finds -- --nocapture --test-threads 1",
         environment: &[("STANCHION_AUDIT_MOVEMENTS", "10000000")],
     },
     Run {
         name: "lab-limiter",
-        arguments: &["lab", "limiter", "--seconds", "30"],
+        arguments: "lab limiter --seconds 30",
         environment: &[],
     },
     Run {
         name: "lab-jobs",
-        arguments: &["lab", "jobs", "--soak"],
+        arguments: "lab jobs --soak",
         environment: &[],
     },
     Run {
         name: "lab-catalog",
-        arguments: &["lab", "catalog", "--soak"],
+        arguments: "lab catalog --soak",
         environment: &[],
     },
 ];
@@ -163,7 +95,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         let mut command = shell::cargo();
         let unset = |(name, _): &(&str, &str)| std::env::var_os(name).is_none();
         command
-            .args(run.arguments)
+            .args(run.arguments.split(' '))
             .envs(run.environment.iter().copied().filter(unset));
         shell::run(&mut command)?;
     }
