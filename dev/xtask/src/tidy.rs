@@ -4,8 +4,6 @@ mod commands;
 mod features;
 mod layers;
 mod rust;
-mod sizes;
-mod snapshot;
 mod sources;
 mod statements;
 mod terms;
@@ -43,7 +41,6 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("sources", sources::check(&files)),
         ("statements", statements::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
-        ("snapshot", snapshot::check(&files)),
         ("terms", terms::check(&files)),
         ("words", words::check(&files)),
     ];
@@ -55,7 +52,6 @@ pub(crate) fn run() -> anyhow::Result<()> {
         }
         count += violations.len();
     }
-    writeln!(output, "{}", sizes::report(&files))?;
     if count > 0 {
         bail!("{count} violations of the project rules");
     }

@@ -145,7 +145,7 @@ fn inside(literal: &str) -> &str {
 }
 
 /// Returns the byte range of the first block `{…}` at or after `from`.
-pub(super) fn braces(code: &str, from: usize) -> Option<Range<usize>> {
+fn braces(code: &str, from: usize) -> Option<Range<usize>> {
     let start = from + code[from..].find(['{', ';'])?;
     let mut depth = 0_usize;
     for (at, symbol) in code[start..].char_indices() {
