@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod assertions;
 mod broker;
 mod certificate;
 mod cloud;
@@ -17,6 +18,7 @@ mod redis;
 pub mod relevance;
 mod waiting;
 
+pub use assertions::assert_contains;
 pub use broker::{Broker, BrokerKind, BrokerOptions};
 pub use certificate::Certificate;
 pub use cloud::{Azure, S3};

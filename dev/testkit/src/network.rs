@@ -6,18 +6,11 @@ use tokio::net::UdpSocket;
 
 use crate::free_port;
 
-/// A UDP network between nodes on this machine. It can be partitioned, and it records delivered datagrams.
+/// A UDP network between nodes on this machine, which can be partitioned.
 #[derive(Clone, Debug, Default)]
-pub struct Network(Arc<Mutex<State>>);
-
-/// Largest number of recorded datagrams.
-const MAX_RECORDED: usize = 100_000;
-
-#[derive(Debug, Default)]
-struct State {
+pub struct Network {
     /// Partition of each node; 0 without an entry.
-    sides: HashMap<SocketAddr, usize>,
-    carried: Vec<(SocketAddr, Vec<u8>)>,
+    sides: Arc<Mutex<HashMap<SocketAddr, usize>>>,
 }
 
 /// Returns a free address of the loopback interface.
@@ -32,10 +25,10 @@ impl Network {
     /// # Panics
     /// If another thread panicked while it used the network.
     pub fn divide(&self, sides: &[&[SocketAddr]]) {
-        let mut state = self.0.lock().expect("no panic");
-        state.sides.clear();
+        let mut known = self.sides.lock().expect("no panic");
+        known.clear();
         for (side, nodes) in sides.iter().enumerate() {
-            state.sides.extend(nodes.iter().map(|node| (*node, side)));
+            known.extend(nodes.iter().map(|node| (*node, side)));
         }
     }
 
@@ -47,23 +40,11 @@ impl Network {
         self.divide(&[]);
     }
 
-    /// Returns the datagrams that were delivered since the last call, each with its receiver.
-    ///
-    /// # Panics
-    /// If another thread panicked while it used the network.
-    pub fn carried(&self) -> Vec<(SocketAddr, Vec<u8>)> {
-        std::mem::take(&mut self.0.lock().expect("no panic").carried)
-    }
-
-    /// Whether a datagram is delivered. If so, records it.
-    fn delivers(&self, from: SocketAddr, to: SocketAddr, datagram: &[u8]) -> bool {
-        let mut state = self.0.lock().expect("no panic");
-        let side = |node| state.sides.get(&node).copied().unwrap_or_default();
-        let delivers = side(from) == side(to);
-        if delivers && state.carried.len() < MAX_RECORDED {
-            state.carried.push((to, datagram.to_vec()));
-        }
-        delivers
+    /// Whether two nodes can reach each other.
+    fn connects(&self, one: SocketAddr, other: SocketAddr) -> bool {
+        let sides = self.sides.lock().expect("no panic");
+        let side = |node| sides.get(&node).copied().unwrap_or_default();
+        side(one) == side(other)
     }
 
     /// Starts a relay in front of `node` and returns its address. Responses come from the same address.
@@ -82,7 +63,7 @@ async fn relay(network: Network, front: Arc<UdpSocket>, node: SocketAddr) {
     let mut behind: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
     let mut datagram = vec![0; 65_536];
     while let Ok((length, from)) = front.recv_from(&mut datagram).await {
-        if !network.delivers(from, node, &datagram[..length]) {
+        if !network.connects(from, node) {
             continue;
         }
         let socket = match behind.get(&from) {
@@ -111,7 +92,7 @@ async fn responds(
     let mut datagram = vec![0; 65_536];
     loop {
         if let Ok(length) = behind.recv(&mut datagram).await
-            && network.delivers(node, to, &datagram[..length])
+            && network.connects(node, to)
         {
             let _lost = front.send_to(&datagram[..length], to).await;
         }

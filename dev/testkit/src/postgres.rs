@@ -101,6 +101,18 @@ impl Postgres {
         }
     }
 
+    /// Starts a server that writes each commit to the disk, for benchmarks and tests of crashes.
+    ///
+    /// # Panics
+    /// Like [`Postgres::start`].
+    pub async fn start_durable() -> Self {
+        let options = PostgresOptions {
+            fsync: true,
+            ..PostgresOptions::default()
+        };
+        Self::start(options).await
+    }
+
     /// Creates a database as a copy of `template`.
     ///
     /// The first call for a template creates it: `migrate` gets the URL of an empty database and creates the tables. The name

@@ -24,8 +24,6 @@ pub struct RedisOptions {
     pub password: Option<String>,
     /// Loopback port of the primary, or of a proxy in front of it. The server becomes its replica.
     pub replica_of: Option<u16>,
-    /// Loopback port that the primary and the Sentinels use for this replica, if it has a proxy.
-    pub announced_port: Option<u16>,
     /// Whether the server is a cluster node. A new node has no slots.
     pub cluster: bool,
     /// Further settings for `redis.conf`, as names and values. The last value of a name applies.
@@ -43,10 +41,6 @@ impl RedisOptions {
         }
         if let Some(port) = self.replica_of {
             lines.push_str(&format!("replicaof 127.0.0.1 {port}\n"));
-        }
-        if let Some(port) = self.announced_port {
-            let address = "replica-announce-ip 127.0.0.1";
-            lines.push_str(&format!("{address}\nreplica-announce-port {port}\n"));
         }
         if self.cluster {
             let bus = free_port();

@@ -7,45 +7,42 @@ use super::{Redis, following};
 use crate::eventually;
 
 const COUNT: usize = 3;
+/// Name of the primary for clients.
+const NAME: &str = "stanchion";
+/// Time limit for one attempt of a failover. The next attempt begins after twice this time.
+const FAILOVER_TIMEOUT_MS: u32 = 3_000;
 const QUORUM: usize = 2;
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Options of three Sentinels.
 #[derive(Clone, Debug)]
 pub struct SentinelsOptions {
-    /// Name of the primary for clients: letters, digits and `.-_`.
-    pub name: String,
     /// Loopback port of a proxy in front of the primary; `None` without a proxy.
     pub primary_port: Option<u16>,
     /// Time without a response after which a Sentinel considers a server down.
     pub down_after_ms: u32,
-    /// Time limit for one attempt of a failover. The next attempt begins after twice this time.
-    pub failover_timeout_ms: u32,
 }
 
 impl Default for SentinelsOptions {
     fn default() -> Self {
         Self {
-            name: "stanchion".to_owned(),
             primary_port: None,
             down_after_ms: 1_000,
-            failover_timeout_ms: 3_000,
         }
     }
 }
 
 impl SentinelsOptions {
     fn lines(&self, primary: &Redis) -> String {
-        let name = &self.name;
         let port = self.primary_port.unwrap_or_else(|| primary.port());
         let mut lines = format!(
-            "sentinel monitor {name} 127.0.0.1 {port} {QUORUM}\n\
-             sentinel down-after-milliseconds {name} {}\n\
-             sentinel failover-timeout {name} {}\n",
-            self.down_after_ms, self.failover_timeout_ms,
+            "sentinel monitor {NAME} 127.0.0.1 {port} {QUORUM}\n\
+             sentinel down-after-milliseconds {NAME} {}\n\
+             sentinel failover-timeout {NAME} {FAILOVER_TIMEOUT_MS}\n",
+            self.down_after_ms,
         );
         if let Some(password) = primary.server.password() {
-            lines.push_str(&format!("sentinel auth-pass {name} {password}\n"));
+            lines.push_str(&format!("sentinel auth-pass {NAME} {password}\n"));
         }
         lines
     }
@@ -56,7 +53,6 @@ impl SentinelsOptions {
 /// They end like [`Redis`]. The caller owns the monitored servers.
 #[derive(Debug)]
 pub struct Sentinels {
-    name: String,
     sentinels: Vec<Server>,
 }
 
@@ -73,8 +69,7 @@ impl Sentinels {
             let lines = || lines.clone();
             sentinels.push(Server::start("redis-sentinel", None, None, lines).await);
         }
-        let name = options.name;
-        let started = Self { name, sentinels };
+        let started = Self { sentinels };
         eventually("the Sentinels know all servers", DEADLINE, || async {
             let mut known = true;
             for sentinel in &started.sentinels {
@@ -89,7 +84,7 @@ impl Sentinels {
     /// Name of the primary for clients.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.name
+        NAME
     }
 
     /// URLs of the Sentinels.
@@ -114,20 +109,6 @@ impl Sentinels {
         self.agreed(Some(old)).await
     }
 
-    /// Replaces the running primary with a replica, and returns the port of the new primary.
-    ///
-    /// # Panics
-    /// After 60 s.
-    pub async fn failover(&self) -> u16 {
-        let old = self.primary().await;
-        eventually("a Sentinel begins the failover", DEADLINE, || async {
-            let order = ["SENTINEL", "FAILOVER", &self.name];
-            self.sentinels[0].ask(&order).await.is_ok()
-        })
-        .await;
-        self.primary_after(old).await
-    }
-
     async fn agreed(&self, old: Option<u16>) -> u16 {
         let agreed = OnceLock::new();
         eventually("the Sentinels agree on a primary", DEADLINE, || async {
@@ -146,16 +127,16 @@ impl Sentinels {
     }
 
     async fn named_by(&self, sentinel: &Server) -> Option<u16> {
-        let question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &self.name];
+        let question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME];
         let address = sentinel.ask(&question).await.ok()?;
         address.lines().nth(1)?.parse().ok()
     }
 
     /// Whether `sentinel` knows the other Sentinels and has checked this number of replicas. It promotes only checked replicas.
     async fn knows(&self, sentinel: &Server, replicas: usize) -> bool {
-        let primary = sentinel.ask(&["SENTINEL", "MASTER", &self.name]).await;
+        let primary = sentinel.ask(&["SENTINEL", "MASTER", NAME]).await;
         let others = (COUNT - 1).to_string();
-        let follow = sentinel.ask(&["SENTINEL", "REPLICAS", &self.name]).await;
+        let follow = sentinel.ask(&["SENTINEL", "REPLICAS", NAME]).await;
         primary.is_ok_and(|fields| {
             values(&fields, "num-other-sentinels").any(|value| value == others)
                 && values(&fields, "flags").any(|value| value == "master")

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use stanchion_testkit::{
     Process, Proxy, Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions, TempDir,
-    eventually, free_port,
+    eventually,
 };
 
 use crate::is_alive;
@@ -131,29 +131,6 @@ async fn clients_and_replicas_need_the_password() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn a_replica_behind_a_proxy_is_announced_with_the_port_of_the_proxy() {
-    let primary = primary().await;
-    let port = free_port();
-    let proxy = Proxy::start(("127.0.0.1", port));
-    let options = RedisOptions {
-        port: Some(port),
-        replica_of: Some(primary.port()),
-        announced_port: Some(proxy.addr().port()),
-        ..RedisOptions::default()
-    };
-    let replica = Redis::start(options).await;
-    assert_eq!(replica.port(), port);
-    primary.wait_for_replicas(1).await;
-
-    let announced = format!("ip=127.0.0.1,port={},", proxy.addr().port());
-    let replication = primary.command(&["INFO", "replication"]).await;
-    assert!(replication.contains(&announced), "{replication}");
-    primary.command(&["SET", "k", "v"]).await;
-    expect_value(&replica, "k", "v").await;
-}
-
-#[tokio::test]
-#[ignore = "needs Redis"]
 async fn a_replica_without_its_primary_restarts_without_data() {
     let primary = primary().await;
     primary.command(&["SET", "k", "v"]).await;
@@ -179,7 +156,7 @@ async fn a_port_in_use_fails_the_start_with_the_log_of_the_server() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn sentinels_replace_a_killed_primary_and_a_running_one_on_command() {
+async fn sentinels_replace_a_killed_primary() {
     let with_password = RedisOptions {
         password: Some("secret7".into()),
         ..RedisOptions::default()
@@ -219,10 +196,6 @@ async fn sentinels_replace_a_killed_primary_and_a_running_one_on_command() {
     assert_eq!(promoted.command(&["SET", "k2", "v2"]).await, "OK");
     assert_eq!(promoted.command(&["GET", "k"]).await, "v");
     expect_value(other, "k2", "v2").await;
-
-    let third = sentinels.failover().await;
-    assert_eq!(third, other.port());
-    assert_eq!(other.command(&["SET", "k3", "v3"]).await, "OK");
 
     let urls = sentinels.urls();
     drop(sentinels);
