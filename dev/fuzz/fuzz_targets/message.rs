@@ -1,10 +1,10 @@
 #![no_main]
 //! In each format, a message is rejected or becomes valid jobs with the kind and the queue of its source.
 
-use libfuzzer_sys::{fuzz_target};
-use serde_json::{json};
-use stanchion_brokers::{Message};
-use stanchion_events::{Decoder};
+use libfuzzer_sys::fuzz_target;
+use serde_json::json;
+use stanchion_brokers::Message;
+use stanchion_events::Decoder;
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 
 fuzz_target!(|bytes: &[u8]| {
@@ -21,7 +21,8 @@ fuzz_target!(|bytes: &[u8]| {
     ] {
         let section = serde_json::from_value(section).expect("a section");
         let kinds = stanchion::modules::job_kinds();
-        let decoder = Decoder::new("source", &section, Some("s3://b/in"), kinds).expect("valid settings");
+        let decoder =
+            Decoder::new("source", &section, Some("s3://b/in"), kinds).expect("valid settings");
         let jobs = decoder.decode(&message, &ids, Timestamp::default());
         for job in jobs.unwrap_or_default() {
             // The source would retry the commit of an invalid job forever.

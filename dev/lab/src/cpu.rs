@@ -1,6 +1,6 @@
 //! CPU time of processes.
 
-use std::path::{Path};
+use std::path::Path;
 
 /// Unit of CPU time in `/proc`, which is the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;

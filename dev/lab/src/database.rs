@@ -1,9 +1,11 @@
 //! Databases that benchmarks compare.
 
-use std::path::{Path};
+use std::path::Path;
 
-use serde::{Serialize};
-use stanchion_testkit::{Postgres};
+use serde::Serialize;
+use stanchion_kernel::{Clock, Entropy};
+use stanchion_store::{Migrations, Store, StoreConfig};
+use stanchion_testkit::Postgres;
 
 /// Kind of a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -53,4 +55,14 @@ impl Database {
             }
         })
     }
+}
+
+/// Opens a database, and creates the tables of the store and those of `migrations`.
+pub(crate) async fn migrated(url: &str, migrations: Migrations) -> anyhow::Result<Store> {
+    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await?;
+    store
+        .migrate(&[stanchion_store::MIGRATIONS, migrations])
+        .await?;
+    store.ready().await?;
+    Ok(store)
 }

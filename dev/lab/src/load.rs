@@ -1,13 +1,13 @@
 //! Load by clients that send the next request immediately after each response (closed loop).
 
-use std::fmt::{Display};
+use std::fmt::Display;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration};
+use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
 
-use crate::latencies::{Latencies};
+use crate::latencies::Latencies;
 
 /// Duration of a load.
 #[derive(Clone, Copy)]

@@ -13,6 +13,8 @@ mod ranks;
 mod report;
 mod server;
 mod summary;
+mod table;
+mod tool;
 
 use clap::{Parser, Subcommand};
 

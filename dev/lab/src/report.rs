@@ -66,6 +66,11 @@ impl Report {
         });
     }
 
+    /// Adds a row without a target.
+    pub(crate) fn note(&mut self, what: &str, measured: String, beside: String) {
+        self.row(what, measured, beside, "", None);
+    }
+
     /// Adds a section after the table.
     pub(crate) fn section(&mut self, title: &str, text: &str) {
         let _ = write!(self.sections, "\n## {title}\n\n{text}\n");
@@ -77,7 +82,7 @@ impl Report {
         Ok(())
     }
 
-    pub(crate) fn markdown(&self) -> String {
+    fn markdown(&self) -> String {
         let mut text = format!("# {}\n\nMeasured on {}.\n\n", self.title, self.machine);
         text += "| measurement | result | comparison in the same run | target | met |\n|---|---|---|---|---|\n";
         for row in &self.rows {
@@ -95,8 +100,9 @@ impl Report {
         text + &self.sections
     }
 
-    /// Writes `NAME.md` and `NAME.json` to `directory`, with the command line of this run.
+    /// Prints the report, and writes `NAME.md` and `NAME.json` to `directory`, with the command line of this run.
     pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
+        eprintln!("{}", self.markdown());
         std::fs::create_dir_all(directory)?;
         let words = ["cargo".to_owned(), "lab".to_owned()].into_iter();
         let command = words

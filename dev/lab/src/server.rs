@@ -1,11 +1,13 @@
 use std::path::{Path, PathBuf};
-use std::process::{Command};
-use std::sync::{Arc};
-use std::time::{Duration};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use stanchion_testkit::{Process, Running};
-use tempfile::{TempDir};
+use tempfile::TempDir;
+
+use crate::connection::request;
 
 /// The released binary.
 pub(crate) struct Binary {
@@ -23,8 +25,7 @@ pub(crate) struct Server {
 }
 
 const START: Duration = Duration::from_secs(30);
-const MINUTE: Duration = Duration::from_secs(60);
-const IMPORT: Duration = Duration::from_mins(5);
+const COMMAND: Duration = Duration::from_mins(5);
 
 impl Binary {
     pub(crate) fn build() -> anyhow::Result<Self> {
@@ -84,6 +85,14 @@ impl Binary {
             )
     }
 
+    /// Runs a command to its end, and returns its standard output.
+    pub(crate) async fn run(&self, database: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        let running = self.command(database, arguments).start();
+        let status = running.wait(COMMAND).await;
+        ensure!(status.success(), "{}", running.stderr());
+        Ok(running.stdout())
+    }
+
     pub(crate) async fn serve(&self, database: &str, more: &[&str]) -> anyhow::Result<Server> {
         self.serve_with(database, more, &[]).await
     }
@@ -112,10 +121,7 @@ impl Binary {
     /// Imports the products of a file into a new database.
     pub(crate) async fn import(&self, database: &str, file: &Path) -> anyhow::Result<()> {
         let arguments = ["import", "--create", &file.to_string_lossy()];
-        let running = self.command(database, &arguments).start();
-        let status = running.wait(IMPORT).await;
-        ensure!(status.success(), "{}", running.stderr());
-        Ok(())
+        self.run(database, &arguments).await.map(drop)
     }
 
     /// Creates an API key with these scopes and returns its secret.
@@ -123,10 +129,8 @@ impl Binary {
         let arguments = [
             "key", "create", "--name", "lab", "--scopes", scopes, "--json",
         ];
-        let running = self.command(database, &arguments).start();
-        let status = running.wait(MINUTE).await;
-        ensure!(status.success(), "{}", running.stderr());
-        let response: serde_json::Value = serde_json::from_str(&running.stdout())?;
+        let printed = self.run(database, &arguments).await?;
+        let response: serde_json::Value = serde_json::from_str(&printed)?;
         Ok(response["key"].as_str().context("a key")?.to_owned())
     }
 }
@@ -160,6 +164,28 @@ impl Server {
     pub(crate) async fn demo_key(&self) -> anyhow::Result<String> {
         let line = self.running.wait_for_line("admin key", START).await;
         Ok(line.split_whitespace().nth(2).context("no key")?.to_owned())
+    }
+
+    /// Sends JSON with an API key, like [`Server::send`].
+    pub(crate) async fn call(
+        &self,
+        method: &str,
+        path: &str,
+        key: &str,
+        body: &str,
+    ) -> anyhow::Result<String> {
+        self.send(request(method, path, key, body)).await
+    }
+
+    /// Sends a request on a new connection, and returns the body of its successful response.
+    pub(crate) async fn send(&self, request: Vec<u8>) -> anyhow::Result<String> {
+        // With HTTP/1.0, the body of the response is not sent in chunks.
+        let request = String::from_utf8(request)?.replacen("HTTP/1.1", "HTTP/1.0", 1);
+        let response = ask(self.address(), &request).await?;
+        let start = request.lines().next().unwrap_or_default();
+        ensure!(response.starts_with("HTTP/1.0 2"), "{start}: {response}");
+        let (_, body) = response.split_once("\r\n\r\n").context("no body")?;
+        Ok(body.to_owned())
     }
 
     /// Host and port.
@@ -202,23 +228,8 @@ pub(crate) async fn get_body(address: &str, path: &str) -> anyhow::Result<String
     Ok(body.to_owned())
 }
 
-/// Sends a POST request with an API key on a new connection and returns the response with its headers.
-pub(crate) async fn post(
-    address: &str,
-    path: &str,
-    key: &str,
-    body: &str,
-) -> anyhow::Result<String> {
-    let length = body.len();
-    let request = format!(
-        "POST {path} HTTP/1.1\r\nhost: lab\r\nconnection: close\r\nauthorization: Bearer {key}\r\n\
-         content-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
-    );
-    ask(address, &request).await
-}
-
 /// Sends a request on a new connection, and reads the response until the connection closes.
-pub(crate) async fn ask(address: &str, request: &str) -> anyhow::Result<String> {
+async fn ask(address: &str, request: &str) -> anyhow::Result<String> {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let mut stream = tokio::net::TcpStream::connect(address).await?;
     stream.write_all(request.as_bytes()).await?;
@@ -253,7 +264,7 @@ mod tests {
             let running = binary
                 .command(database, &["STANCHION_MEDIA__STORE"])
                 .start();
-            running.wait(MINUTE).await;
+            running.wait(COMMAND).await;
             stores.push(running.stdout());
         }
         let directory = format!("file:{}/", binary.images.path().display());

@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use stanchion_kernel::Clock;
 use stanchion_testkit::BrokerKind::{ElasticMq, Kafka, RabbitMq};
-use stanchion_testkit::{Postgres, PostgresOptions};
+use stanchion_testkit::Postgres;
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
@@ -56,13 +56,9 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         tools.display()
     );
     let _installed_already = rustls::crypto::ring::default_provider().install_default();
-    let durable = PostgresOptions {
-        fsync: true,
-        ..PostgresOptions::default()
-    };
     let bench = Bench {
         binary: Binary::build_with("amqp,kafka,sqs")?,
-        postgres: Postgres::start(durable).await,
+        postgres: Postgres::start_durable().await,
         directory: TempDir::new()?,
         clock: Clock::system(),
         messages: options.messages,

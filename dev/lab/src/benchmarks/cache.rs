@@ -76,7 +76,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         }
     }
     report.section("What is measured", include_str!("cache/measured.md"));
-    eprintln!("{}", report.markdown());
+
     report.write(&options.out, "cache")
 }
 

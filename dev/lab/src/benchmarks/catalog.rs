@@ -6,7 +6,7 @@ mod writes;
 
 use std::path::{Path, PathBuf};
 
-use stanchion_testkit::{Postgres, PostgresOptions};
+use stanchion_testkit::Postgres;
 use tempfile::TempDir;
 
 use crate::report::Report;
@@ -76,14 +76,10 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     if options.only_relevance {
         return Ok(());
     }
-    let durable = PostgresOptions {
-        fsync: true,
-        ..PostgresOptions::default()
-    };
     let mut bench = Bench {
         binary: Binary::build()?,
         directory: tempfile::tempdir()?,
-        postgres: Postgres::start(durable).await,
+        postgres: Postgres::start_durable().await,
         seconds: options.seconds,
         report,
     };
@@ -96,6 +92,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     bulk::measure(&mut bench, options.products, lines).await?;
     reads::measure(&mut bench).await?;
     writes::measure(&mut bench).await?;
-    eprintln!("{}", bench.report.markdown());
+
     bench.report.write(Path::new(&options.out), "catalog")
 }

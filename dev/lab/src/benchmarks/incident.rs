@@ -8,11 +8,11 @@ mod faults;
 mod noise;
 mod shop;
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
-use clap::{ValueEnum};
+use clap::ValueEnum;
 
-use crate::report::{Report};
+use crate::report::Report;
 
 /// Options of the benchmark.
 #[derive(clap::Args)]

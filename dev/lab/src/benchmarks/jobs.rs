@@ -8,14 +8,14 @@ mod snapshot;
 pub(crate) mod throughput;
 pub(crate) mod worker;
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
-use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::{TempDir};
+use stanchion_testkit::Postgres;
+use tempfile::TempDir;
 
-use crate::database::{Database};
-use crate::report::{Report};
-use crate::summary::{Summary};
+use crate::database::Database;
+use crate::report::Report;
+use crate::summary::Summary;
 
 /// Settings of the benchmark.
 #[derive(clap::Args)]
@@ -78,10 +78,6 @@ impl Options {
 
 impl Bench {
     pub(crate) async fn start(options: &Options) -> anyhow::Result<Self> {
-        let durable = PostgresOptions {
-            fsync: true,
-            ..PostgresOptions::default()
-        };
         let (backlog, snapshot) = if options.soak {
             (1_000_000, 600)
         } else {
@@ -89,7 +85,7 @@ impl Bench {
         };
         Ok(Self {
             directory: tempfile::tempdir()?,
-            postgres: Postgres::start(durable).await,
+            postgres: Postgres::start_durable().await,
             seconds: options.seconds,
             backlog,
             snapshot,
@@ -142,6 +138,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     bench
         .report
         .section("What is measured", include_str!("jobs/measured.md"));
-    eprintln!("{}", bench.report.markdown());
+
     bench.report.write(&options.out, "jobs")
 }

@@ -12,13 +12,13 @@ mod tables;
 mod ways;
 pub(crate) mod worker;
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
-use crate::load::{Window};
-use crate::meter::{Meter};
-use crate::report::{Report};
-use faults::{FaultResults};
-use matrix::{Cells};
+use crate::load::Window;
+use crate::meter::Meter;
+use crate::report::Report;
+use faults::FaultResults;
+use matrix::Cells;
 
 /// Options of the limiter benchmark.
 #[derive(clap::Args)]
@@ -59,7 +59,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         meter: Meter::install(BATCHES)?,
         window: Window::of(options.seconds),
         only: options.only.clone(),
-        cells: Cells::default(),
+        cells: Cells::new(),
         faults: FaultResults::default(),
         report: Report::new("Limits, measured"),
     };
@@ -94,6 +94,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
     if !faults.is_empty() {
         report.section("Faults", &tables::faults(faults));
     }
-    eprintln!("{}", report.markdown());
+
     report.write(&options.out, "limiter")
 }

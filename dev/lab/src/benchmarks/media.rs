@@ -9,6 +9,7 @@ use stanchion_media::{Encoding, JpegCodec, Pipeline, Recipe};
 use tempfile::TempDir;
 
 use crate::report::Report;
+use crate::summary::median;
 use cells::{Cell, Measured, Source, Tool};
 use sharp::Sharp;
 
@@ -53,7 +54,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     demo(&mut report)?;
     report.section("Every source and encoding", &cells::table(&cells));
     report.data("cells", &cells)?;
-    eprintln!("{}", report.markdown());
+
     report.write(Path::new(&options.out), "media")
 }
 
@@ -111,7 +112,7 @@ fn several(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
                 })?);
             }
         }
-        let [one, three] = times.map(cells::median);
+        let [one, three] = times.map(|times| median(&times));
         report.row(
             &format!("three renditions (1200, 600 and 200), {}", Tool::of(codec)),
             format!("{three:.1} ms"),

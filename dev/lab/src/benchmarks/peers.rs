@@ -4,13 +4,13 @@ mod jobs;
 mod limits;
 mod products;
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
-use serde::{Serialize};
-use tempfile::{TempDir};
+use serde::Serialize;
+use tempfile::TempDir;
 
-use crate::report::{Report};
-use crate::server::{Binary};
+use crate::report::Report;
+use crate::server::Binary;
 use crate::summary::{Summary, ratio};
 
 /// Options of the benchmark.
@@ -76,7 +76,7 @@ impl Bench {
         );
         let ratio = ratio(&comparison.ours, &comparison.theirs);
         let beside = format!("{ratio:.2} × {} of {peer}", theirs.rate());
-        self.report.row(what, ours.rate(), beside, "", None);
+        self.report.note(what, ours.rate(), beside);
         self.comparisons.push(comparison);
     }
 }
@@ -101,6 +101,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     } = bench;
     report.data("comparisons", &comparisons)?;
     report.section("What is measured", include_str!("peers/measured.md"));
-    eprintln!("{}", report.markdown());
+
     report.write(&options.out, "peers")
 }

@@ -9,14 +9,14 @@ mod promises;
 mod skus;
 mod tables;
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::{TempDir};
+use tempfile::TempDir;
 
 use crate::load::{self, Window};
-use crate::meter::{Meter};
-use crate::report::{Report};
+use crate::meter::Meter;
+use crate::report::Report;
 use cells::{Cells, Measured, Spread};
 
 /// Options of the stock benchmark.
@@ -63,7 +63,7 @@ impl Bench {
             meter: Meter::install(BATCHES)?,
             window: Window::of(options.seconds),
             only: options.only.clone(),
-            cells: Cells::default(),
+            cells: Cells::new(),
             report: Report::new("Stock, measured"),
         })
     }
@@ -115,6 +115,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
         std::fs::create_dir_all(&options.out)?;
         figure::draw(cells, &options.out.join("stock.svg"))?;
     }
-    eprintln!("{}", report.markdown());
+
     report.write(&options.out, "stock")
 }

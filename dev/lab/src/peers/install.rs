@@ -1,9 +1,9 @@
 //! Installation of the other tools from the public registries of their languages.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command};
+use std::process::Command;
 
-use anyhow::{Context as _, ensure};
+use crate::tool;
 
 /// A binary that is built from Go source.
 pub(crate) struct GoBinary<'a> {
@@ -40,24 +40,14 @@ impl GoBinary<'_> {
 }
 
 fn go(directory: &Path, arguments: &[&str]) -> anyhow::Result<()> {
-    let output = Command::new("go")
-        .args(arguments)
-        .current_dir(directory)
-        .output()
-        .context("go is missing: install Go 1.26 or newer, https://go.dev/doc/install")?;
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "go {arguments:?}: {stderr}");
-    Ok(())
+    let mut go = Command::new("go");
+    go.args(arguments).current_dir(directory);
+    tool::text(&mut go, "Go 1.26 or newer, https://go.dev/doc/install").map(drop)
 }
 
 /// Installs a package of npm into `directory`.
 pub(crate) fn npm(directory: &Path, package: &str) -> anyhow::Result<()> {
-    let status = Command::new("npm")
-        .args(["install", "--no-audit", "--no-fund", "--silent", "--prefix"])
-        .arg(directory)
-        .arg(package)
-        .status()
-        .context("npm is missing; install nodejs and npm")?;
-    ensure!(status.success(), "npm could not install {package}");
-    Ok(())
+    let mut npm = Command::new("npm");
+    npm.args(["install", "--no-audit", "--no-fund", "--silent", "--prefix"]);
+    tool::text(npm.arg(directory).arg(package), "nodejs and npm").map(drop)
 }

@@ -1,8 +1,10 @@
 use std::path::{Path, PathBuf};
-use std::process::{Command};
+use std::process::Command;
 
-use anyhow::{Context as _, ensure};
-use stanchion_testkit::{Postgres};
+use anyhow::Context as _;
+use stanchion_testkit::Postgres;
+
+use crate::tool;
 
 const WRITE: &str = include_str!("write.pgbench.sql");
 const TABLE: &str = include_str!("write_table.sql");
@@ -50,32 +52,14 @@ pub(crate) fn script(
 
 /// Creates the tables of pgbench.
 pub(crate) fn initialise(server: &Postgres) -> anyhow::Result<()> {
-    let made = pgbench(server)?
-        .args(["--initialize", "--quiet", "--scale", SCALE, "postgres"])
-        .output()?;
-    ensure!(
-        made.status.success(),
-        "pgbench: {}",
-        String::from_utf8_lossy(&made.stderr)
-    );
-    Ok(())
+    pgbench(server, &["--initialize", "--quiet", "--scale", SCALE]).map(drop)
 }
 
 fn run(server: &Postgres, arguments: &[&str], clients: u32, seconds: u32) -> anyhow::Result<Rate> {
-    let output = pgbench(server)?
-        .args(arguments)
-        .args([
-            "--client",
-            &clients.to_string(),
-            "--jobs",
-            "2",
-            "--time",
-            &seconds.to_string(),
-        ])
-        .arg("postgres")
-        .output()?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    parse(&text).with_context(|| format!("pgbench: {}", String::from_utf8_lossy(&output.stderr)))
+    let (clients, seconds) = (clients.to_string(), seconds.to_string());
+    let load = ["--client", &clients, "--jobs", "2", "--time", &seconds];
+    let text = pgbench(server, &[arguments, &load].concat())?;
+    parse(&text).with_context(|| format!("unexpected output of pgbench: {text}"))
 }
 
 fn parse(text: &str) -> Option<Rate> {
@@ -89,34 +73,21 @@ fn parse(text: &str) -> Option<Rate> {
     })
 }
 
-fn pgbench(server: &Postgres) -> anyhow::Result<Command> {
-    let mut command = Command::new(binary()?);
-    command.args([
-        "--host",
-        "127.0.0.1",
-        "--username",
-        "postgres",
-        "--port",
-        &server.port().to_string(),
-    ]);
-    Ok(command)
+fn pgbench(server: &Postgres, arguments: &[&str]) -> anyhow::Result<String> {
+    let (mut command, port) = (Command::new(binary()), server.port().to_string());
+    command.args(["--host", "127.0.0.1", "--port", &port]);
+    command.args(["--username", "postgres"]).args(arguments);
+    tool::text(command.arg("postgres"), "postgresql")
 }
 
 /// Finds pgbench. Debian installs it in a directory that is not in `PATH`.
-fn binary() -> anyhow::Result<PathBuf> {
+fn binary() -> PathBuf {
     let debian = Path::new("/usr/lib/postgresql");
     let versions = std::fs::read_dir(debian).into_iter().flatten().flatten();
     let beside = versions
         .map(|version| version.path().join("bin/pgbench"))
         .find(|path| path.exists());
-    let in_path = std::env::var_os("PATH").and_then(|path| {
-        std::env::split_paths(&path)
-            .map(|directory| directory.join("pgbench"))
-            .find(|path| path.exists())
-    });
-    beside
-        .or(in_path)
-        .context("pgbench is missing: apt-get install -y --no-install-recommends postgresql")
+    beside.unwrap_or_else(|| "pgbench".into())
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 use std::process::Command;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
+
+use crate::tool;
 
 /// Number of connections, and of pipelined commands on each.
 #[derive(Clone, Copy)]
@@ -48,22 +50,15 @@ pub(crate) fn run(port: u16, shape: Shape, words: &[String], seconds: u32) -> an
 }
 
 fn requests(port: u16, shape: Shape, words: &[String], count: f64) -> anyhow::Result<f64> {
-    let output = Command::new("redis-benchmark")
+    let mut command = Command::new("redis-benchmark");
+    command
         .args(["-h", "127.0.0.1", "-p", &port.to_string(), "--csv"])
         .args(["-c", &shape.connections.to_string()])
         .args(["-P", &shape.pipelined.to_string()])
         .args(["-n", &format!("{:.0}", count.max(1.0))])
-        .args(words)
-        .output()
-        .context("redis-benchmark is missing: apt-get install redis-tools")?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    match per_second(&text) {
-        Some(rate) if output.status.success() => Ok(rate),
-        _ => bail!(
-            "redis-benchmark: {text}{}",
-            String::from_utf8_lossy(&output.stderr)
-        ),
-    }
+        .args(words);
+    let text = tool::text(&mut command, "redis-tools")?;
+    per_second(&text).with_context(|| format!("unexpected output of redis-benchmark: {text}"))
 }
 
 /// Parses the rate, which is the second field of the last line.

@@ -1,7 +1,8 @@
-use std::path::Path;
 use std::process::Command;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
+
+use crate::tool;
 
 /// Result of wrk.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
@@ -21,8 +22,8 @@ pub(crate) struct Plan<'a> {
     pub key: Option<&'a str>,
     pub connections: u32,
     pub seconds: u32,
-    /// Lua script that creates the requests.
-    pub script: Option<&'a Path>,
+    /// Lua script that creates the requests; empty for GET requests of the URL.
+    pub script: &'a str,
 }
 
 /// Script that prints the result as JSON, so that the tables of wrk need not be parsed.
@@ -30,44 +31,32 @@ const DONE: &str = include_str!("done.lua");
 
 pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
     let directory = tempfile::tempdir()?;
-    let requests = plan
-        .script
-        .map(std::fs::read_to_string)
-        .transpose()?
-        .unwrap_or_default();
+
     let authorization = plan.key.map_or_else(String::new, |key| {
         format!("wrk.headers[\"Authorization\"] = \"Bearer {key}\"\n")
     });
     let script = directory.path().join("load.lua");
-    std::fs::write(&script, authorization + &requests + DONE)?;
-    let output = Command::new("wrk")
-        .args([
-            "--threads",
-            "1",
-            "--connections",
-            &plan.connections.to_string(),
-        ])
-        .args([
-            "--duration",
-            &format!("{}s", plan.seconds),
-            "--timeout",
-            "10s",
-            "--latency",
-        ])
-        .arg("--script")
-        .arg(&script)
-        .arg(plan.url)
-        .output()
-        .context("wrk is missing: apt-get install -y --no-install-recommends wrk")?;
-    let text = String::from_utf8_lossy(&output.stdout);
+    std::fs::write(&script, authorization + plan.script + DONE)?;
+    let mut wrk = Command::new("wrk");
+    wrk.args(["--threads", "1", "--timeout", "10s", "--latency"])
+        .args(["--connections", &plan.connections.to_string()])
+        .args(["--duration", &format!("{}s", plan.seconds)]);
+    let text = tool::text(wrk.arg("--script").arg(script).arg(plan.url), "wrk")?;
     let line = text.lines().find_map(|line| line.strip_prefix("lab "));
-    let line = line.with_context(|| {
-        format!(
-            "unexpected output of wrk: {text}{}",
-            String::from_utf8_lossy(&output.stderr)
-        )
-    })?;
+    let line = line.with_context(|| format!("unexpected output of wrk: {text}"))?;
     Ok(parse(line)?)
+}
+
+/// Like [`run`], and fails if a request fails.
+pub(crate) fn run_without_errors(plan: &Plan<'_>) -> anyhow::Result<Load> {
+    let load = run(plan)?;
+    ensure!(
+        load.errors == 0,
+        "{}: {} requests failed",
+        plan.url,
+        load.errors
+    );
+    Ok(load)
 }
 
 fn parse(line: &str) -> Result<Load, serde_json::Error> {

@@ -10,11 +10,11 @@ use serde::Serialize;
 use serde_json::json;
 use stanchion_catalog::{Catalog, ProductInput, View};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Postgres, PostgresOptions, Redis, RedisOptions, eventually};
+use stanchion_testkit::{Postgres, Redis, RedisOptions, eventually};
 use tokio::task::JoinSet;
 
 use super::{Options, lock};
+use crate::database::migrated;
 use crate::latencies::Latencies;
 use crate::load::number;
 use crate::report::Report;
@@ -90,18 +90,9 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
 }
 
 async fn postgres(time: Duration) -> anyhow::Result<Counted> {
-    let options = PostgresOptions {
-        fsync: true,
-        ..PostgresOptions::default()
-    };
-    let server = Postgres::start(options).await;
-    let (clock, entropy) = (Clock::system(), Entropy::system());
-    let config = StoreConfig::new(server.url());
-    let store = Store::open(config, clock.clone(), entropy.clone()).await?;
-    let migrations = [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
-    store.migrate(&migrations).await?;
-    store.ready().await?;
-    let catalog = Catalog::new(&store, Ids::new(clock, entropy));
+    let server = Postgres::start_durable().await;
+    let store = migrated(&server.url(), stanchion_catalog::MIGRATIONS).await?;
+    let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
     let mut products = Vec::new();
     for client in 0..CLIENTS {
         let product: ProductInput = serde_json::from_value(json!({

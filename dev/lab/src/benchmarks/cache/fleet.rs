@@ -1,11 +1,11 @@
-use std::time::{Duration};
+use std::time::Duration;
 
-use anyhow::{Context as _};
-use serde::{Deserialize};
+use anyhow::Context as _;
+use serde::Deserialize;
 use stanchion_testkit::{Database, Postgres, PostgresOptions};
 
-use crate::benchmarks::catalog::reads::{ids};
-use crate::connection::{request};
+use crate::benchmarks::catalog::reads::ids;
+use crate::connection::request;
 use crate::server::{Binary, Server, get_body};
 
 /// Servers with the demo catalog on one PostgreSQL database.

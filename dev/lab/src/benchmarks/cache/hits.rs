@@ -1,17 +1,17 @@
 //! Time of a hit in the process, beside the data structure that stores the entries.
 
-use std::convert::{Infallible};
-use std::hint::{black_box};
-use std::sync::{Arc};
-use std::time::{Duration};
+use std::convert::Infallible;
+use std::hint::black_box;
+use std::sync::Arc;
+use std::time::Duration;
 
-use metrics_exporter_prometheus::{PrometheusBuilder};
+use metrics_exporter_prometheus::PrometheusBuilder;
 use stanchion_cache::{Cache, CacheConfig, Need};
 use stanchion_kernel::{Clock, Entropy};
 
-use super::{current_feed};
-use crate::load::{number};
-use crate::report::{Report};
+use super::current_feed;
+use crate::load::number;
+use crate::report::Report;
 use crate::summary::{median, ratio};
 
 const KEYS: u64 = 10_000;

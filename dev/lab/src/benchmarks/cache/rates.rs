@@ -1,19 +1,16 @@
 //! Requests per second of the released binary, beside a minimal server and pgbench.
 
-use std::path::{Path};
-
 use anyhow::{Context as _, ensure};
 use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::{TempDir};
 
-use super::{Options};
-use crate::benchmarks::catalog::bulk::{generate};
+use super::Options;
+use crate::benchmarks::catalog::bulk::generate;
 use crate::benchmarks::catalog::reads::{BY_ID, PAGES, Sample, ids, items, quoted};
-use crate::database::{Database};
-use crate::peers::bare::{Bare};
-use crate::peers::{pgbench};
+use crate::database::Database;
+use crate::peers::bare::Bare;
+use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
-use crate::report::{Report};
+use crate::report::Report;
 use crate::server::{Binary, Server, get_body};
 use crate::summary::{Summary, median, ratio};
 
@@ -32,7 +29,7 @@ struct Bench<'a> {
     cached: Server,
     uncached: Server,
     key: String,
-    directory: TempDir,
+
     seconds: u32,
     report: &'a mut Report,
 }
@@ -52,7 +49,6 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             cached: binary.serve(&empty.url, &[]).await?,
             uncached: binary.serve_with(&empty.url, &[], &NO_CACHE).await?,
             key: binary.create_key(&empty.url, "catalog:read").await?,
-            directory,
             seconds: options.seconds,
             report,
         };
@@ -70,17 +66,17 @@ impl Bench<'_> {
     async fn products(&mut self, postgres: &Postgres, ids: &[String]) -> anyhow::Result<()> {
         let one = format!("/v1/products/{}", ids[0]);
         let bare = Bare::start(&get_body(self.cached.address(), &one).await?).await?;
-        let script = self.script(&BY_ID.replace("IDS", &quoted(ids)))?;
+        let script = BY_ID.replace("IDS", &quoted(ids));
         let [cached, uncached, minimal] = [&self.cached.base, &self.uncached.base, &bare.base]
             .map(|base| format!("{base}/v1/products/"));
         let health = format!("{}/healthz", self.cached.base);
         let mut rates = [const { Vec::new() }; 4];
         let mut selects = Vec::new();
         for _ in 0..ROUNDS {
-            let urls = [&cached, &uncached, &minimal].map(|url| (url, Some(script.as_path())));
+            let urls = [&cached, &uncached, &minimal].map(|url| (url, script.as_str()));
             for (rates, (url, script)) in rates
                 .iter_mut()
-                .zip(urls.into_iter().chain([(&health, None)]))
+                .zip(urls.into_iter().chain([(&health, "")]))
             {
                 rates.push(self.load(url, CLIENTS, script)?.requests_per_second);
             }
@@ -127,7 +123,7 @@ impl Bench<'_> {
             for _ in 0..ROUNDS {
                 for (rates, base) in [(&mut cached, &self.cached.base), (&mut minimal, &bare.base)]
                 {
-                    let load = self.load(&format!("{base}{path}"), CLIENTS, None)?;
+                    let load = self.load(&format!("{base}{path}"), CLIENTS, "")?;
                     rates.push(load.requests_per_second);
                 }
             }
@@ -139,10 +135,10 @@ impl Bench<'_> {
 
     /// Runs different searches without the cache.
     fn searches(&mut self, sample: &Sample) -> anyhow::Result<()> {
-        let script = self.script(&sample.fill(PAGES).replace("KIND", "search"))?;
+        let script = sample.fill(PAGES).replace("KIND", "search");
         let (mut p50, mut p99) = (Vec::new(), Vec::new());
         for _ in 0..ROUNDS {
-            let load = self.load(&self.uncached.base, READERS, Some(&script))?;
+            let load = self.load(&self.uncached.base, READERS, &script)?;
             p50.push(load.p50_ms);
             p99.push(load.p99_ms);
         }
@@ -160,22 +156,14 @@ impl Bench<'_> {
         Ok(())
     }
 
-    fn script(&self, text: &str) -> anyhow::Result<std::path::PathBuf> {
-        let path = self.directory.path().join("requests.lua");
-        std::fs::write(&path, text)?;
-        Ok(path)
-    }
-
-    fn load(&self, url: &str, connections: u32, script: Option<&Path>) -> anyhow::Result<Load> {
-        let load = wrk::run(&Plan {
+    fn load(&self, url: &str, connections: u32, script: &str) -> anyhow::Result<Load> {
+        wrk::run_without_errors(&Plan {
             url,
             key: Some(&self.key),
             connections,
             seconds: self.seconds,
             script,
-        })?;
-        ensure!(load.errors == 0, "{url}: {} requests failed", load.errors);
-        Ok(load)
+        })
     }
 
     fn compare(&mut self, what: &str, ours: &[f64], (peer, theirs): (&str, &[f64]), target: f64) {

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use lru::LruCache;
 use serde::Serialize;
 use stanchion_cache::{Cache, CacheConfig, Need, Source};
@@ -17,6 +17,7 @@ use stanchion_kernel::{Clock, Entropy};
 use super::current_feed;
 use crate::load::number;
 use crate::report::Report;
+use crate::tool;
 
 /// Files in `$STANCHION_DATA/traces`. They contain the keys of the requests as 32-bit numbers.
 const TRACES: [&str; 2] = ["web07", "web12"];
@@ -76,18 +77,9 @@ pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
 }
 
 fn read(path: &Path) -> anyhow::Result<Vec<u32>> {
-    let output = Command::new("xz")
-        .args(["--decompress", "--stdout"])
-        .arg(path)
-        .output();
-    let output =
-        output.context("xz is missing: apt-get install -y --no-install-recommends xz-utils")?;
-    ensure!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    let (keys, _) = output.stdout.as_chunks();
+    let mut xz = Command::new("xz");
+    let bytes = tool::bytes(xz.args(["--decompress", "--stdout"]).arg(path), "xz-utils")?;
+    let (keys, _) = bytes.as_chunks();
     Ok(keys.iter().copied().map(u32::from_le_bytes).collect())
 }
 

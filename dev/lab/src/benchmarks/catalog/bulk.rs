@@ -48,7 +48,7 @@ pub(super) async fn measure(
         url: format!("sqlite:{}", bench.path("large.db").display()),
     };
     let (rate, memory) = import(bench, &empty, &large, lines).await?;
-    let (out_rate, out_memory) = export(bench, &empty, lines).await?;
+    let (out_rate, out_memory) = command(bench, &empty, &["export"], lines).await?;
     bench.report.row(
         &format!("memory of an import of {lines} lines into {}", empty.name),
         format!("peak {memory:.0} MiB"),
@@ -72,8 +72,7 @@ async fn copy_rate(bench: &Bench, products: usize) -> anyhow::Result<f64> {
     let [save, load] = ["TO", "FROM"].map(|direction| copy.replace("{direction}", direction));
     bench.postgres.psql(&save).await;
     let empty = bench.postgres.empty_database().await;
-    let migrate = bench.binary.command(empty.url(), &["migrate"]).start();
-    ensure!(migrate.wait(HOUR).await.success(), "{}", migrate.stderr());
+    bench.binary.run(empty.url(), &["migrate"]).await?;
     let clock = Clock::system();
     let started = clock.monotonic();
     empty.psql(&load).await;
@@ -101,10 +100,6 @@ async fn import(
     command(bench, database, &["import", "--create", &path], lines).await
 }
 
-async fn export(bench: &Bench, database: &Database, lines: usize) -> anyhow::Result<(f64, f64)> {
-    command(bench, database, &["export"], lines).await
-}
-
 /// Runs a command. Returns the lines per second and the peak memory in MiB.
 async fn command(
     bench: &Bench,
@@ -129,10 +124,6 @@ async fn command(
         () = watch => unreachable!("the watch does not end"),
     };
     ensure!(status.success(), "{arguments:?}: {}", running.stderr());
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "the number of lines is less than 2^52"
-    )]
     let rate = lines as f64 / (clock.monotonic() - started).as_secs_f64();
     Ok((rate, memory))
 }

@@ -1,11 +1,9 @@
 //! Throughput of reads by id beside a minimal server, and latencies of lists and searches.
 
-use std::path::{Path};
-
 use anyhow::{Context as _, ensure};
 
 use super::{Bench, Database};
-use crate::peers::bare::{Bare};
+use crate::peers::bare::Bare;
 use crate::peers::wrk::{Load, Plan};
 use crate::peers::{pgbench, wrk};
 use crate::server::{Server, get_body};
@@ -43,8 +41,7 @@ async fn by_id(
 ) -> anyhow::Result<()> {
     let ids = ids(&get_body(server.address(), "/v1/products?limit=200").await?)?;
     let body = get_body(server.address(), &format!("/v1/products/{}", ids[0])).await?;
-    let script = bench.path("by_id.lua");
-    std::fs::write(&script, BY_ID.replace("IDS", &quoted(&ids)))?;
+    let script = BY_ID.replace("IDS", &quoted(&ids));
     let bare = Bare::start(&body).await?;
     let [theirs_url, ours_url] =
         [&bare.base, &server.base].map(|base| format!("{base}/v1/products/"));
@@ -96,8 +93,7 @@ async fn pages(
     let page = get_body(server.address(), "/v1/products?limit=200").await?;
     let sample = Sample::of(&items(&page)?);
     for kind in ["list", "search"] {
-        let script = bench.path("pages.lua");
-        std::fs::write(&script, sample.fill(PAGES).replace("KIND", kind))?;
+        let script = sample.fill(PAGES).replace("KIND", kind);
         let load = load(bench, (&server.base, key), READERS, &script)?;
         bench.report.row(
             &format!("{kind}, {}, different orders and filters", database.name),
@@ -117,18 +113,15 @@ fn load(
     bench: &Bench,
     (url, key): (&str, &str),
     connections: u32,
-    script: &Path,
+    script: &str,
 ) -> anyhow::Result<Load> {
-    let plan = Plan {
+    wrk::run_without_errors(&Plan {
         url,
         key: Some(key),
         connections,
         seconds: bench.seconds,
-        script: Some(script),
-    };
-    let load = wrk::run(&plan)?;
-    ensure!(load.errors == 0, "{} requests failed", load.errors);
-    Ok(load)
+        script,
+    })
 }
 
 fn median(mut loads: Vec<Load>) -> Load {

@@ -2,21 +2,19 @@
 
 use stanchion_catalog::{Catalog, ListQuery, NewProduct};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::relevance::{Shop, Success, own_shops, real_shops};
 
+use crate::database::migrated;
 use crate::report::Report;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
     for shop in own_shops().into_iter().chain(real_shops()?) {
         let Success { at_1, at_10, .. } = search(&shop).await?;
         let queries = shop.queries.len();
-        report.row(
+        report.note(
             &format!("relevance, {}", shop.name),
             format!("success at 1: {at_1} of {queries}, at 10: {at_10} of {queries}"),
             format!("{} products", shop.products.len()),
-            "",
-            None,
         );
     }
     Ok(())
@@ -25,11 +23,7 @@ pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
 async fn search(shop: &Shop) -> anyhow::Result<Success> {
     let directory = tempfile::tempdir()?;
     let url = format!("sqlite:{}", directory.path().join("shop.db").display());
-    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await?;
-    store
-        .migrate(&[stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS])
-        .await?;
-    store.ready().await?;
+    let store = migrated(&url, stanchion_catalog::MIGRATIONS).await?;
     let ids = Ids::new(Clock::system(), Entropy::system());
     let language = serde_json::from_value(shop.language.into())?;
     let catalog = Catalog::with_language(&store, ids, language);

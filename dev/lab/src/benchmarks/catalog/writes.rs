@@ -1,7 +1,5 @@
 //! Durable writes of single products beside durable inserts of single rows by pgbench.
 
-use anyhow::ensure;
-
 use super::Bench;
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Plan};
@@ -17,18 +15,16 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
             .binary
             .create_key(&database.url, "catalog:write")
             .await?;
-        let script = bench.path("create.lua");
-        std::fs::write(&script, CREATE)?;
+
         let plan = Plan {
             url: &format!("{}/v1/products", server.base),
             key: Some(&key),
             connections: CLIENTS,
             seconds: bench.seconds,
-            script: Some(&script),
+            script: CREATE,
         };
-        let load = wrk::run(&plan)?;
-        ensure!(load.errors == 0, "{} writes failed", load.errors);
-        bench.report.row(
+        let load = wrk::run_without_errors(&plan)?;
+        bench.report.note(
             &format!(
                 "durable POST of a product, {}, {CLIENTS} clients",
                 database.name
@@ -38,8 +34,6 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
                 load.requests_per_second, load.p99_ms
             ),
             format!("pgbench: {peer:.0} inserts/s, {CLIENTS} clients"),
-            "",
-            None,
         );
     }
     Ok(())

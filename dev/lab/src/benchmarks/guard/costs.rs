@@ -1,25 +1,25 @@
 //! Time of a check in the process, and CPU time of a rejected request.
 
-use std::hint::{black_box};
-use std::io::{Write as _};
-use std::net::{TcpStream};
-use std::time::{Duration};
+use std::hint::black_box;
+use std::io::Write as _;
+use std::net::TcpStream;
+use std::time::Duration;
 
-use anyhow::{ensure};
-use futures_util::{FutureExt as _};
+use anyhow::ensure;
+use futures_util::FutureExt as _;
 use sqlx::{Connection as _, Executor as _, PgConnection};
-use stanchion_guard::breaker::{BreakerConfig};
+use stanchion_guard::breaker::BreakerConfig;
 use stanchion_guard::{Class, ClientId, Shedder, ShedderConfig};
-use stanchion_kernel::{Clock};
+use stanchion_kernel::Clock;
 
-use super::shop::{Shop};
-use crate::connection::{request};
-use crate::{cpu};
-use crate::database::{Database};
-use crate::load::{number};
-use crate::peers::bare::{Bare};
+use super::shop::Shop;
+use crate::connection::request;
+use crate::cpu;
+use crate::database::Database;
+use crate::load::number;
+use crate::peers::bare::Bare;
 use crate::peers::wrk::{self, Plan};
-use crate::report::{Report};
+use crate::report::Report;
 use crate::summary::{median, ratio};
 
 const CALLS: u32 = 2_000_000;
@@ -126,7 +126,7 @@ fn microseconds(
         key: Some(key),
         connections: CLIENTS,
         seconds: 2,
-        script: None,
+        script: "",
     })?;
     let expected = if is_rejected { load.requests } else { 0.0 };
     ensure!(number(load.errors) == expected, "{url}: {load:?}");

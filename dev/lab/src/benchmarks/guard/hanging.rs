@@ -14,6 +14,7 @@ use crate::connection::{Connection, request};
 use crate::database::Database;
 use crate::load::Window;
 use crate::report::Report;
+use crate::tool;
 
 /// Unsigned token of the issuer `lab` with an unknown key id.
 const TOKEN: &str = "eyJhbGciOiJFZERTQSIsImtpZCI6Im5ldyJ9.eyJpc3MiOiJsYWIiLCJhdWQiOiJsYWIiLCJzdWIiOiJsYWIiLCJleHAiOjk5OTk5OTk5OTl9.AAAA";
@@ -37,10 +38,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
     let server = shop.serve(&variables).await?;
     let image = format!("r-{}.jpg", "0".repeat(64));
     let pipe = shop.images.path().join(&image);
-    ensure!(
-        Command::new("mkfifo").arg(pipe).status()?.success(),
-        "mkfifo"
-    );
+    tool::text(Command::new("mkfifo").arg(pipe), "coreutils")?;
     let (address, key) = (server.address(), &shop.key);
     let check = r#"{"limit":"anonymous","key":"lab"}"#;
     let check = request("POST", "/v1/limits/check", key, check);

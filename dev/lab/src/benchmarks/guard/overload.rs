@@ -39,7 +39,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
                 "searches reach {:.0} % of the capacity",
                 100.0 * rate / before
             );
-            report.row(&name, format!("p95 {p95:.1} ms"), beside, "", None);
+            report.note(&name, format!("p95 {p95:.1} ms"), beside);
         }
         let window = Window {
             warm_up: Duration::from_secs(5),

@@ -1,10 +1,10 @@
 //! A database with products and stock, and requests for it.
 
-use anyhow::{Context as _};
-use stanchion_testkit::{Postgres, PostgresOptions};
-use tempfile::{TempDir};
+use anyhow::Context as _;
+use stanchion_testkit::Postgres;
+use tempfile::TempDir;
 
-use crate::benchmarks::catalog::bulk::{generate};
+use crate::benchmarks::catalog::bulk::generate;
 use crate::benchmarks::catalog::reads::{Sample, ids, items};
 use crate::connection::{Connection, request};
 use crate::database::{Database, Empty};
@@ -26,11 +26,7 @@ pub(super) struct Shop {
 impl Shop {
     pub(super) async fn new(database: Database, products: usize) -> anyhow::Result<Self> {
         let (binary, directory) = (Binary::build()?, TempDir::new()?);
-        let postgres = Postgres::start(PostgresOptions {
-            fsync: true,
-            ..PostgresOptions::default()
-        })
-        .await;
+        let postgres = Postgres::start_durable().await;
         let file = directory.path().join("products.ndjson");
         generate(&file, products)?;
         let database = database.empty(&postgres, directory.path()).await?;
@@ -50,11 +46,9 @@ impl Shop {
         let mut reservations = Vec::new();
         for item in items.iter().take(20) {
             let sku = item["sku"].as_str().context("no SKU")?;
-            let (path, delivery) = (
-                format!("/v1/stock/{sku}/adjustments"),
-                r#"{"delta":1000000,"reason":"delivery"}"#,
-            );
-            crate::server::post(server.address(), &path, &key, delivery).await?;
+            let path = format!("/v1/stock/{sku}/adjustments");
+            let delivery = r#"{"delta":1000000,"reason":"delivery"}"#;
+            server.call("POST", &path, &key, delivery).await?;
             let order =
                 format!(r#"{{"lines":[{{"sku":"{sku}","quantity":1}}],"ttl_seconds":900}}"#);
             let order = request("POST", "/v1/reservations", &key, &order);

@@ -1,18 +1,19 @@
 //! Public cases, by the definitions of RCAEval.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command};
+use std::process::Command;
 
-use anyhow::{Context as _, ensure};
-use serde::{Serialize};
-use serde_json::{Value};
+use anyhow::Context as _;
+use serde::Serialize;
+use serde_json::Value;
 use stanchion_incident::ingest::files::{Recording, Telemetry};
 use stanchion_incident::{Detector, SECOND, Slo, investigate};
 use stanchion_kernel::{Clock, Timestamp};
-use tempfile::{TempDir};
+use tempfile::TempDir;
 
-use super::{datasets};
-use crate::report::{Report};
+use super::datasets;
+use crate::report::Report;
+use crate::tool;
 
 const SETS: [(&str, f64, f64); 3] = [
     ("Train Ticket", 0.9, 0.8),
@@ -45,12 +46,10 @@ struct Ranked {
 pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
     let Some(data) = std::env::var_os("STANCHION_DATA").map(|data| PathBuf::from(data).join("rca"))
     else {
-        report.row(
+        report.note(
             "public cases",
             "not measured: STANCHION_DATA is not set".to_owned(),
             String::new(),
-            "",
-            None,
         );
         return Ok(());
     };
@@ -126,24 +125,20 @@ fn add_calibration(report: &mut Report, results: &[Ranked]) {
             "results with a confidence from {} to {}, all onsets",
             band.start, band.end
         );
-        report.row(
+        report.note(
             &name,
             format!("{right} of {} name the true service", named.len()),
             String::new(),
-            "",
-            None,
         );
     }
     let none = results
         .iter()
         .filter(|result| result.confidence.is_none())
         .count();
-    report.row(
+    report.note(
         "results \"none of these\", all onsets",
         format!("{none} of {}", results.len()),
         String::new(),
-        "",
-        None,
     );
 }
 
@@ -209,13 +204,12 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
     for part in ["faults", "normal"] {
         std::fs::create_dir(unpacked.join(part))?;
         let archive = day.join(format!("{part}.tar.xz"));
-        let status = Command::new("tar")
-            .arg("xf")
-            .arg(&archive)
+        let mut tar = Command::new("tar");
+        tar.arg("xf")
+            .arg(archive)
             .arg("-C")
-            .arg(unpacked.join(part))
-            .status()?;
-        ensure!(status.success(), "cannot unpack {}", archive.display());
+            .arg(unpacked.join(part));
+        tool::text(&mut tar, "tar")?;
     }
     let hours = json(&day.join("fault_list.json"))?;
     let case = |fault: &Value| {

@@ -1,20 +1,20 @@
 //! Rate of received spans, and CPU time of the own telemetry.
 
-use std::hint::{black_box};
-use std::net::{Ipv4Addr};
-use std::time::{Duration};
+use std::hint::black_box;
+use std::net::Ipv4Addr;
+use std::time::Duration;
 
-use futures_util::future::{try_join_all};
+use futures_util::future::try_join_all;
 use stanchion_incident::ingest::otlp::{Encoding, Signal, encode};
 use stanchion_incident::ingest::{SampledRequest, Tap};
 use stanchion_incident::{Batch, Operation, Outcome, Span, SpanKind, Tag};
-use stanchion_kernel::calls::{Calls};
+use stanchion_kernel::calls::Calls;
 use stanchion_kernel::{Clock, Entropy};
 
-use super::shop::{Shop};
-use crate::connection::{Connection};
-use crate::{cpu};
-use crate::report::{Report};
+use super::shop::Shop;
+use crate::connection::Connection;
+use crate::cpu;
+use crate::report::Report;
 use crate::server::{Binary, memory_mib};
 
 const SECONDS: u64 = 20;
@@ -22,12 +22,8 @@ const SECONDS: u64 = 20;
 const SPANS: u64 = 500;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
-    let shop = Shop::start(
-        &Binary::build()?,
-        None,
-        &[("STANCHION_LIMITER__ENABLED", "false")],
-    )
-    .await?;
+    let variables = [("STANCHION_LIMITER__ENABLED", "false")];
+    let shop = Shop::start(&Binary::build()?, None, &variables).await?;
     let pid = shop.server.pid();
     let path = format!("/v1/products/{}", shop.products[0].0);
     let (read, before) = (

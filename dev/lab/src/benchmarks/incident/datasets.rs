@@ -3,12 +3,12 @@
 pub(super) mod nezha;
 pub(super) mod petshop;
 
-use std::fs::{File};
-use std::path::{Path};
+use std::fs::File;
+use std::path::Path;
 
-use anyhow::{Context as _};
-use csv::{StringRecord};
-use stanchion_incident::{Micros};
+use anyhow::Context as _;
+use csv::StringRecord;
+use stanchion_incident::Micros;
 
 /// Rows of a CSV file after its header.
 type Rows = csv::StringRecordsIntoIter<File>;

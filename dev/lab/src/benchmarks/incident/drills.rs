@@ -91,12 +91,10 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
                 }
                 Err(error) => (format!("{error:#}"), String::new()),
             };
-            report.row(
+            report.note(
                 &format!("drill {name}"),
                 measured.replace("<*>", "…"),
                 beside,
-                "",
-                None,
             );
         }
     }

@@ -4,7 +4,6 @@ use std::future::{pending, ready};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::ensure;
 use futures_util::future::try_join_all;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
@@ -15,7 +14,8 @@ use tokio::time::sleep;
 use super::drills::{Drill, Found, observe};
 use super::shop::{Shop, arrive};
 use crate::connection::Connection;
-use crate::server::{Binary, ask, get};
+use crate::server::{Binary, get};
+use crate::tool;
 
 const NO_FAULT: &str = "no-fault";
 const DELAY: Duration = Duration::from_millis(20);
@@ -24,12 +24,8 @@ const AGENT: &str = "io.opentelemetry.javaagent:opentelemetry-javaagent:2.20.1";
 pub(super) async fn run(drill: Drill, binary: &Binary) -> Found {
     match drill {
         Drill::SlowStatement | Drill::QueueBacklog | Drill::HotSku | Drill::GreedyClient => {
-            observe(
-                &Shop::start(binary, None, &[]).await?,
-                &drill.name(),
-                ready(Ok(())),
-            )
-            .await
+            let shop = Shop::start(binary, None, &[]).await?;
+            observe(&shop, &drill.name(), ready(Ok(()))).await
         }
         Drill::LockPileUp | Drill::ColdCache | Drill::NetworkDelay => {
             on_postgres(drill, binary).await
@@ -38,12 +34,8 @@ pub(super) async fn run(drill: Drill, binary: &Binary) -> Found {
         Drill::SlowDependency => slow_redis(binary).await,
         Drill::PoisonJobs => poison_images(binary).await,
         Drill::CpuLoad => {
-            observe(
-                &Shop::start(binary, None, &[]).await?,
-                NO_FAULT,
-                busy_processes(),
-            )
-            .await
+            let shop = Shop::start(binary, None, &[]).await?;
+            observe(&shop, NO_FAULT, busy_processes()).await
         }
         Drill::ExpensiveFeature => enabled_search(binary).await,
         Drill::MemoryPressure | Drill::LogStorm | Drill::GarbageCollection => {
@@ -78,12 +70,8 @@ async fn on_postgres(drill: Drill, binary: &Binary) -> Found {
         &format!(":{}/", postgres.port()),
         &format!(":{}/", proxy.addr().port()),
     );
-    let shop = Shop::start(
-        binary,
-        Some(&url),
-        &[("STANCHION_DATABASE__MAX_CONNECTIONS", "24")],
-    )
-    .await?;
+    let variables = [("STANCHION_DATABASE__MAX_CONNECTIONS", "24")];
+    let shop = Shop::start(binary, Some(&url), &variables).await?;
     match drill {
         Drill::NetworkDelay => observe(&shop, NO_FAULT, delay(&proxy)).await,
         Drill::ColdCache => {
@@ -103,17 +91,12 @@ async fn invalidate(shop: &Shop) -> anyhow::Result<()> {
             .iter()
             .map(|(_, sku)| format!("{{\"sku\":\"{sku}\",\"description\":\"Edition {number}\"}}\n"))
             .collect();
-        let import = String::from_utf8(shop.post(
+        let import = shop.post(
             "/v1/products/import",
             "application/x-ndjson",
             lines.as_bytes(),
-        ))?;
-        let response = ask(
-            shop.server.address(),
-            &import.replacen("HTTP/1.1", "HTTP/1.0", 1),
-        )
-        .await?;
-        ensure!(response.starts_with("HTTP/1.0 200"), "{response}");
+        );
+        shop.server.send(import).await?;
     }
     Ok(())
 }
@@ -152,31 +135,23 @@ async fn slow_redis(binary: &Binary) -> Found {
     let redis = Redis::start(RedisOptions::default()).await;
     let proxy = Proxy::start(("127.0.0.1", redis.port()));
     let url = format!("redis://{}", proxy.addr());
-    let shop = Shop::start(
-        binary,
-        None,
-        &[
-            ("STANCHION_LIMITER__BACKEND", "redis"),
-            ("STANCHION_LIMITER__URLS", &url),
-        ],
-    )
-    .await?;
+    let variables = [
+        ("STANCHION_LIMITER__BACKEND", "redis"),
+        ("STANCHION_LIMITER__URLS", &url),
+    ];
+    let shop = Shop::start(binary, None, &variables).await?;
     observe(&shop, NO_FAULT, delay(&proxy)).await
 }
 
 /// Large images exceed the timeout of the rendering, and delay the small ones.
 async fn poison_images(binary: &Binary) -> Found {
-    let shop = Shop::start(
-        binary,
-        None,
-        &[
-            ("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250"),
-            // Otherwise the upload rejects these images, and no job fails.
-            ("STANCHION_MEDIA__DECODE_UPLOADS", "false"),
-            ("STANCHION_MEDIA__MAX_PIXELS", "50000000"),
-        ],
-    )
-    .await?;
+    let variables = [
+        ("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "250"),
+        // Otherwise the upload rejects these images, and no job fails.
+        ("STANCHION_MEDIA__DECODE_UPLOADS", "false"),
+        ("STANCHION_MEDIA__MAX_PIXELS", "50000000"),
+    ];
+    let shop = Shop::start(binary, None, &variables).await?;
     let jpeg = |side: u16| {
         let (mut file, pixels) = (Vec::new(), vec![128; 3 * usize::from(side).pow(2)]);
         let mut encoder = jpeg_encoder::Encoder::new(&mut file, 50);
@@ -222,12 +197,8 @@ async fn busy_processes() -> anyhow::Result<()> {
 
 /// Many visitors try to search all the time. The fault enables the switch.
 async fn enabled_search(binary: &Binary) -> Found {
-    let shop = Shop::start(
-        binary,
-        None,
-        &[("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32")],
-    )
-    .await?;
+    let variables = [("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32")];
+    let shop = Shop::start(binary, None, &variables).await?;
     let switch = async |enabled: bool| {
         shop.call(
             "PUT",
@@ -330,15 +301,8 @@ fn build_storefront(directory: &std::path::Path) -> anyhow::Result<()> {
         &format!("-DoutputDirectory={}", directory.display()),
         &format!("-Dartifact={AGENT}"),
     ];
-    for (process, arguments) in [("mvn", &copy[..]), ("javac", &["Storefront.java"])] {
-        ensure!(
-            Command::new(process)
-                .args(arguments)
-                .current_dir(directory)
-                .status()?
-                .success(),
-            "{process} has failed"
-        );
-    }
-    Ok(())
+    let mut mvn = Command::new("mvn");
+    tool::text(mvn.args(copy).current_dir(directory), "maven")?;
+    let mut javac = Command::new("javac");
+    tool::text(javac.arg("Storefront.java").current_dir(directory), "a JDK").map(drop)
 }

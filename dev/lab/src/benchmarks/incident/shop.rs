@@ -1,14 +1,14 @@
 //! A demo server with an OTLP receiver.
 
-use std::time::{Duration};
+use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
-use serde_json::{Value};
-use stanchion_testkit::{free_port};
-use tempfile::{TempDir};
+use anyhow::Context as _;
+use serde_json::Value;
+use stanchion_testkit::free_port;
+use tempfile::TempDir;
 
-use crate::benchmarks::catalog::reads::{items};
-use crate::connection::{Connection, request};
+use crate::benchmarks::catalog::reads::items;
+use crate::connection::Connection;
 use crate::server::{Binary, Server};
 
 pub(super) struct Shop {
@@ -39,19 +39,8 @@ impl Shop {
         let variables = [&defaults, variables].concat();
         let server = binary.serve_with(database, &["--demo"], &variables).await?;
         let key = server.demo_key().await?;
-        let list = request(
-            "GET",
-            "/v1/products?limit=20&sort=name&status=active",
-            &key,
-            "",
-        );
-        let page = String::from_utf8(
-            Connection::open(server.address())
-                .await?
-                .send(&list)
-                .await?
-                .to_vec(),
-        )?;
+        let list = "/v1/products?limit=20&sort=name&status=active";
+        let page = server.call("GET", list, &key, "").await?;
         let product = |item: &Value| {
             Some((
                 item["id"].as_str()?.to_owned(),
@@ -75,14 +64,8 @@ impl Shop {
 
     /// Sends a request with the admin key, and returns the body of the response.
     pub(super) async fn call(&self, method: &str, path: &str, body: &str) -> anyhow::Result<Value> {
-        let text = String::from_utf8(request(method, path, &self.key, body))?
-            .replacen("HTTP/1.1", "HTTP/1.0", 1);
-        let response = crate::server::ask(self.server.address(), &text).await?;
-        ensure!(response.starts_with("HTTP/1.0 2"), "{path}: {response}");
-        Ok(
-            serde_json::from_str(response.split_once("\r\n\r\n").context("no body")?.1)
-                .unwrap_or_default(),
-        )
+        let body = self.server.call(method, path, &self.key, body).await?;
+        Ok(serde_json::from_str(&body).unwrap_or_default())
     }
 
     /// Creates a `POST` request with the admin key.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{Process, Running};
@@ -16,7 +16,7 @@ use super::throughput::{FEW, sustained};
 use crate::cpu;
 use crate::database::Database;
 use crate::load::number;
-use crate::server::{Binary, Server, post};
+use crate::server::{Binary, Server};
 use crate::summary::Summary;
 
 const WORKER: &str = concat!(
@@ -50,9 +50,8 @@ impl Api {
         let job = json!({"kind": "flaky", "queue": "lab", "args": {"failures": 0}});
         let jobs: Vec<Value> = (0..jobs).map(|_| job.clone()).collect();
         let body = json!({ "jobs": jobs }).to_string();
-        let response = post(self.server.address(), "/v1/jobs/bulk", &self.key, &body).await?;
-        ensure!(response.starts_with("HTTP/1.1 200"), "{response}");
-        Ok(())
+        let enqueued = self.server.call("POST", "/v1/jobs/bulk", &self.key, &body);
+        enqueued.await.map(drop)
     }
 
     /// Keeps a constant number of jobs waiting.

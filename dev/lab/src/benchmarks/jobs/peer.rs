@@ -35,12 +35,10 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     let best = *best.context("no result of pgbench")?;
     let show = |one: &PgbenchRate| format!("{:.0}/s at {} clients", one.per_second, one.clients);
     let all: Vec<String> = rates.iter().map(show).collect();
-    bench.report.row(
+    bench.report.note(
         "PostgreSQL, pgbench takes and deletes one row a transaction",
         show(&best),
         all.join(", "),
-        "",
-        None,
     );
     bench.pgbench = Some(best);
     Ok(())

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use super::Bench;
 use super::setup::{Nothing, Settings, Setup, Working};
 use crate::database::Database;
-use crate::load::number;
+use crate::latencies::Latencies;
 
 const PER_SECOND: u32 = 200;
 /// Seconds at the start that are not measured.
@@ -59,25 +59,17 @@ impl Log {
         self.jobs.iter().all(has_started)
     }
 
-    /// Returns the times from a moment to the start of the jobs in milliseconds, sorted.
-    fn waits(&self, since: fn(&Moments) -> &AtomicU64) -> Vec<f64> {
-        let counted = self.jobs.iter().skip((PER_SECOND * WARM_UP_S) as usize);
-        let wait = |job: &Moments| {
+    /// Returns the times from a moment to the start of the jobs.
+    fn waits(&self, since: fn(&Moments) -> &AtomicU64) -> Latencies {
+        let mut waits = Latencies::new();
+        for job in self.jobs.iter().skip((PER_SECOND * WARM_UP_S) as usize) {
             let started = job.started.load(Ordering::Relaxed);
             // A job may start before its enqueue has returned.
-            number(started.saturating_sub(since(job).load(Ordering::Relaxed))) / 1e3
-        };
-        let mut waits: Vec<f64> = counted.map(wait).collect();
-        waits.sort_by(f64::total_cmp);
+            let wait_us = started.saturating_sub(since(job).load(Ordering::Relaxed));
+            waits.record(Duration::from_micros(wait_us));
+        }
         waits
     }
-}
-
-/// Returns a percentile of sorted values.
-fn percentile(sorted: &[f64], percent: usize) -> f64 {
-    let at = sorted.len() * percent / 100;
-    let at = at.min(sorted.len().saturating_sub(1));
-    sorted.get(at).copied().unwrap_or_default()
 }
 
 pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Result<()> {
@@ -108,15 +100,15 @@ pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Re
         log.waits(|moments| &moments.enqueued),
         log.waits(|moments| &moments.called),
     );
-    let p50 = percentile(&waits, 50);
+    let p50 = waits.ms(0.5);
     bench.report.row(
         &format!("{}, start at {PER_SECOND} jobs/s, p50", database.title()),
         format!("{p50:.2} ms"),
         format!(
             "p99 {:.2} ms; including the enqueue p50 {:.2} ms, p99 {:.2} ms",
-            percentile(&waits, 99),
-            percentile(&whole, 50),
-            percentile(&whole, 99)
+            waits.ms(0.99),
+            whole.ms(0.5),
+            whole.ms(0.99)
         ),
         &format!("≤ {TARGET_MS:.0} ms"),
         Some(p50 <= TARGET_MS),
@@ -142,19 +134,4 @@ async fn produce(jobs: &Jobs, log: &Arc<Log>, count: u64) -> anyhow::Result<()> 
         enqueued??;
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn percentiles_of_few_values_are_defined() {
-        let sorted: Vec<f64> = (1..=100).map(f64::from).collect();
-        assert_eq!(
-            (percentile(&sorted, 50), percentile(&sorted, 99)),
-            (51.0, 100.0)
-        );
-        assert_eq!((percentile(&[7.0], 99), percentile(&[], 50)), (7.0, 0.0));
-    }
 }

@@ -123,12 +123,10 @@ fn report(
         &format!("≤ {bound:.0} s"),
         Some(requeued <= bound),
     );
-    bench.report.row(
+    bench.report.note(
         &format!("{what}: until all of them have ended"),
         format!("{ended:.1} s"),
         "they ran as suspects".to_owned(),
-        "",
-        None,
     );
     Ok(())
 }

@@ -1,19 +1,20 @@
 //! Databases, jobs and workers of the benchmark.
 
-use std::path::{PathBuf};
+use std::path::PathBuf;
 
-use stanchion_jobs::{Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig};
+use stanchion_jobs::{
+    Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig,
+};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Migrations, Store, StoreConfig};
-use tokio::task::{JoinHandle};
-use tokio_util::sync::{CancellationToken};
+use stanchion_store::{Store, StoreConfig};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
 
-use super::{Bench};
-use crate::{cpu};
-use crate::database::{Database, Empty};
-use crate::load::{number};
+use super::Bench;
+use crate::cpu;
+use crate::database::{Database, Empty, migrated};
+use crate::load::number;
 
-const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
 /// Number of jobs in one enqueue.
 pub(crate) const BULK: u64 = 1_000;
 
@@ -39,9 +40,7 @@ impl Setup {
     pub(super) async fn open(bench: &Bench, database: Database) -> anyhow::Result<Self> {
         let empty = database.empty(&bench.postgres, bench.directory.path());
         let Empty { url, database } = empty.await?;
-        let store = open(&url).await?;
-        store.migrate(&MIGRATIONS).await?;
-        store.ready().await?;
+        let store = migrated(&url, stanchion_jobs::MIGRATIONS).await?;
         let ids = Ids::new(Clock::system(), Entropy::system());
         let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
         Ok(Self {

@@ -87,12 +87,10 @@ pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Re
     let completed = number(flow.completed());
     flow.stop().await?;
     if let Some(log) = log {
-        bench.report.row(
+        bench.report.note(
             "SQLite, its log when the snapshot ends",
             format!("{log:.0} MiB"),
             format!("{completed:.0} jobs"),
-            "",
-            None,
         );
     }
     if let Some(rows) = rows {
@@ -111,7 +109,7 @@ pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Re
     bench.ratio(&what, (Summary::of(&loaded), Summary::of(&without)));
     let what = format!("{}, cost while a snapshot is open", database.title());
     let details = format!("{cost_without} before it");
-    bench.report.row(&what, cost, details, "", None);
+    bench.report.note(&what, cost, details);
     Ok(())
 }
 
@@ -155,12 +153,10 @@ async fn clean_up(
     (before, completed): (Rows, f64),
     limit: Duration,
 ) -> anyhow::Result<()> {
-    bench.report.row(
+    bench.report.note(
         "PostgreSQL, dead rows per job",
         format!("{:.2}", before.replaced / completed),
         format!("{completed:.0} jobs"),
-        "",
-        None,
     );
     let clock = Clock::system();
     let ended = clock.monotonic();

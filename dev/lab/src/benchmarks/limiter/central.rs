@@ -1,20 +1,20 @@
 //! Checks by a single Redis, compared with redis-benchmark, which runs the same script for single checks.
 
-use std::sync::{Arc};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration};
+use std::time::Duration;
 
-use anyhow::{Context as _};
-use serde::{Serialize};
+use anyhow::Context as _;
+use serde::Serialize;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
-use super::{Bench};
-use super::fleet::{Fleet};
+use super::Bench;
+use super::fleet::Fleet;
 use super::plan::{Demand, KEY, Plan, Protection, StoreAddress};
-use super::ways::{Way};
+use super::ways::Way;
 use crate::load::{self, number};
 use crate::meter::{between, histogram};
 use crate::peers::redis_benchmark::{self, Shape};
@@ -48,7 +48,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     };
     let connections = config.connections;
     let redis = Redis::connect(config, Clock::system(), &Entropy::system()).await?;
-    let check = Check::new(redis)?;
+    let check = Checker::new(redis)?;
     // Loads the script.
     check.ask().await?;
     let words = redis_benchmark::record_script(server.port(), check.ask()).await?;
@@ -76,13 +76,13 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 
 /// Checks the same bucket.
 #[derive(Clone)]
-struct Check {
+struct Checker {
     redis: Arc<Redis>,
     limit: Arc<Limit>,
     calls: Arc<AtomicU64>,
 }
 
-impl Check {
+impl Checker {
     fn new(redis: Redis) -> anyhow::Result<Self> {
         let limit = Limit::new("lab", Rate::per_second(RATE), BURST)?;
         Ok(Self {
@@ -102,7 +102,7 @@ impl Check {
 async fn rounds(
     bench: &Bench,
     server: &Server,
-    check: &Check,
+    check: &Checker,
     words: &[String],
     (outstanding, shape): (usize, Shape),
 ) -> anyhow::Result<Measured> {
@@ -159,15 +159,13 @@ fn row(bench: &mut Bench, measured: &Measured, shape: Shape) {
         "≥ 0.8 ×",
         Some(ratio >= 0.8),
     );
-    bench.report.row(
+    bench.report.note(
         "the same, latency and CPU time of Redis",
         format!("{:.1} µs of Redis a check", measured.redis_us_per_check),
         format!(
             "p50 {:.2} ms, p99 {:.2} ms",
             measured.p50_ms, measured.p99_ms
         ),
-        "",
-        None,
     );
 }
 

@@ -1,17 +1,19 @@
 //! The rate limit service for Envoy of the released binary, called over gRPC.
 
-use std::sync::{Arc};
+use std::sync::Arc;
 
-use anyhow::{ensure};
-use serde::{Serialize};
-use stanchion_limits_api::grpc::{SHOULD_RATE_LIMIT};
-use stanchion_limits_api::grpc::messages::rate_limit_descriptor::{Entry};
-use stanchion_limits_api::grpc::messages::rate_limit_response::{Code};
-use stanchion_limits_api::grpc::messages::{RateLimitDescriptor, RateLimitRequest, RateLimitResponse};
-use tempfile::{TempDir};
-use tonic::{Status};
+use anyhow::ensure;
+use serde::Serialize;
+use stanchion_limits_api::grpc::SHOULD_RATE_LIMIT;
+use stanchion_limits_api::grpc::messages::rate_limit_descriptor::Entry;
+use stanchion_limits_api::grpc::messages::rate_limit_response::Code;
+use stanchion_limits_api::grpc::messages::{
+    RateLimitDescriptor, RateLimitRequest, RateLimitResponse,
+};
+use tempfile::TempDir;
+use tonic::Status;
 
-use super::{Bench};
+use super::Bench;
 use crate::load::{self, Loaded, Window};
 use crate::peers::grpc::{CONNECTIONS, Client};
 use crate::server::{Binary, Server};

@@ -2,18 +2,20 @@
 
 mod peers;
 
-use std::{fmt};
-use std::time::{Duration};
+use std::fmt;
+use std::time::Duration;
 
-use serde::{Serialize};
-use stanchion_kernel::{Clock};
-use stanchion_testkit::{Direction, Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions};
+use serde::Serialize;
+use stanchion_kernel::Clock;
+use stanchion_testkit::{
+    Direction, Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions,
+};
 
-use super::{Bench};
+use super::Bench;
 use super::fleet::{Fleet, FleetResult};
 use super::plan::{Demand, Outcome, Plan, Protection, StoreAddress};
-use super::ways::{Way};
-use crate::load::{number};
+use super::ways::Way;
+use crate::load::number;
 
 const SERVERS: u16 = 2;
 pub(super) const RATE: u64 = 400;
@@ -57,9 +59,7 @@ pub(super) struct FaultResult {
 }
 
 /// Results of all faults.
-#[derive(Default, Serialize)]
-#[serde(transparent)]
-pub(super) struct FaultResults(Vec<FaultResult>);
+pub(super) type FaultResults = Vec<FaultResult>;
 
 impl Fault {
     pub(super) const ALL: [Self; 5] = [
@@ -127,22 +127,6 @@ impl FaultResult {
     }
 }
 
-impl FaultResults {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn add(&mut self, result: FaultResult) {
-        eprintln!("{result:?}");
-        self.0.push(result);
-    }
-
-    /// Results of a fault.
-    pub(super) fn of(&self, fault: Fault) -> impl Iterator<Item = &FaultResult> {
-        self.0.iter().filter(move |result| result.fault == fault)
-    }
-}
-
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     for fault in Fault::ALL {
         if !bench.wants(&fault.to_string()) {
@@ -151,7 +135,9 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         let all = fault.cases().into_iter();
         let all = all.map(|(way, protection)| tokio::spawn(run(way, protection, fault)));
         for result in all.collect::<Vec<_>>() {
-            bench.faults.add(result.await??);
+            let result = result.await??;
+            eprintln!("{result:?}");
+            bench.faults.push(result);
         }
     }
     targets(bench);
@@ -162,7 +148,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 fn targets(bench: &mut Bench) {
     let Bench { faults, report, .. } = bench;
     for protection in Protection::ALL {
-        let of = faults.0.iter();
+        let of = faults.iter();
         let of = of.filter(|result| result.protection == protection);
         let Some(worst) = of.map(|result| result.over_admitted).max() else {
             continue;
@@ -180,7 +166,7 @@ fn targets(bench: &mut Bench) {
         );
     }
     for way in Way::WITHOUT_STORE {
-        let of = faults.0.iter().filter(|result| result.way == way);
+        let of = faults.iter().filter(|result| result.way == way);
         let Some(worst) = of.map(|result| result.over_admitted).max() else {
             continue;
         };

@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn a_figure_has_a_line_for_each_measured_way() {
-        let mut cells = Cells::default();
+        let mut cells = Cells::new();
         for servers in [1, 8] {
             let cell = Cell {
                 way: Way::Leases,

@@ -1,17 +1,17 @@
 //! Worker processes that run at the same time, and their combined results.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use hdrhistogram::{Histogram};
-use stanchion_kernel::{Clock};
+use hdrhistogram::Histogram;
+use stanchion_kernel::Clock;
 use stanchion_limiter::conformance::{Admission, History};
 use stanchion_testkit::{Process, Running};
-use tempfile::{TempDir};
+use tempfile::TempDir;
 
 use super::plan::{Counted, Entry, Outcome, Plan};
-use super::{worker};
+use super::worker;
 
 /// Time for starting one worker before all begin.
 const START: Duration = Duration::from_millis(100);

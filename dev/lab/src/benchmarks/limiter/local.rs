@@ -1,21 +1,21 @@
 //! Duration of a check without a network call, compared with a keyed limiter of governor.
 
-use std::hint::{black_box};
-use std::num::{NonZeroU32};
-use std::sync::{Arc};
-use std::time::{Duration};
+use std::hint::black_box;
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::{Context as _};
+use anyhow::Context as _;
 use governor::{Quota, RateLimiter};
-use serde::{Serialize};
+use serde::Serialize;
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Memory, MemoryConfig};
 use stanchion_limiter::{Check, Limit, Rate};
-use tokio::runtime::{Handle};
+use tokio::runtime::Handle;
 
-use super::{Bench};
-use crate::load::{number};
-use crate::summary::{median};
+use super::Bench;
+use crate::load::number;
+use crate::summary::median;
 
 /// Checks of one sample, so that the time for reading the clock is negligible.
 const SAMPLE: usize = 1_000;
@@ -66,7 +66,7 @@ impl Threads {
     }
 }
 
-type Check<'a> = &'a (dyn Fn(usize) -> bool + Sync);
+type Call<'a> = &'a (dyn Fn(usize) -> bool + Sync);
 
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     if !bench.wants("local") {
@@ -89,7 +89,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         let asked = Check::new(&limit, &keys[n % KEYS], 1).map(|ask| backend.check_now(&ask));
         matches!(asked, Ok(Some(Ok(decision))) if decision.allowed)
     };
-    let all: [(&str, Check<'_>); 3] = [
+    let all: [(&str, Call<'_>); 3] = [
         ("leased", &|n| ours(&leased, n)),
         ("memory", &|n| ours(&memory, n)),
         ("governor", &|n| peer.check_key(&keys[n % KEYS]).is_ok()),
@@ -157,7 +157,7 @@ pub(super) fn leased(clock: &Clock) -> anyhow::Result<Leased> {
     Ok(Leased::new(Arc::new(full()), config, clock.clone(), ids)?)
 }
 
-fn in_turns(clock: &Clock, all: &[(&'static str, Check<'_>); 3]) -> [Measured; 3] {
+fn in_turns(clock: &Clock, all: &[(&'static str, Call<'_>); 3]) -> [Measured; 3] {
     let mut times = [const { Vec::new() }; 3];
     let mut rates = [const { [const { Vec::new() }; 3] }; 3];
     for _ in 0..ROUNDS {
@@ -176,7 +176,7 @@ fn in_turns(clock: &Clock, all: &[(&'static str, Check<'_>); 3]) -> [Measured; 3
 }
 
 /// Returns the nanoseconds of a check. A sample with a denied check counts as infinite.
-fn nanos(clock: &Clock, check: Check<'_>) -> f64 {
+fn nanos(clock: &Clock, check: Call<'_>) -> f64 {
     let sample = || {
         let start = clock.monotonic();
         let allowed = (0..SAMPLE).all(|n| black_box(check(black_box(n))));
@@ -192,7 +192,7 @@ fn nanos(clock: &Clock, check: Check<'_>) -> f64 {
 }
 
 /// Returns the allowed checks per second.
-fn throughput(clock: &Clock, threads: Threads, check: Check<'_>) -> f64 {
+fn throughput(clock: &Clock, threads: Threads, check: Call<'_>) -> f64 {
     let (start, runtime) = (clock.monotonic(), Handle::current());
     let run = |thread: usize| {
         // Leases are renewed in its tasks.

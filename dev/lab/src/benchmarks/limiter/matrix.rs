@@ -1,19 +1,20 @@
 //! Measures every way with different numbers of servers. Each server is a process.
 
-use std::{fmt};
-use std::net::{SocketAddr};
-use std::time::{Duration};
+use std::fmt;
+use std::net::SocketAddr;
+use std::time::Duration;
 
-use serde::{Serialize};
-use stanchion_kernel::{Clock};
-use stanchion_limiter::{Check};
+use serde::Serialize;
+use stanchion_kernel::Clock;
+use stanchion_limiter::Check;
 
-use super::{Bench};
+use super::Bench;
 use super::fleet::{Fleet, FleetResult};
 use super::plan::{Demand, KEY, Plan, Protection};
-use super::stores::{Stores};
+use super::stores::Stores;
 use super::ways::{PARTS, Way};
-use crate::load::{number};
+use crate::load::number;
+use crate::table::Table;
 
 pub(super) const SERVERS: [u16; 4] = [1, 2, 4, 8];
 pub(super) const RATE: u64 = 10_000;
@@ -62,17 +63,7 @@ pub(super) struct Measured {
 }
 
 /// Results of all cells.
-#[derive(Default, Serialize)]
-#[serde(transparent)]
-pub(super) struct Cells(Vec<Entry>);
-
-#[derive(Serialize)]
-struct Entry {
-    #[serde(flatten)]
-    cell: Cell,
-    #[serde(flatten)]
-    measured: Measured,
-}
+pub(super) type Cells = Table<Cell, Measured>;
 
 impl Load {
     pub(super) const ALL: [Self; 3] = [Self::Flood, Self::Above, Self::Below];
@@ -115,20 +106,6 @@ impl fmt::Display for Cell {
 }
 
 impl Cells {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn add(&mut self, cell: Cell, measured: Measured) {
-        eprintln!("{cell}: {measured:?}");
-        self.0.push(Entry { cell, measured });
-    }
-
-    pub(super) fn get(&self, cell: Cell) -> Option<&Measured> {
-        let found = self.0.iter().find(|entry| entry.cell == cell);
-        found.map(|entry| &entry.measured)
-    }
-
     /// Results of a way with a load, by the number of servers.
     pub(super) fn row(&self, way: Way, load: Load) -> Vec<(u16, &Measured)> {
         let cells = SERVERS.map(|servers| Cell { way, servers, load });
@@ -268,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_row_contains_the_measured_cells() {
-        let mut cells = Cells::default();
+        let mut cells = Cells::new();
         let cell = |servers| Cell {
             way: Way::Leases,
             servers,

@@ -1,13 +1,13 @@
 //! Input and output of a worker process.
 
-use std::net::{SocketAddr};
-use std::path::{PathBuf};
-use std::time::{Duration};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use stanchion_limiter::{InvalidLimit, Limit, Rate};
 
-use super::ways::{Way};
+use super::ways::Way;
 
 /// Key of all checks.
 pub(super) const KEY: &str = "hot";

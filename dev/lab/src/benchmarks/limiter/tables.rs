@@ -1,6 +1,6 @@
 //! Markdown tables of all results.
 
-use std::fmt::{Write as _};
+use std::fmt::Write as _;
 
 use super::faults::{self, Fault, FaultResults, PARTITION};
 use super::matrix::{BURST, CLIENTS, Cells, Load, RATE};
@@ -67,7 +67,8 @@ pub(super) fn faults(results: &FaultResults) -> String {
     );
     for fault in Fault::ALL {
         let lines: String = results
-            .of(fault)
+            .iter()
+            .filter(|result| result.fault == fault)
             .map(|result| {
                 format!(
                     "| {} | {} | {} | {:.1} % | {} | {:.1} % |\n",

@@ -1,17 +1,19 @@
 //! The ways to share a limit. To add one, add a value here, and start its stores in `stores.rs`.
 
-use std::{fmt};
-use std::net::{SocketAddr};
-use std::num::{NonZeroU16};
-use std::sync::{Arc};
-use std::time::{Duration};
+use std::fmt;
+use std::net::SocketAddr;
+use std::num::NonZeroU16;
+use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::{ServerCount};
-use stanchion_limiter::backend::{Backend, Gossip, GossipConfig, Leased, LeasedConfig, Redis, RedisAddress, RedisConfig};
-use stanchion_limiter::lease::{Terms};
+use stanchion_limiter::ServerCount;
+use stanchion_limiter::backend::{
+    Backend, Gossip, GossipConfig, Leased, LeasedConfig, Redis, RedisAddress, RedisConfig,
+};
+use stanchion_limiter::lease::Terms;
 
 use super::plan::{Plan, Protection, StoreAddress};
 

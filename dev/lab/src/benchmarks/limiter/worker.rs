@@ -1,19 +1,19 @@
 //! A worker process, which simulates one server with its clients.
 
-use std::fs::{File};
-use std::io::{Write as _};
-use std::path::{Path};
+use std::fs::File;
+use std::io::Write as _;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration};
+use std::time::Duration;
 
-use anyhow::{ensure};
-use hdrhistogram::{Histogram};
-use stanchion_kernel::{Clock};
-use stanchion_limiter::backend::{Backend};
+use anyhow::ensure;
+use hdrhistogram::Histogram;
+use stanchion_kernel::Clock;
+use stanchion_limiter::backend::Backend;
 use stanchion_limiter::{Check, Decision, Limit, LimiterError};
-use tokio::runtime::{Handle};
-use tokio::sync::{Semaphore};
-use tokio::task::{JoinSet};
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 
 use super::plan::{Counted, Demand, Entry, KEY, Outcome, Plan};
 

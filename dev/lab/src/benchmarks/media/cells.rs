@@ -7,6 +7,7 @@ use stanchion_media::{Encoding, JpegCodec, MediaError};
 
 use super::{Bench, WIDTH, pipeline, similarity};
 use crate::cpu;
+use crate::summary::median;
 
 /// Format of the original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -85,17 +86,17 @@ pub(super) fn measure(bench: &Bench) -> anyhow::Result<Vec<(Cell, Measured)>> {
     for source in Source::ALL {
         let reference = bench.sharp.reference(&bench.path(source.file()), WIDTH)?;
         for encoding in Encoding::ALL {
+            let cell = |tool| Cell {
+                source,
+                encoding,
+                tool,
+            };
             let mut times = Tool::ALL.map(|_| Vec::new());
             let mut rendered = Tool::ALL.map(|_| Vec::new());
             // The tools alternate, so that other load on the machine affects all of them.
             for _ in 0..bench.rounds {
                 for (index, tool) in Tool::ALL.into_iter().enumerate() {
-                    let cell = Cell {
-                        source,
-                        encoding,
-                        tool,
-                    };
-                    let (time, bytes) = round(bench, cell)?;
+                    let (time, bytes) = round(bench, cell(tool))?;
                     times[index].push(time);
                     rendered[index] = bytes;
                 }
@@ -103,18 +104,13 @@ pub(super) fn measure(bench: &Bench) -> anyhow::Result<Vec<(Cell, Measured)>> {
             for (index, tool) in Tool::ALL.into_iter().enumerate() {
                 let pixels = bench.sharp.pixels(&rendered[index])?;
                 let measured = Measured {
-                    cpu_ms: median(std::mem::take(&mut times[index])),
+                    cpu_ms: median(&times[index]),
                     bytes: rendered[index].len(),
                     ssim: similarity::ssim(&reference, &pixels, WIDTH as usize),
                     colors_db: similarity::colors_db(&reference, &pixels),
                 };
                 eprintln!("{source:?} {encoding:?} {tool}: {measured:?}");
-                let cell = Cell {
-                    source,
-                    encoding,
-                    tool,
-                };
-                cells.push((cell, measured));
+                cells.push((cell(tool), measured));
             }
         }
     }
@@ -154,11 +150,6 @@ pub(super) fn cpu_ms(
     }
     let used = cpu::of(std::process::id()).own - before;
     Ok(used * 1000.0 / f64::from(calls))
-}
-
-pub(super) fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or_default()
 }
 
 pub(super) fn table(cells: &[(Cell, Measured)]) -> String {

@@ -1,13 +1,13 @@
 //! The peer of the benchmark: sharp, a package of npm that uses libvips.
 
-use std::ffi::{OsStr};
 use std::path::{Path, PathBuf};
-use std::process::{Command};
+use std::process::Command;
 
-use anyhow::{Context as _, ensure};
-use stanchion_media::{Encoding};
+use anyhow::Context as _;
+use stanchion_media::Encoding;
 
-use crate::peers::install::{npm};
+use crate::peers::install::npm;
+use crate::tool;
 
 const PACKAGE: &str = "sharp@0.35";
 const SCRIPT: &str = include_str!("sharp.js");
@@ -34,26 +34,15 @@ impl Sharp {
         to: &Path,
     ) -> anyhow::Result<()> {
         let (width, height) = (width.to_string(), height.to_string());
-        self.call(&[
-            OsStr::new("convert"),
-            pixels.as_ref(),
-            to.as_ref(),
-            width.as_ref(),
-            height.as_ref(),
-        ])
-        .map(drop)
+        self.call("convert", [pixels, to], &[&width, &height])
+            .map(drop)
     }
 
     /// Returns the pixels of an image that is decoded at full size and resized with a Lanczos filter.
     pub(super) fn reference(&self, image: &Path, width: u32) -> anyhow::Result<Vec<u8>> {
         let raw = self.directory.join("reference.raw");
         let width = width.to_string();
-        self.call(&[
-            OsStr::new("reference"),
-            image.as_ref(),
-            raw.as_ref(),
-            width.as_ref(),
-        ])?;
+        self.call("reference", [image, &raw], &[&width])?;
         Ok(std::fs::read(raw)?)
     }
 
@@ -64,7 +53,7 @@ impl Sharp {
             self.directory.join("pixels.raw"),
         );
         std::fs::write(&encoded, bytes)?;
-        self.call(&[OsStr::new("pixels"), encoded.as_ref(), raw.as_ref()])?;
+        self.call("pixels", [&encoded, &raw], &[])?;
         Ok(std::fs::read(raw)?)
     }
 
@@ -82,27 +71,15 @@ impl Sharp {
             Encoding::Webp => ("webp", "75"),
         };
         let (width, images) = (width.to_string(), images.to_string());
-        let printed = self.call(&[
-            OsStr::new("render"),
-            image.as_ref(),
-            out.as_ref(),
-            width.as_ref(),
-            format.as_ref(),
-            quality.as_ref(),
-            images.as_ref(),
-        ])?;
+        let printed = self.call("render", [image, &out], &[&width, format, quality, &images])?;
         let cpu_ms = printed.trim().parse().context("sharp.js prints a number")?;
         Ok((cpu_ms, std::fs::read(out)?))
     }
 
-    fn call(&self, arguments: &[&OsStr]) -> anyhow::Result<String> {
-        let output = Command::new("node")
-            .arg(self.directory.join("sharp.js"))
-            .args(arguments)
-            .output()
-            .context("node is missing; install nodejs")?;
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "sharp.js failed: {stderr}");
-        Ok(String::from_utf8(output.stdout)?)
+    /// Runs a command of the script, which reads one file and writes another.
+    fn call(&self, command: &str, files: [&Path; 2], more: &[&str]) -> anyhow::Result<String> {
+        let mut node = Command::new("node");
+        node.arg(self.directory.join("sharp.js")).arg(command);
+        tool::text(node.args(files).args(more), "nodejs")
     }
 }

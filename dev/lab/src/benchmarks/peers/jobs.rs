@@ -1,15 +1,16 @@
 //! Jobs without work on PostgreSQL beside River and graphile-worker.
 
-use std::path::{PathBuf};
-use std::process::{Command};
+use std::path::PathBuf;
+use std::process::Command;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 
 use super::{Bench, Comparison, ROUNDS};
 use crate::benchmarks::jobs::setup::{BULK, Settings};
 use crate::benchmarks::jobs::throughput::{FEW, rate};
 use crate::benchmarks::jobs::{Bench as Jobs, Options};
 use crate::peers::install::{GoBinary, Source, npm};
+use crate::tool;
 
 const RIVER: GoBinary<'_> = GoBinary {
     name: "river",
@@ -58,16 +59,11 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 async fn run(jobs: &Jobs, command: &[PathBuf]) -> anyhow::Result<f64> {
     let database = jobs.postgres.empty_database().await;
     let (binary, arguments) = command.split_first().context("a command")?;
-    let output = Command::new(binary)
-        .args(arguments)
-        .arg(database.url())
-        .args([jobs.seconds.into(), FEW, BULK].map(|number: u64| number.to_string()))
-        .output()
-        .with_context(|| format!("cannot start {}", binary.display()))?;
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{stderr}");
-    let rate = String::from_utf8(output.stdout)?;
+    let numbers = [jobs.seconds.into(), FEW, BULK].map(|number: u64| number.to_string());
+    let mut command = Command::new(binary);
+    command.args(arguments).arg(database.url()).args(numbers);
+    let rate = tool::text(&mut command, "nodejs")?;
     rate.trim()
         .parse()
-        .with_context(|| format!("no rate: {rate}{stderr}"))
+        .with_context(|| format!("no rate: {rate}"))
 }

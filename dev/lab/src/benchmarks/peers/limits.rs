@@ -1,17 +1,17 @@
 //! Checks of rate limits beside gubernator.
 
-use std::sync::{Arc};
+use std::sync::Arc;
 
-use anyhow::{ensure};
+use anyhow::ensure;
 use stanchion_testkit::{Process, Running, free_port};
-use tonic::{Status};
+use tonic::Status;
 
 use super::{Bench, Comparison, ROUNDS};
 use crate::benchmarks::limiter::envoy::{KEYS, Service};
 use crate::load::{self, Loaded, Window};
-use crate::peers::grpc::{Client};
+use crate::peers::grpc::Client;
 use crate::peers::install::{GoBinary, Source};
-use crate::server::{wait_until_up};
+use crate::server::wait_until_up;
 
 const GUBERNATOR: GoBinary<'_> = GoBinary {
     name: "gubernator",

@@ -1,12 +1,11 @@
 //! Products over HTTP on SQLite beside PocketBase.
 
-use std::path::{Path};
+use std::path::Path;
 
-use anyhow::{ensure};
 use stanchion_testkit::{Process, Running, free_port};
 
 use super::{Bench, Comparison, ROUNDS};
-use crate::benchmarks::catalog::bulk::{generate};
+use crate::benchmarks::catalog::bulk::generate;
 use crate::benchmarks::catalog::reads::{BY_ID, ids, quoted};
 use crate::peers::install::{GoBinary, Source};
 use crate::peers::wrk::{self, Plan};
@@ -56,16 +55,14 @@ impl Api {
             Operation::Page => (format!("{}{}20", self.products, self.page), ""),
             Operation::Create => (self.products.clone(), CREATE),
         };
-        let script = bench.directory.path().join("peers.lua");
-        std::fs::write(&script, text)?;
-        let load = wrk::run(&Plan {
+
+        let load = wrk::run_without_errors(&Plan {
             url: &url,
             key: self.key.as_deref(),
             connections: CLIENTS,
             seconds: bench.seconds,
-            script: Some(&script),
+            script: text,
         })?;
-        ensure!(load.errors == 0, "{url}: {} requests failed", load.errors);
         Ok(load.requests_per_second)
     }
 }

@@ -1,11 +1,12 @@
 //! The cells of the benchmark and their measurements.
 
-use std::{fmt};
+use std::fmt;
 
-use serde::{Serialize};
-use stanchion_stock::{Strategy};
+use serde::Serialize;
+use stanchion_stock::Strategy;
 
-use crate::database::{Database};
+use crate::database::Database;
+use crate::table::Table;
 
 /// The distribution of calls over SKUs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -95,36 +96,9 @@ impl fmt::Display for Cell {
 }
 
 /// All measurements.
-#[derive(Default, Serialize)]
-#[serde(transparent)]
-pub(super) struct Cells(Vec<Entry>);
-
-#[derive(Serialize)]
-struct Entry {
-    #[serde(flatten)]
-    cell: Cell,
-    #[serde(flatten)]
-    measured: Measured,
-}
+pub(super) type Cells = Table<Cell, Measured>;
 
 impl Cells {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn add(&mut self, cell: Cell, measured: Measured) {
-        let Measured {
-            per_second, p99_ms, ..
-        } = measured;
-        eprintln!("{cell}: {per_second:.0}/s, p99 {p99_ms:.2} ms");
-        self.0.push(Entry { cell, measured });
-    }
-
-    pub(super) fn get(&self, cell: Cell) -> Option<&Measured> {
-        let found = self.0.iter().find(|entry| entry.cell == cell);
-        found.map(|entry| &entry.measured)
-    }
-
     /// The rate of a method in the situation of a cell: the same database, SKUs and number of clients.
     pub(super) fn rate(&self, place: Cell, method: Method) -> Option<f64> {
         let found = self.get(Cell { method, ..place })?;
@@ -152,7 +126,7 @@ mod tests {
             method: Method::Ours(Strategy::Atomic),
         };
         assert_eq!(place.to_string(), "postgresql/hot/8/atomic");
-        let mut cells = Cells::default();
+        let mut cells = Cells::new();
         for (method, per_second) in [
             (Method::Ours(Strategy::Atomic), 10.0),
             (Method::Ours(Strategy::Batched), 30.0),

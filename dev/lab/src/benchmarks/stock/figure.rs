@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn a_figure_has_a_line_for_each_measured_method() {
-        let mut cells = Cells::default();
+        let mut cells = Cells::new();
         for clients in CLIENTS {
             let cell = Cell {
                 database: Database::Sqlite,

@@ -1,11 +1,9 @@
 //! Reservations of one busy SKU over HTTP, with client, server and database on this machine.
 
-use anyhow::{ensure};
-
-use super::{Bench};
-use crate::{cpu};
+use super::Bench;
+use crate::cpu;
 use crate::peers::wrk::{self, Load, Plan};
-use crate::server::{Binary, Server, post};
+use crate::server::{Binary, Server};
 
 const SCRIPT: &str = include_str!("reserve.lua");
 const CONNECTIONS: u32 = 256;
@@ -26,14 +24,13 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         .create_key(database.url(), "catalog:write,stock:write")
         .await?;
     stock_up(&server, &key).await?;
-    let script = bench.directory.path().join("reserve.lua");
-    std::fs::write(&script, SCRIPT)?;
+
     let plan = |seconds| Plan {
         url: &server.base,
         key: Some(&key),
         connections: CONNECTIONS,
         seconds,
-        script: Some(&script),
+        script: SCRIPT,
     };
     wrk::run(&plan(WARM_UP_SECONDS))?;
     let before = Times::now(bench, &server);
@@ -44,7 +41,6 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 }
 
 async fn stock_up(server: &Server, key: &str) -> anyhow::Result<()> {
-    let address = server.address();
     let product = r#"{"sku":"LAB-HOT","name":"The product of a benchmark","category":"Benchmarks","status":"active","price":{"amount":100,"currency":"EUR"}}"#;
     let receipt = r#"{"delta":1000000000,"reason":"the stock of a benchmark"}"#;
     let posts = [
@@ -52,8 +48,7 @@ async fn stock_up(server: &Server, key: &str) -> anyhow::Result<()> {
         ("/v1/stock/LAB-HOT/adjustments", receipt),
     ];
     for (path, body) in posts {
-        let response = post(address, path, key, body).await?;
-        ensure!(response.starts_with("HTTP/1.1 2"), "{path}: {response}");
+        server.call("POST", path, key, body).await?;
     }
     Ok(())
 }

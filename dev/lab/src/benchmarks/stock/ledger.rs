@@ -1,15 +1,15 @@
 //! Databases with stock for the benchmark.
 
-use std::sync::{Arc};
+use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_stock::{Adjust, Lines, Reserve, Stock, StockConfig, StockError, Strategy};
 use stanchion_store::{Migrations, Store, StoreConfig};
 
-use super::{Bench};
+use super::Bench;
 use super::cells::{Measured, Spread};
-use super::skus::{Skus};
+use super::skus::Skus;
 use crate::database::{Database, Empty};
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];

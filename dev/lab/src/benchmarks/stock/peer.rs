@@ -1,15 +1,15 @@
 //! The fastest single statements: pgbench on the same server, with tables without checks.
 
-use std::sync::{Arc};
+use std::sync::Arc;
 
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Store, StoreConfig};
-use stanchion_testkit::{Postgres};
+use stanchion_testkit::Postgres;
 
-use super::{Bench};
+use super::Bench;
 use super::cells::{CLIENTS, Cell, Measured, Method, Spread};
-use crate::database::{Database};
-use crate::peers::{pgbench};
+use crate::database::Database;
+use crate::peers::pgbench;
 
 const TABLE: &str = include_str!("peer_table.sql");
 const UPDATE_SCRIPT: &str = include_str!("update.pgbench.sql");

@@ -1,22 +1,22 @@
 //! Simulation of servers that read and write products through their caches.
 
-use std::convert::{Infallible};
-use std::ops::{Range};
+use std::convert::Infallible;
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration};
+use std::time::Duration;
 
-use serde::{Serialize};
+use serde::Serialize;
 use stanchion_cache::{Cache, CacheConfig, Need};
-use stanchion_kernel::{Entropy};
-use tokio::task::{JoinSet};
+use stanchion_kernel::Entropy;
+use tokio::task::JoinSet;
 
-use super::database::{Database};
+use super::database::Database;
 use super::usual::{Entries, Protections, Usual};
-use super::virtual_time::{VirtualTime};
+use super::virtual_time::VirtualTime;
 use crate::benchmarks::cache::history::{History, StaleReads};
 use crate::benchmarks::cache::{current_feed, lock};
-use crate::latencies::{Latencies};
-use crate::ranks::{Ranks};
+use crate::latencies::Latencies;
+use crate::ranks::Ranks;
 
 const SERVERS: usize = 4;
 const CLIENTS_PER_SERVER: usize = 64;

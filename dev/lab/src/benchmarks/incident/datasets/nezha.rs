@@ -2,12 +2,15 @@
 //!
 //! Its directories contain a whole day with a fault every few minutes. With a known onset, only the rows near it are read.
 
-use std::path::{Path};
+use std::path::Path;
 
-use anyhow::{Context as _};
-use csv::{StringRecord};
-use stanchion_incident::ingest::files::{Telemetry};
-use stanchion_incident::{Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind, Value};
+use anyhow::Context as _;
+use csv::StringRecord;
+use stanchion_incident::ingest::files::Telemetry;
+use stanchion_incident::{
+    Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
+    Value,
+};
 
 use super::{Rows, cell, number, open, time};
 

@@ -1,10 +1,10 @@
 //! Layout of the PetShop data set (Hardt et al., CLeaR 2024).
 
-use std::collections::{BTreeSet};
-use std::path::{Path};
+use std::collections::BTreeSet;
+use std::path::Path;
 
-use anyhow::{Context as _};
-use stanchion_incident::ingest::files::{Telemetry};
+use anyhow::Context as _;
+use stanchion_incident::ingest::files::Telemetry;
 use stanchion_incident::{Batch, Micros, Name, Point, SECOND, SeriesKey, Value};
 
 use super::{cell, number, open, time};
