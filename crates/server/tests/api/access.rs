@@ -7,7 +7,6 @@ use stanchion_kernel::Uuid;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::{Access, ApiKey, Scope, ScopeSet};
 use stanchion_web::keys::NewKey;
-use stanchion_web::{AuthConfig, HttpConfig};
 
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
@@ -33,14 +32,9 @@ const ANONYMOUS: [&str; 6] = [
 ];
 
 fn closed() -> Options {
-    let auth = AuthConfig {
-        anonymous_read: false,
-        ..AuthConfig::default()
-    };
-    Options {
-        auth,
-        ..Options::default()
-    }
+    let mut options = Options::default();
+    options.auth.anonymous_read = false;
+    options
 }
 
 fn concrete(path: &str) -> String {
@@ -167,10 +161,7 @@ async fn invalid_credentials_are_rejected_even_if_none_are_required() {
         problem(request.fetch().await, "unauthenticated").await;
     }
     let reader = world.key(&[Scope::CatalogRead]).await;
-    let twice = world
-        .get("/v1/products")
-        .bearer_auth(&reader)
-        .bearer_auth(&reader);
+    let twice = world.get_as(&reader, "/v1/products").bearer_auth(&reader);
     problem(twice.fetch().await, "unauthenticated").await;
 }
 
@@ -196,22 +187,14 @@ async fn a_key_without_the_scope_can_read_everything_that_is_public() {
 
 #[tokio::test]
 async fn metrics_require_a_key_on_a_public_address() {
-    let http = HttpConfig {
-        listen: "0.0.0.0:8080".parse().unwrap(),
-        ..HttpConfig::default()
-    };
-    let options = Options {
-        http,
-        ..Options::default()
-    };
-    let world = World::with(options).await;
+    let world = World::with_http(|http| http.listen = "0.0.0.0:8080".parse().unwrap()).await;
     problem(world.get("/metrics").fetch().await, "unauthenticated").await;
     for (scope, expected) in [
         (Scope::Ops, StatusCode::FORBIDDEN),
         (Scope::MetricsRead, StatusCode::OK),
     ] {
         let key = world.key(&[scope]).await;
-        let request = world.get("/metrics").bearer_auth(&key);
+        let request = world.get_as(&key, "/metrics");
         assert_eq!(request.status().await, expected, "{scope}");
     }
 }
@@ -224,13 +207,7 @@ async fn a_revoked_key_is_rejected_immediately(world: World) {
     let admin = world.key(&[Scope::Ops]).await;
     let victim = world.key(&[Scope::CatalogRead]).await;
     let id = victim.parse::<ApiKey>().unwrap().id;
-    let ask = || async {
-        world
-            .get("/v1/products")
-            .bearer_auth(&victim)
-            .status()
-            .await
-    };
+    let ask = || async { world.get_as(&victim, "/v1/products").status().await };
     eventually("the key works", SOON, || async {
         ask().await == StatusCode::OK
     })
@@ -259,7 +236,7 @@ async fn an_expired_key_is_refused() {
     }
     .to_string();
     eventually("the key has expired", SOON, || async {
-        let response = world.get("/v1/products").bearer_auth(&key).fetch().await;
+        let response = world.get_as(&key, "/v1/products").fetch().await;
         response.status() == StatusCode::UNAUTHORIZED
     })
     .await;

@@ -2,14 +2,13 @@
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, World, problem, product};
+use crate::world::{Fetch as _, World, problem, product};
 
 async fn post(world: &World, key: &str, body: impl Into<reqwest::Body>) -> reqwest::Response {
-    let request = world.request(Method::POST, "/v1/products").bearer_auth(key);
+    let request = world.post_as(key, "/v1/products");
     request
         .header("content-type", "application/json")
         .body(body)
@@ -63,15 +62,7 @@ fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
 
 #[tokio::test]
 async fn an_invalid_product_is_rejected_and_not_stored() {
-    let http = HttpConfig {
-        max_body_bytes: 64 * 1024,
-        ..HttpConfig::default()
-    };
-    let world = World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_body_bytes = 64 * 1024).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let valid = product("A", "active").to_string();
     for (what, body, kind) in broken(&valid) {
@@ -82,11 +73,7 @@ async fn an_invalid_product_is_rejected_and_not_stored() {
             "{what}: {told}"
         );
     }
-    let stored: Value = world
-        .get("/v1/products")
-        .bearer_auth(&key)
-        .read_json()
-        .await;
+    let stored: Value = world.get_as(&key, "/v1/products").read_json().await;
     assert_eq!(stored["items"], json!([]));
 }
 
@@ -149,9 +136,7 @@ async fn a_compressed_body_is_rejected_by_every_route() {
         let detail = told["detail"].as_str().unwrap();
         assert!(detail.contains("`Content-Encoding`"), "{path}: {detail}");
     }
-    let plain = world
-        .request(Method::POST, "/v1/products")
-        .bearer_auth(&key);
+    let plain = world.post_as(&key, "/v1/products");
     let plain = plain.header("content-encoding", "identity");
     let created = plain.json(&product("A", "active")).status().await;
     assert_eq!(created, StatusCode::CREATED);

@@ -9,7 +9,7 @@ async fn the_first_product_creates_its_category() {
     // Callers that write always get current lists.
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let list = || async {
-        let response = world.get("/v1/categories").bearer_auth(&writer);
+        let response = world.get_as(&writer, "/v1/categories");
         response.read_json().await["items"].clone()
     };
     assert_eq!(list().await, Value::Array(Vec::new()));

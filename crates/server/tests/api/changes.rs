@@ -49,8 +49,8 @@ impl Feed {
 
     async fn adjust(&self, sku: &str) {
         let path = format!("/v1/stock/{sku}/adjustments");
-        let adjust = self.world.request(Method::POST, &path);
-        let adjust = adjust.bearer_auth(&self.writer).json(&json!({"delta": 5}));
+        let adjust = self.world.post_as(&self.writer, &path);
+        let adjust = adjust.json(&json!({"delta": 5}));
         assert_eq!(adjust.status().await, StatusCode::OK);
     }
 }
@@ -127,7 +127,7 @@ async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
     let feed = Feed::from_world(World::with(options).await).await;
     let path = format!("/v1/changes?topic=product&after={}", feed.now().await);
     let wait = || {
-        let request = feed.world.get(&path).bearer_auth(&feed.consumer);
+        let request = feed.world.get_as(&feed.consumer, &path);
         tokio::spawn(request.timeout(Duration::from_mins(1)).fetch())
     };
     let waiting: Vec<_> = (0..MOST + 10).map(|_| wait()).collect();

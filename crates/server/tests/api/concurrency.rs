@@ -4,11 +4,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, client, product};
-
-fn tag_of(response: &reqwest::Response) -> String {
-    response.headers()["etag"].to_str().unwrap().to_owned()
-}
+use crate::world::{Fetch as _, World, client, header, product};
 
 on_both_databases! { only_one_of_several_concurrent_updates_of_a_version_succeeds }
 
@@ -33,7 +29,7 @@ async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: Wor
         let mut winners = Vec::new();
         for response in responses {
             match response.status() {
-                StatusCode::OK => winners.push(tag_of(&response)),
+                StatusCode::OK => winners.push(header(&response, "etag")),
                 other => assert_eq!(other, StatusCode::PRECONDITION_FAILED),
             }
         }
@@ -53,22 +49,7 @@ async fn pages_stay_complete_during_concurrent_inserts() {
             .product(&writer, &format!("OLD-{n:02}"), "active")
             .await;
     }
-    let walk = async {
-        let (mut path, mut seen) = ("/v1/products?limit=4&sort=name".to_owned(), Vec::new());
-        loop {
-            let page: Value = world.get(&path).read_json().await;
-            let items = page["items"].as_array().unwrap().clone();
-            seen.extend(
-                items
-                    .into_iter()
-                    .map(|item| item["sku"].as_str().unwrap().to_owned()),
-            );
-            match page["next_cursor"].as_str() {
-                Some(cursor) => path = format!("/v1/products?limit=4&sort=name&cursor={cursor}"),
-                None => return seen,
-            }
-        }
-    };
+    let walk = world.items("/v1/products?limit=4&sort=name");
     let write = async {
         for n in 0..30 {
             world
@@ -77,10 +58,13 @@ async fn pages_stay_complete_during_concurrent_inserts() {
         }
     };
     let (seen, ()) = tokio::join!(walk, write);
-    let unique: HashSet<&String> = seen.iter().collect();
+    let unique: HashSet<_> = seen
+        .iter()
+        .map(|item| item["sku"].as_str().unwrap())
+        .collect();
     assert_eq!(unique.len(), seen.len(), "a product was returned twice");
     assert!(
-        (0..30).all(|n| unique.contains(&format!("OLD-{n:02}"))),
+        (0..30).all(|n| unique.contains(&*format!("OLD-{n:02}"))),
         "a product is missing"
     );
 }

@@ -1,21 +1,12 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, problem, product};
+use crate::world::{Fetch as _, World, problem, product};
 
 #[tokio::test]
 async fn a_cached_product_returns_not_modified_without_a_body() {
-    let http = HttpConfig {
-        product_max_age_seconds: 60,
-        ..HttpConfig::default()
-    };
-    let world = World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.product_max_age_seconds = 60).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, tag) = world.product(&writer, "A", "active").await;
     let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
@@ -85,7 +76,7 @@ async fn a_response_can_be_sent_back_with_its_weakened_etag() {
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1});
     put("/v1/limits/mail").json(&limit).fetch().await;
     for (path, field) in [(&*product, "weight_grams"), ("/v1/limits/mail", "burst")] {
-        let read = world.get(path).bearer_auth(&key).fetch().await;
+        let read = world.get_as(&key, path).fetch().await;
         let weak = format!("W/{}", read.headers()["etag"].to_str().unwrap());
         let mut body: Value = read.json().await.unwrap();
         body[field] = json!(7);

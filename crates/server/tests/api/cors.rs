@@ -1,11 +1,10 @@
 use reqwest::{Method, StatusCode};
 use stanchion_testkit::eventually;
-use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::limits::half_a_post;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, SOON, World, problem};
+use crate::world::{Fetch as _, SOON, World, problem};
 
 fn preflight(world: &World, origin: &str) -> reqwest::RequestBuilder {
     world
@@ -32,15 +31,8 @@ async fn without_configuration_no_origin_is_allowed() {
 
 #[tokio::test]
 async fn only_the_configured_origins_are_allowed() {
-    let http = HttpConfig {
-        cors_origins: vec!["https://shop.example".to_owned()],
-        ..HttpConfig::default()
-    };
-    let world = World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await;
+    let world =
+        World::with_http(|http| http.cors_origins = vec!["https://shop.example".to_owned()]).await;
     let allowed = preflight(&world, "https://shop.example").fetch().await;
     assert_eq!(allowed.status(), StatusCode::OK);
     assert_eq!(
@@ -72,14 +64,9 @@ async fn only_the_configured_origins_are_allowed() {
 
 #[tokio::test]
 async fn preflights_count_as_requests_in_progress() {
-    let http = HttpConfig {
-        cors_origins: vec!["*".to_owned()],
-        max_in_flight: 1,
-        ..HttpConfig::default()
-    };
-    let world = World::with(Options {
-        http,
-        ..Options::default()
+    let world = World::with_http(|http| {
+        http.cors_origins = vec!["*".to_owned()];
+        http.max_in_flight = 1;
     })
     .await;
     let key = world.key(&[Scope::CatalogWrite]).await;

@@ -1,6 +1,5 @@
 //! Parameters that select products.
 
-use reqwest::Method;
 use serde_json::json;
 use stanchion_web::auth::Scope;
 
@@ -14,12 +13,7 @@ async fn products_are_selected_by_sku_attributes_and_any_text(world: World) {
     world.product(&key, "A", "active").await;
     let mut screen = product("B/1", "active");
     screen["attributes"] = json!({"screen size": 27, "Tamaño": "XL", "比率 (w/h)": "16:9"});
-    let create = || {
-        world
-            .request(Method::POST, "/v1/products")
-            .bearer_auth(&key)
-            .json(&screen)
-    };
+    let create = || world.post_as(&key, "/v1/products").json(&screen);
     let created = create().read_json().await;
     assert_eq!(created["attributes"], screen["attributes"]);
     assert_eq!(

@@ -2,15 +2,10 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, problem};
+use crate::world::{Fetch as _, Pending as _, World, problem};
 
 async fn make(world: &World, admin: &str, body: &Value) -> reqwest::Response {
-    world
-        .request(Method::POST, "/v1/keys")
-        .bearer_auth(admin)
-        .json(body)
-        .fetch()
-        .await
+    world.post_as(admin, "/v1/keys").json(body).fetch().await
 }
 
 on_both_databases! {
@@ -29,11 +24,7 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
     let key = made["key"].as_str().unwrap();
     world.product(key, "A", "active").await;
 
-    let listed = world
-        .get("/v1/keys?limit=1")
-        .bearer_auth(&admin)
-        .fetch()
-        .await;
+    let listed = world.get_as(&admin, "/v1/keys?limit=1").fetch().await;
     let listed = listed.text().await.unwrap();
     assert!(
         !listed.contains(key) && !listed.contains("hash"),
@@ -43,7 +34,7 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
     assert_eq!(page["items"][0]["id"], made["id"]);
     assert!(page["items"][0]["expires_at"].is_string());
     let next = format!("/v1/keys?cursor={}", page["next_cursor"].as_str().unwrap());
-    let rest: Value = world.get(&next).bearer_auth(&admin).read_json().await;
+    let rest: Value = world.get_as(&admin, &next).read_json().await;
     assert_eq!(rest["items"].as_array().unwrap().len(), 1);
 
     let place = format!("/v1/keys/{}", made["id"].as_str().unwrap());
@@ -55,7 +46,7 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
     };
     assert_eq!(revoke().await.status(), StatusCode::NO_CONTENT);
     problem(revoke().await, "not-found").await;
-    let refused = world.get("/v1/products").bearer_auth(key).fetch().await;
+    let refused = world.get_as(key, "/v1/products").fetch().await;
     problem(refused, "unauthenticated").await;
 }
 
@@ -94,13 +85,8 @@ async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
 async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
     let admin = world.key(&[Scope::Ops]).await;
     let body = json!({"name": "family", "scopes": ["ops"]});
-    let mut family = vec![
-        make(&world, &admin, &body)
-            .await
-            .json::<Value>()
-            .await
-            .unwrap(),
-    ];
+    let first = make(&world, &admin, &body);
+    let mut family = vec![first.expect_json(StatusCode::CREATED).await];
     for n in 0..2 {
         let creator = family[n]["key"].as_str().unwrap();
         let made = make(&world, creator, &body).await;
@@ -118,9 +104,7 @@ async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
         request.status().await
     };
     problem(revoke("?descendants=maybe").await, "bad-request").await;
-    let revoked = revoke("").await;
-    assert_eq!(revoked.status(), StatusCode::OK);
-    let revoked: Value = revoked.json().await.unwrap();
+    let revoked = revoke("").ok().await;
     let valid = revoked["valid_descendants"].as_array().unwrap().iter();
     let valid: Vec<_> = valid.map(|key| &key["id"]).collect();
     assert_eq!(valid, [&family[1]["id"], &family[2]["id"]]);
@@ -163,6 +147,6 @@ async fn errors_of_a_new_key_are_listed_by_field() {
         ("/v1/keys?limit=4294967295", "bad-request"),
         ("/v1/keys?page=2", "bad-request"),
     ] {
-        problem(world.get(path).bearer_auth(&admin).fetch().await, kind).await;
+        problem(world.get_as(&admin, path).fetch().await, kind).await;
     }
 }

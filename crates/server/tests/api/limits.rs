@@ -5,16 +5,9 @@ use stanchion_testkit::eventually;
 use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
+use crate::listener::begun;
 use crate::raw::Raw;
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, client, problem};
-
-async fn with(http: HttpConfig) -> World {
-    World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await
-}
 
 /// A request that keeps its permit, because its body is incomplete.
 pub(crate) fn half_a_post(key: &str) -> String {
@@ -24,25 +17,9 @@ pub(crate) fn half_a_post(key: &str) -> String {
     )
 }
 
-/// Starts an import, and waits until the server has read its first line.
-async fn begun_import(world: &World, key: &str) -> Raw {
-    let mut raw = Raw::connect(world.address).await;
-    let head = format!(
-        "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
-         content-type: application/x-ndjson\r\ncontent-length: 1000\r\n\r\nnot a product\n"
-    );
-    raw.send(head).await;
-    let _ = raw.until("\"line\":1").await;
-    raw
-}
-
 #[tokio::test]
 async fn a_stalled_request_body_times_out() {
-    let world = with(HttpConfig {
-        body_read_timeout_ms: 100,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.body_read_timeout_ms = 100).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let mut raw = Raw::connect(world.address).await;
     raw.send(half_a_post(&key)).await;
@@ -52,11 +29,7 @@ async fn a_stalled_request_body_times_out() {
 
 #[tokio::test]
 async fn a_slow_response_times_out() {
-    let world = with(HttpConfig {
-        request_timeout_ms: 100,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.request_timeout_ms = 100).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let mut raw = Raw::connect(world.address).await;
     raw.send(half_a_post(&key)).await;
@@ -70,11 +43,7 @@ async fn a_slow_response_times_out() {
 
 #[tokio::test]
 async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
-    let world = with(HttpConfig {
-        max_in_flight: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_in_flight = 1).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let mut holder = Raw::connect(world.address).await;
     holder.send(half_a_post(&key)).await;
@@ -94,49 +63,33 @@ async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
 
 #[tokio::test]
 async fn a_stream_keeps_its_permit_until_its_end() {
-    let world = with(HttpConfig {
-        max_streams: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_streams = 1).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
-    let holder = begun_import(&world, &key).await;
-    let refused = world
-        .get("/v1/products/export")
-        .bearer_auth(&key)
-        .fetch()
-        .await;
+    let holder = begun(&world, 1000).await;
+    let refused = world.get_as(&key, "/v1/products/export").fetch().await;
     problem(refused, "overloaded").await;
     assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
     drop(holder);
     eventually("the permit is released", SOON, || async {
-        let export = world
-            .get("/v1/products/export")
-            .bearer_auth(&key)
-            .fetch()
-            .await;
+        let export = world.get_as(&key, "/v1/products/export").fetch().await;
         export.status() == StatusCode::OK
     })
     .await;
 }
 
 /// Server with a rendition that is larger than all network buffers.
-async fn with_large_rendition(http: HttpConfig) -> World {
-    World::with(Options {
-        http,
+async fn with_large_rendition(change: impl FnOnce(&mut HttpConfig)) -> World {
+    let mut options = Options {
         rendition_bytes: Some(1 << 30),
         ..Options::default()
-    })
-    .await
+    };
+    change(&mut options.http);
+    World::with(options).await
 }
 
 #[tokio::test]
 async fn a_download_keeps_its_permit_until_its_end() {
-    let world = with_large_rendition(HttpConfig {
-        max_downloads: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = with_large_rendition(|http| http.max_downloads = 1).await;
     let mut holder = Raw::connect(world.address).await;
     let request = format!("GET {RENDITION} HTTP/1.1\r\nhost: x\r\n\r\n");
     holder.send(request).await;
@@ -155,10 +108,9 @@ async fn a_download_keeps_its_permit_until_its_end() {
 
 #[tokio::test]
 async fn a_stalled_download_is_aborted() {
-    let world = with_large_rendition(HttpConfig {
-        max_downloads: 1,
-        request_timeout_ms: 500,
-        ..HttpConfig::default()
+    let world = with_large_rendition(|http| {
+        http.max_downloads = 1;
+        http.request_timeout_ms = 500;
     })
     .await;
     // The client stops reading the response, but keeps the connection open.
@@ -174,11 +126,7 @@ async fn a_stalled_download_is_aborted() {
 
 #[tokio::test]
 async fn downloads_do_not_block_other_requests() {
-    let world = with_large_rendition(HttpConfig {
-        max_in_flight: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = with_large_rendition(|http| http.max_in_flight = 1).await;
     let held = world.get(RENDITION).fetch().await;
     assert_eq!(held.status(), StatusCode::OK);
     assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
@@ -187,11 +135,7 @@ async fn downloads_do_not_block_other_requests() {
 
 #[tokio::test]
 async fn too_many_or_too_large_headers_are_rejected() {
-    let world = with(HttpConfig {
-        max_headers: 20,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_headers = 20).await;
     let many: String = (0..30).map(|n| format!("x-{n}: y\r\n")).collect();
     let large = format!("x: {}\r\n", "y".repeat(64 * 1024));
     for fields in [many, large] {
@@ -209,11 +153,7 @@ async fn too_many_or_too_large_headers_are_rejected() {
 
 #[tokio::test]
 async fn a_stalled_request_head_closes_its_connection() {
-    let world = with(HttpConfig {
-        header_read_timeout_ms: 100,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.header_read_timeout_ms = 100).await;
     let mut raw = Raw::connect(world.address).await;
     raw.send("GET /healthz HTTP/1.1\r\nhost: ").await;
     let response = raw.rest().await;
@@ -225,11 +165,7 @@ async fn a_stalled_request_head_closes_its_connection() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed() {
-    let world = with(HttpConfig {
-        idle_timeout_ms: 100,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.idle_timeout_ms = 100).await;
     assert_eq!(Raw::connect(world.address).await.rest().await, "");
 }
 

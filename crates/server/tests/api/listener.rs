@@ -8,7 +8,7 @@ use stanchion_web::auth::Scope;
 use stanchion_web::{Drained, HttpConfig, Listener};
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, SOON, World, client, problem};
+use crate::world::{Fetch as _, SOON, World, client, problem};
 
 #[tokio::test]
 async fn http_1_and_http_2_are_spoken_without_tls() {
@@ -33,14 +33,9 @@ async fn http_1_and_http_2_are_spoken_over_tls_with_hsts() {
     );
     std::fs::write(&chain, &certificate.certificate).unwrap();
     std::fs::write(&key, &certificate.key).unwrap();
-    let http = HttpConfig {
-        tls_certificate: Some(chain),
-        tls_key: Some(key),
-        ..HttpConfig::default()
-    };
-    let world = World::with(Options {
-        http,
-        ..Options::default()
+    let world = World::with_http(|http| {
+        http.tls_certificate = Some(chain);
+        http.tls_key = Some(key);
     })
     .await;
     let authority = reqwest::Certificate::from_pem(certificate.authority.as_bytes()).unwrap();
@@ -108,15 +103,7 @@ async fn requests_in_flight_are_completed_before_the_server_stops() {
 
 #[tokio::test]
 async fn a_hanging_request_is_aborted_after_the_drain_timeout() {
-    let http = HttpConfig {
-        drain_timeout_ms: 100,
-        ..HttpConfig::default()
-    };
-    let mut world = World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await;
+    let mut world = World::with_http(|http| http.drain_timeout_ms = 100).await;
     let mut raw = begun(&world, 1000).await;
     world.stop.cancel();
     let served = world.served.take().unwrap();

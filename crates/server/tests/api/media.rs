@@ -36,7 +36,7 @@ async fn shared_caches_store_only_public_files() {
     ] {
         let world = world(anonymous_read).await;
         let key = world.key(&[Scope::CatalogRead]).await;
-        let get = || world.get(RENDITION).bearer_auth(&key);
+        let get = || world.get_as(&key, RENDITION);
         for (request, status) in [
             (get(), StatusCode::OK),
             (

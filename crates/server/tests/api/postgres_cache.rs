@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_shop::{CacheSection, CatalogCache};
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Options, SOON, World, problem, product};
@@ -225,7 +225,7 @@ async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
         .json(&json!({"delta": 1}))
         .fetch()
         .await;
-    let read = async || tag(&world.get("/v1/stock/A").bearer_auth(&key).fetch().await);
+    let read = async || tag(&world.get_as(&key, "/v1/stock/A").fetch().await);
     let old = read().await;
     let change = "UPDATE stanchion_stock.stock SET on_hand = 9";
     database.psql(change).await;
@@ -287,25 +287,22 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let reader = world.key(&[Scope::CatalogRead]).await;
     let lines = (0..PRODUCTS).map(|n| product(&format!("LAMP-{n}"), "active").to_string() + "\n");
-    let import = world.request(Method::POST, "/v1/products/import");
-    let import = import.bearer_auth(&writer).body(lines.collect::<String>());
+    let import = world.post_as(&writer, "/v1/products/import");
+    let import = import.body(lines.collect::<String>());
     let import = import.header("content-type", "application/x-ndjson");
     let imported = import.fetch().await.text().await.unwrap();
-    assert!(imported.contains("\"created\":1000"), "{imported}");
+    assert_contains(&imported, "\"created\":1000");
     let paths = paths(&world).await;
     assert_eq!(paths.len(), PRODUCTS);
     for path in &paths {
-        assert_eq!(
-            world.get(path).bearer_auth(&reader).status().await,
-            StatusCode::OK
-        );
+        assert_eq!(world.get_as(&reader, path).status().await, StatusCode::OK);
     }
 
     postgres.stop().await;
     let is_stale = || async { status_of(&world, &paths[0]).await.ends_with("detail=stale") };
     eventually("the cache is stale", SOON, is_stale).await;
     for path in &paths {
-        for request in [world.get(path), world.get(path).bearer_auth(&reader)] {
+        for request in [world.get(path), world.get_as(&reader, path)] {
             let response = request.fetch().await;
             assert_eq!(response.status(), StatusCode::OK);
             assert!(cache_status(&response).ends_with("detail=stale"));
@@ -323,15 +320,7 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
 
 /// Paths of all products.
 async fn paths(world: &World) -> Vec<String> {
-    let mut paths = Vec::new();
-    let mut next = "/v1/products?limit=200".to_owned();
-    loop {
-        let page: Value = world.get(&next).read_json().await;
-        let items = page["items"].as_array().unwrap().iter();
-        paths.extend(items.map(|item| format!("/v1/products/{}", item["id"].as_str().unwrap())));
-        let Some(cursor) = page["next_cursor"].as_str() else {
-            return paths;
-        };
-        next = format!("/v1/products?limit=200&cursor={cursor}");
-    }
+    let items = world.items("/v1/products?limit=200").await;
+    let path = |item: &Value| format!("/v1/products/{}", item["id"].as_str().unwrap());
+    items.iter().map(path).collect()
 }

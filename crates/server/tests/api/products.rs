@@ -6,7 +6,7 @@ use stanchion_shop::CatalogCache;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, SOON, World, problem, product};
+use crate::world::{Fetch as _, SOON, World, header, problem, product};
 
 on_both_databases! {
     a_product_is_created_updated_and_deleted
@@ -38,26 +38,20 @@ impl Subject<'_> {
     }
 }
 
-fn tag_of(response: &reqwest::Response) -> String {
-    response.headers()["etag"].to_str().unwrap().to_owned()
-}
-
 async fn a_product_is_created_updated_and_deleted(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    let made = world
-        .request(Method::POST, "/v1/products")
-        .bearer_auth(&writer);
+    let made = world.post_as(&writer, "/v1/products");
     let made = made.json(&product("LAMP-1", "active")).fetch().await;
     assert_eq!(made.status(), StatusCode::CREATED);
     let place = made.headers()["location"].to_str().unwrap().to_owned();
-    let first = tag_of(&made);
+    let first = header(&made, "etag");
     let body: Value = made.json().await.unwrap();
     assert_eq!(
         place,
         format!("/v1/products/{}", body["id"].as_str().unwrap())
     );
     let got = world.get(&place).fetch().await;
-    assert_eq!(tag_of(&got), first);
+    assert_eq!(header(&got, "etag"), first);
     assert_eq!(
         got.headers()["cache-control"],
         "public, max-age=0, must-revalidate"
@@ -78,7 +72,7 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
     let replacement = product("LAMP-2", "active");
     let replaced = subject.change(Method::PUT, first, Some(&replacement)).await;
     assert_eq!(replaced.status(), StatusCode::OK);
-    let second = tag_of(&replaced);
+    let second = header(&replaced, "etag");
     assert_ne!(first, second);
     let lost = subject.change(Method::PUT, first, Some(&replacement)).await;
     assert_eq!(
@@ -89,7 +83,7 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
     let patch = json!({"attributes": {"color": null, "watts": 9}, "price": {"amount": 1}});
     let patched = subject.change(Method::PATCH, &second, Some(&patch)).await;
     assert_eq!(patched.status(), StatusCode::OK);
-    let third = tag_of(&patched);
+    let third = header(&patched, "etag");
     let patched: Value = patched.json().await.unwrap();
     assert_eq!(patched["attributes"], json!({"watts": 9}));
     assert_eq!(patched["price"], json!({"amount": 1, "currency": "EUR"}));
@@ -104,9 +98,7 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
 async fn a_retry_with_its_key_returns_the_first_response(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let post = |key: &str, body: &Value| {
-        let request = world
-            .request(Method::POST, "/v1/products")
-            .bearer_auth(&writer);
+        let request = world.post_as(&writer, "/v1/products");
         request.header("idempotency-key", key).json(body).fetch()
     };
     let body = product("LAMP-1", "active");
@@ -135,9 +127,7 @@ async fn a_retry_with_its_key_returns_the_first_response(world: World) {
 async fn concurrent_requests_with_one_key_create_one_product(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let send = || {
-        let request = world
-            .request(Method::POST, "/v1/products")
-            .bearer_auth(&writer);
+        let request = world.post_as(&writer, "/v1/products");
         request
             .header("idempotency-key", "k")
             .json(&product("LAMP-1", "active"))
@@ -167,7 +157,7 @@ async fn callers_without_write_access_see_active_products_only() {
     };
     for credential in [None, Some(&reader)] {
         let get = |path: &str| match credential {
-            Some(key) => world.get(path).bearer_auth(key),
+            Some(key) => world.get_as(key, path),
             None => world.get(path),
         };
         assert_eq!(count(get("/v1/products")).await, 1);
@@ -182,13 +172,10 @@ async fn callers_without_write_access_see_active_products_only() {
         assert_eq!(get(&place(&active)).status().await, StatusCode::OK);
         problem(get(&place(&draft)).fetch().await, "not-found").await;
     }
-    assert_eq!(
-        count(world.get("/v1/products").bearer_auth(&writer)).await,
-        3
-    );
-    let drafts = world.get("/v1/products?status=draft").bearer_auth(&writer);
+    assert_eq!(count(world.get_as(&writer, "/v1/products")).await, 3);
+    let drafts = world.get_as(&writer, "/v1/products?status=draft");
     assert_eq!(count(drafts).await, 1);
-    let seen = world.get(&place(&draft)).bearer_auth(&writer).fetch().await;
+    let seen = world.get_as(&writer, &place(&draft)).fetch().await;
     assert_eq!(seen.headers()["cache-control"], "private, no-cache");
 }
 
@@ -197,25 +184,9 @@ async fn pages_filters_and_search_work_together(world: World) {
     for n in 0..7 {
         world.product(&writer, &format!("LAMP-{n}"), "active").await;
     }
-    let mut path = "/v1/products?limit=3&sort=name&attr.color=moss&category=lamps&q=lam".to_owned();
-    let mut skus = Vec::new();
-    loop {
-        let response = world.get(&path).fetch().await;
-        let status = response.status();
-        let page: Value = response.json().await.unwrap();
-        assert_eq!(status, StatusCode::OK, "{page}");
-        skus.extend(
-            page["items"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|item| item["sku"].clone()),
-        );
-        let Some(cursor) = page["next_cursor"].as_str() else {
-            break;
-        };
-        path = format!("{}&cursor={cursor}", path.split("&cursor").next().unwrap());
-    }
+    let path = "/v1/products?limit=3&sort=name&attr.color=moss&category=lamps&q=lam";
+    let items = world.items(path).await;
+    let skus: Vec<_> = items.iter().map(|item| item["sku"].clone()).collect();
     assert_eq!(
         skus,
         (0..7)
@@ -237,7 +208,7 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
     let (draft, _) = world.product(&writer, "DRAFT", "draft").await;
     let (lamp, draft) = (path(&lamp), path(&draft));
     assert_eq!(view(&lamp).status().await, StatusCode::NO_CONTENT);
-    assert_eq!(tag_of(&world.get(&lamp).fetch().await), tag);
+    assert_eq!(header(&world.get(&lamp).fetch().await, "etag"), tag);
     problem(view(&draft).fetch().await, "not-found").await;
     let by_writer = view(&draft).bearer_auth(&writer);
     assert_eq!(by_writer.status().await, StatusCode::NO_CONTENT);

@@ -2,7 +2,6 @@
 
 use axum::http::Uri;
 use reqwest::StatusCode;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
@@ -10,61 +9,38 @@ use crate::world::{Fetch as _, World};
 
 const HANDBOOK: &str = include_str!("../../../../docs/jobs.md");
 
-/// Part of KEDA's `ScaledObject` that this server is responsible for.
-#[derive(Deserialize)]
-struct ScaledObject {
-    spec: Spec,
-}
-
-#[derive(Deserialize)]
-struct Spec {
-    triggers: Vec<Trigger>,
-}
-
-#[derive(Deserialize)]
-struct Trigger {
-    r#type: String,
-    metadata: Metadata,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Metadata {
-    url: String,
-    value_location: String,
-    target_value: String,
-    auth_mode: String,
-}
-
-fn metadata() -> Metadata {
+/// Returns the part of KEDA's `ScaledObject` that this server is responsible for.
+fn metadata() -> Value {
     let blocks = HANDBOOK.split("```yaml\n").skip(1);
     let manifest = blocks
         .map(|block| block.split("```").next().unwrap())
         .flat_map(|block| block.split("---\n"))
         .find(|document| document.contains("kind: ScaledObject"))
         .unwrap();
-    let object: ScaledObject = serde_saphyr::from_str(manifest).unwrap();
-    let trigger = object.spec.triggers.into_iter().next().unwrap();
-    assert_eq!(trigger.r#type, "metrics-api");
-    trigger.metadata
+    let object: Value = serde_saphyr::from_str(manifest).unwrap();
+    let trigger = &object["spec"]["triggers"][0];
+    assert_eq!(trigger["type"], "metrics-api");
+    trigger["metadata"].clone()
 }
 
 #[tokio::test]
 async fn the_keda_trigger_of_the_handbook_reads_the_number_of_workers() {
     let world = World::start().await;
     let metadata = metadata();
+    let field = |name: &str| metadata[name].as_str().unwrap();
     assert_eq!(
-        metadata.target_value, "1",
+        field("targetValue"),
+        "1",
         "the metric is a number of workers"
     );
-    assert_eq!(metadata.auth_mode, "bearer");
-    let url: Uri = metadata.url.parse().unwrap();
+    assert_eq!(field("authMode"), "bearer");
+    let url: Uri = field("url").parse().unwrap();
     let path = url.path_and_query().unwrap().as_str();
     let key = world.key(&[Scope::JobsRead]).await;
     let workers_wanted = async || {
-        let request = world.get(path).bearer_auth(&key);
+        let request = world.get_as(&key, path);
         let response: Value = request.read_json().await;
-        response[&metadata.value_location].as_f64().unwrap()
+        response[field("valueLocation")].as_f64().unwrap()
     };
     let producer = world.key(&[Scope::JobsWork]).await;
     for n in 0..60 {
@@ -91,7 +67,7 @@ async fn invalid_targets_are_rejected() {
         ("slots=1&slots=2", StatusCode::BAD_REQUEST),
         ("queue=Two%20Words", StatusCode::BAD_REQUEST),
     ] {
-        let request = world.get(&format!("/v1/queues?{query}")).bearer_auth(&key);
+        let request = world.get_as(&key, &format!("/v1/queues?{query}"));
         assert_eq!(request.status().await, status, "{query}");
     }
 }

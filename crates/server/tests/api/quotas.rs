@@ -11,9 +11,9 @@ use stanchion_kernel::{Clock, ManualClock, Timestamp, Uuid};
 use stanchion_limiter::{Limit, Rate};
 use stanchion_testkit::eventually;
 use stanchion_web::auth::{ApiKey, Scope};
-use stanchion_web::{Callers, HttpConfig, Per, RouteLimit};
+use stanchion_web::{Callers, Per, RouteLimit};
 
-use crate::world::{Fetch as _, FromWorld, Options, SOON, World, problem};
+use crate::world::{Fetch as _, FromWorld, Options, Pending as _, SOON, World, problem};
 
 const PER_CLIENT: Per = Per::Client { ipv6_prefix: 64 };
 
@@ -68,9 +68,8 @@ impl LimitedServer {
 
     async fn check(&self, query: &str, body: Value) -> Response {
         let path = format!("/v1/limits/check{query}");
-        let request = self.world.request(Method::POST, &path);
-        let request = request.bearer_auth(&self.admin).json(&body);
-        request.fetch().await
+        let request = self.world.post_as(&self.admin, &path);
+        request.json(&body).fetch().await
     }
 }
 
@@ -116,6 +115,11 @@ fn named(name: &str, parameters: [(&str, i64); 2]) -> (String, Vec<(String, i64)
     (name.to_owned(), parameters.to_vec())
 }
 
+/// Checks that a request was denied, and returns the names of the limits that denied it.
+async fn violated(response: Response) -> Value {
+    problem(response, "quota-exceeded").await["violated-policies"].clone()
+}
+
 on_both_databases! {
     a_limit_can_be_created_read_updated_and_deleted
     a_limit_keeps_its_initial_content_and_needs_no_number_of_servers
@@ -132,17 +136,13 @@ async fn a_limit_can_be_created_read_updated_and_deleted(server: LimitedServer) 
     let replaced = server.put("searches", body.clone()).await;
     assert_eq!(replaced.status(), StatusCode::OK);
     assert_ne!(replaced.headers()["etag"], first);
-    let read = server.send(Method::GET, "/v1/limits/searches").await;
-    let read: Value = read.json().await.unwrap();
+    let read = server.send(Method::GET, "/v1/limits/searches").ok().await;
     for (field, value) in body.as_object().unwrap() {
         assert_eq!(&read[field], value, "{field}");
     }
-    assert_eq!(
-        (&read["source"], &read["name"]),
-        (&json!("api"), &json!("searches"))
-    );
-    let listed = server.send(Method::GET, "/v1/limits").await;
-    let listed: Value = listed.json().await.unwrap();
+    assert_eq!(read["source"], "api");
+    assert_eq!(read["name"], "searches");
+    let listed = server.send(Method::GET, "/v1/limits").ok().await;
     assert_eq!(listed["items"], json!([read]));
     let removed = server.send(Method::DELETE, "/v1/limits/searches").await;
     assert_eq!(removed.status(), StatusCode::NO_CONTENT);
@@ -238,16 +238,9 @@ async fn a_limit_from_the_configuration_is_read_only() {
     let read = server.send(Method::GET, "/v1/limits/browsing").await;
     assert!(!read.headers().contains_key("etag"));
     let read: Value = read.json().await.unwrap();
-    assert_eq!(
-        (&read["source"], &read["burst"]),
-        (&json!("config"), &json!(3))
-    );
-    let listed: Value = server
-        .send(Method::GET, "/v1/limits")
-        .await
-        .json()
-        .await
-        .unwrap();
+    assert_eq!(read["source"], "config");
+    assert_eq!(read["burst"], 3);
+    let listed = server.send(Method::GET, "/v1/limits").ok().await;
     assert_eq!(listed["items"], json!([read]));
     problem(server.put("browsing", small()).await, "limit-is-fixed").await;
     let removed = server.send(Method::DELETE, "/v1/limits/browsing").await;
@@ -260,15 +253,11 @@ async fn a_check_takes_tokens_until_the_bucket_is_empty() {
     server.put("searches", small()).await;
     let ask = async |cost: Value| -> Value {
         let body = json!({"limit": "searches", "key": "k", "cost": cost});
-        let response = server.check("", body).await;
-        assert_eq!(response.status(), StatusCode::OK);
-        response.json().await.unwrap()
+        server.check("", body).ok().await
     };
     let peeked = ask(json!(0)).await;
-    assert_eq!(
-        (&peeked["allowed"], &peeked["remaining"]),
-        (&json!(true), &json!(3))
-    );
+    assert_eq!(peeked["allowed"], true);
+    assert_eq!(peeked["remaining"], 3);
     assert_eq!(ask(json!(2)).await["remaining"], 1);
     assert_eq!(ask(Value::Null).await["remaining"], 0);
     let refused = ask(json!(1)).await;
@@ -291,9 +280,9 @@ async fn several_checks_take_all_tokens_or_none() {
         )
         .await;
     let both = json!({"checks": [{"limit": "one", "key": "k"}, {"limit": "two", "key": "k"}]});
-    let first: Value = server.check("", both.clone()).await.json().await.unwrap();
+    let first = server.check("", both.clone()).ok().await;
     assert_eq!(first["allowed"], true, "{first}");
-    let second: Value = server.check("", both.clone()).await.json().await.unwrap();
+    let second = server.check("", both.clone()).ok().await;
     assert_eq!(second["allowed"], false, "{second}");
     assert_eq!(
         second["decisions"][0]["remaining"], 2,
@@ -373,8 +362,8 @@ async fn invalid_checks_are_rejected() {
     }
     let response = server
         .check("", json!({"limit": "a", "key": "k", "cost": 0}))
+        .ok()
         .await;
-    let response: Value = response.json().await.unwrap();
     assert_eq!(response["remaining"], 3, "invalid checks take no tokens");
 }
 
@@ -390,10 +379,8 @@ async fn a_change_reaches_another_server_on_the_same_database() {
     let put = here.request(Method::PUT, "/v1/limits/a").bearer_auth(&key);
     put.json(&small()).fetch().await;
     eventually("the other server knows the limit", SOON, || async {
-        let check = there.request(Method::POST, "/v1/limits/check");
-        let check = check
-            .bearer_auth(&key)
-            .json(&json!({"limit": "a", "key": "k", "cost": 0}));
+        let check = there.post_as(&key, "/v1/limits/check");
+        let check = check.json(&json!({"limit": "a", "key": "k", "cost": 0}));
         check.status().await == StatusCode::OK
     })
     .await;
@@ -437,7 +424,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
         .await;
     problem(guess, "quota-exceeded").await;
     let reader = world.key(&[Scope::CatalogRead]).await;
-    let known = world.get("/v1/products").bearer_auth(&reader).fetch().await;
+    let known = world.get_as(&reader, "/v1/products").fetch().await;
     assert_eq!(known.status(), StatusCode::OK);
     assert!(!known.headers().contains_key("ratelimit"));
     for path in ["/healthz", "/readyz", "/metrics"] {
@@ -475,18 +462,13 @@ async fn limits_can_be_per_credential_per_route_or_global() {
         server.world.key(&[Scope::CatalogRead]).await,
         server.world.key(&[Scope::CatalogRead]).await,
     );
-    let get = async |key: &str, path: &str| {
-        let request = server.world.get(path).bearer_auth(key);
-        request.fetch().await
-    };
+    let get = async |key: &str, path: &str| server.world.get_as(key, path).fetch().await;
     for _ in 0..3 {
         let response = get(&first, "/v1/products").await;
         assert_eq!(response.status(), StatusCode::OK);
         assert_eq!(fields(&response, "ratelimit").len(), 3);
     }
-    let violated = async |response: Response| {
-        problem(response, "quota-exceeded").await["violated-policies"].clone()
-    };
+
     assert_eq!(
         violated(get(&first, "/v1/products").await).await,
         json!(["key"])
@@ -520,19 +502,14 @@ async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded()
     let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
     let server = LimitedServer::open(vec![limit]).await;
     let (known, new) = (server.world.key(&[]).await, server.world.key(&[]).await);
-    let ask = async |key: &str| {
-        let request = server.world.get("/v1/products").bearer_auth(key);
-        request.fetch().await
-    };
+    let ask = async |key: &str| server.world.get_as(key, "/v1/products").fetch().await;
     assert_eq!(ask(&known).await.status(), StatusCode::OK);
     let guess = ApiKey {
         id: Uuid::from_u128(9),
         ..new.parse().unwrap()
     };
     let guess = guess.to_string();
-    let violated = async |response: Response| {
-        problem(response, "quota-exceeded").await["violated-policies"].clone()
-    };
+
     for _ in 0..2 {
         problem(ask(&guess).await, "unauthenticated").await;
     }
@@ -550,19 +527,9 @@ async fn the_client_address_comes_from_trusted_proxies() {
         (false, StatusCode::TOO_MANY_REQUESTS),
     ] {
         let limit = route_limit("browsing", 1, PER_CLIENT, Callers::Anonymous);
-        let proxies = if trusted {
-            vec!["127.0.0.0/8".parse().unwrap()]
-        } else {
-            Vec::new()
-        };
-        let http = HttpConfig {
-            trusted_proxies: proxies,
-            ..HttpConfig::default()
-        };
-        let options = Options {
-            http,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.http.trusted_proxies =
+            Vec::from_iter(trusted.then(|| "127.0.0.0/8".parse().unwrap()));
         let server = LimitedServer::with(vec![limit], options).await;
         let from = async |address: IpAddr| {
             let request = server.world.get("/v1/products");
@@ -600,8 +567,8 @@ async fn a_limit_keeps_its_initial_content_and_needs_no_number_of_servers(server
         assert_eq!(server.put(initial, body).await.status(), 201);
         let read = server
             .send(Method::GET, &format!("/v1/limits/{initial}"))
+            .ok()
             .await;
-        let read: Value = read.json().await.unwrap();
         assert_eq!(
             (&read["initial"], read.get("servers")),
             (&json!(initial), None)

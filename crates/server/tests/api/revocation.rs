@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_testkit::hold;
+use stanchion_testkit::{assert_contains, hold};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::NewKey;
 
@@ -52,7 +52,7 @@ async fn a_revoked_key_cannot_continue_an_import() {
         }
         assert!(world.keys.revoke(id(&key)).await.unwrap());
         let response = import.rest().await;
-        assert!(response.contains("/problems/unauthenticated"), "{response}");
+        assert_contains(&response, "/problems/unauthenticated");
         assert_eq!(response.contains("summary"), lines.len() > 1, "{response}");
         assert_eq!(
             count(&world).await,
@@ -85,8 +85,7 @@ async fn a_revoked_key_cannot_continue_to_wait_for_jobs() {
     let world = World::start().await;
     let key = world.key(&[Scope::JobsWork]).await;
     let claim = world
-        .request(Method::POST, "/v1/queues/mail/claim")
-        .bearer_auth(&key)
+        .post_as(&key, "/v1/queues/mail/claim")
         .json(&json!({"worker": "w", "wait_seconds": 9}));
     let claim = tokio::spawn(claim.fetch());
     let revoke = async {
@@ -112,13 +111,12 @@ async fn a_revoked_key_cannot_continue_an_export() {
         large.to_string() + "\n"
     };
     let import = world
-        .request(Method::POST, "/v1/products/import")
-        .bearer_auth(&key)
+        .post_as(&key, "/v1/products/import")
         .header("content-type", "application/x-ndjson")
         .timeout(Duration::from_secs(60))
         .body((0..80).map(line).collect::<String>());
     assert_eq!(import.read_json().await["summary"]["created"], 80);
-    let export = world.get("/v1/products/export").bearer_auth(&key);
+    let export = world.get_as(&key, "/v1/products/export");
     let export = export.fetch().await;
     assert_eq!(export.status(), StatusCode::OK);
     world.keys.revoke(id(&key)).await.unwrap();

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
 use stanchion_testkit::{Postgres, PostgresOptions, eventually};
-use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Options, SOON, World, problem};
@@ -90,8 +89,7 @@ async fn requests_fail_while_postgres_is_unavailable() {
     assert_eq!(read.headers()["retry-after"], "1");
     problem(read, "unavailable").await;
     let with_key = world
-        .get("/v1/keys")
-        .bearer_auth(&writer)
+        .get_as(&writer, "/v1/keys")
         .timeout(Duration::from_secs(20));
     problem(with_key.fetch().await, "unavailable").await;
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
@@ -107,14 +105,8 @@ async fn requests_fail_while_postgres_is_unavailable() {
 
 #[tokio::test]
 async fn metrics_with_a_separate_listener_are_not_public() {
-    let world = World::with(Options {
-        http: HttpConfig {
-            metrics_listen: Some(([127, 0, 0, 1], 0).into()),
-            ..HttpConfig::default()
-        },
-        ..Options::default()
-    })
-    .await;
+    let world =
+        World::with_http(|http| http.metrics_listen = Some(([127, 0, 0, 1], 0).into())).await;
     problem(world.get("/metrics").fetch().await, "not-found").await;
     assert!(world.routes.iter().all(|route| route.path != "/metrics"));
 }

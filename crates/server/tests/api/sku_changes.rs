@@ -106,10 +106,8 @@ async fn a_sku_does_not_change_while_units_are_reserved(shop: Shop) {
         let refused = shop.send(method, &shop.path, body).await;
         assert_eq!(refused.status(), StatusCode::CONFLICT);
         let refused = problem(refused, "stock-reserved").await;
-        assert_eq!(
-            (&refused["sku"], &refused["reserved"]),
-            (&json!("OLD"), &json!(1))
-        );
+        assert_eq!(refused["sku"], "OLD");
+        assert_eq!(refused["reserved"], 1);
         assert_eq!(refused["reserved_until"], made["expires_at"]);
     }
     // Other changes are possible.

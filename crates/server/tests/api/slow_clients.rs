@@ -1,27 +1,18 @@
 //! Clients that hold connections, memory or permits without using them.
 
-use reqwest::{Method, StatusCode};
-use stanchion_testkit::eventually;
-use stanchion_web::HttpConfig;
+use reqwest::StatusCode;
+use stanchion_testkit::{assert_contains, eventually};
 use stanchion_web::auth::Scope;
 use tokio::sync::Mutex;
 
 use crate::http2::Unreading;
 use crate::listener::begun;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, SOON, World, client, problem};
+use crate::world::{Fetch as _, SOON, World, client, problem};
 
 /// Path of a response without a body, so that the client has read it completely.
 const EMPTY: &str = "/docs";
 const PROBE: &str = "GET /healthz HTTP/1.1\r\nhost: x\r\n\r\n";
-
-async fn with(http: HttpConfig) -> World {
-    World::with(Options {
-        http,
-        ..Options::default()
-    })
-    .await
-}
 
 /// Sends PING frames until the server closes the connection.
 async fn is_closed_soon(client: Unreading) {
@@ -34,16 +25,9 @@ async fn is_closed_soon(client: Unreading) {
 
 #[tokio::test]
 async fn pings_do_not_keep_a_connection_open() {
-    let unread = HttpConfig {
-        request_timeout_ms: 300,
-        ..HttpConfig::default()
-    };
-    let idle = HttpConfig {
-        idle_timeout_ms: 300,
-        ..HttpConfig::default()
-    };
-    for (http, path) in [(unread, "/openapi.json"), (idle, "")] {
-        let world = with(http).await;
+    let unread = World::with_http(|http| http.request_timeout_ms = 300).await;
+    let idle = World::with_http(|http| http.idle_timeout_ms = 300).await;
+    for (world, path) in [(unread, "/openapi.json"), (idle, "")] {
         let mut client = Unreading::connect(world.address).await;
         if !path.is_empty() {
             client.get(path, "").await;
@@ -54,11 +38,7 @@ async fn pings_do_not_keep_a_connection_open() {
 
 #[tokio::test]
 async fn memory_of_unread_responses_is_bounded() {
-    let world = with(HttpConfig {
-        max_unread_bytes: 1 << 20,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_unread_bytes = 1 << 20).await;
     let document = world.get("/openapi.json").fetch().await;
     let size = document.bytes().await.unwrap().len();
     let mut client = Unreading::connect(world.address).await;
@@ -71,11 +51,7 @@ async fn memory_of_unread_responses_is_bounded() {
 
 #[tokio::test]
 async fn a_connection_needs_a_complete_request_in_time() {
-    let world = with(HttpConfig {
-        header_read_timeout_ms: 300,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.header_read_timeout_ms = 300).await;
     for start in [
         "",
         "PRI * HTTP/2.0\r\n\r\nSM",
@@ -89,11 +65,7 @@ async fn a_connection_needs_a_complete_request_in_time() {
 
 #[tokio::test]
 async fn a_new_connection_replaces_the_longest_idle_one() {
-    let world = with(HttpConfig {
-        max_connections: 2,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_connections = 2).await;
     let mut slow = Raw::connect(world.address).await;
     slow.send("PRI * HT").await;
     let mut idle = Raw::connect(world.address).await;
@@ -117,13 +89,9 @@ async fn probe(world: &World) -> String {
 
 #[tokio::test]
 async fn health_checks_succeed_while_requests_use_all_connections() {
-    let world = with(HttpConfig {
-        max_connections: 2,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_connections = 2).await;
     let _busy = [begun(&world, 100).await, begun(&world, 100).await];
-    assert!(probe(&world).await.contains("connection: close"));
+    assert_contains(&probe(&world).await, "connection: close");
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
     let refused = problem(world.get("/v1/products").fetch().await, "overloaded").await;
     let detail = "the server has the maximum number of connections";
@@ -140,11 +108,7 @@ async fn health_checks_succeed_while_requests_use_all_connections() {
 
 #[tokio::test]
 async fn a_connection_ends_at_its_maximum_age_without_failed_requests() {
-    let world = with(HttpConfig {
-        max_connection_age_seconds: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_connection_age_seconds = 1).await;
     let mut first = Raw::connect(world.address).await;
     let mut response = String::new();
     while !response.contains("connection: close") {
@@ -176,17 +140,16 @@ async fn a_draining_server_moves_its_clients_and_still_serves_them() {
     }
     first.send(PROBE).await;
     let response = first.rest().await;
-    assert!(response.contains("connection: close"), "{response}");
+    assert_contains(&response, "connection: close");
     assert!(response.ends_with("ok\n"), "{response}");
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
 }
 
 #[tokio::test]
 async fn an_unread_export_releases_its_permit() {
-    let world = with(HttpConfig {
-        max_streams: 1,
-        request_timeout_ms: 500,
-        ..HttpConfig::default()
+    let world = World::with_http(|http| {
+        http.max_streams = 1;
+        http.request_timeout_ms = 500;
     })
     .await;
     let key = world.key(&[Scope::CatalogWrite]).await;
@@ -195,14 +158,14 @@ async fn an_unread_export_releases_its_permit() {
     holder.get("/v1/products/export", &key).await;
     assert!(holder.is_ok().await);
     // Uploads have their own permits.
-    let upload = world.request(
-        Method::POST,
+    let upload = world.post_as(
+        &key,
         "/v1/products/00000000-0000-7000-8000-000000000000/images",
     );
-    let upload = upload.bearer_auth(&key).header("content-type", "image/png");
+    let upload = upload.header("content-type", "image/png");
     assert_eq!(upload.body("x").status().await, StatusCode::NOT_FOUND);
     eventually("the permit is released", SOON, || async {
-        let export = world.get("/v1/products/export").bearer_auth(&key);
+        let export = world.get_as(&key, "/v1/products/export");
         export.status().await == StatusCode::OK
     })
     .await;
@@ -210,11 +173,7 @@ async fn an_unread_export_releases_its_permit() {
 
 #[tokio::test]
 async fn one_key_cannot_use_all_streams() {
-    let world = with(HttpConfig {
-        max_streams_per_key: 1,
-        ..HttpConfig::default()
-    })
-    .await;
+    let world = World::with_http(|http| http.max_streams_per_key = 1).await;
     let keys = [
         world.key(&[Scope::CatalogWrite]).await,
         world.key(&[Scope::CatalogRead]).await,
@@ -223,7 +182,7 @@ async fn one_key_cannot_use_all_streams() {
     let mut holder = Unreading::connect(world.address).await;
     holder.get("/v1/products/export", &keys[0]).await;
     assert!(holder.is_ok().await);
-    let export = |key: &str| world.get("/v1/products/export").bearer_auth(key).fetch();
+    let export = |key: &str| world.get_as(key, "/v1/products/export").fetch();
     problem(export(&keys[0]).await, "overloaded").await;
     assert_eq!(export(&keys[1]).await.status(), StatusCode::OK);
 }

@@ -7,7 +7,7 @@ use stanchion_stock::Adjust;
 use stanchion_testkit::{Postgres, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Options, SOON, World, open, problem};
+use crate::world::{Fetch as _, FromWorld, Options, Pending as _, SOON, World, open, problem};
 
 /// A server with three products, and a key with all scopes for stock.
 struct Shop {
@@ -28,15 +28,11 @@ impl FromWorld for Shop {
 
 impl Shop {
     async fn get(&self, path: &str) -> Response {
-        let request = self.world.get(path).bearer_auth(&self.key);
-        request.fetch().await
+        self.world.get_as(&self.key, path).fetch().await
     }
 
     async fn post(&self, path: &str, key: Option<&str>, body: Value) -> Response {
-        let request = self
-            .world
-            .request(Method::POST, path)
-            .bearer_auth(&self.key);
+        let request = self.world.post_as(&self.key, path);
         let request = match key {
             Some(key) => request.header("idempotency-key", key),
             None => request,
@@ -47,9 +43,7 @@ impl Shop {
     async fn receive(&self, sku: &str, chunks: i64) -> Value {
         let path = format!("/v1/stock/{sku}/adjustments");
         let response = self.post(&path, None, json!({"delta": chunks, "reason": "delivery"}));
-        let response = response.await;
-        assert_eq!(response.status(), StatusCode::OK);
-        response.json().await.unwrap()
+        response.ok().await
     }
 
     async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
@@ -77,12 +71,7 @@ impl Shop {
     }
 
     async fn levels(&self, sku: &str) -> (i64, i64, i64) {
-        let stock: Value = self
-            .get(&format!("/v1/stock/{sku}"))
-            .await
-            .json()
-            .await
-            .unwrap();
+        let stock = self.get(&format!("/v1/stock/{sku}")).ok().await;
         let of = |name: &str| stock[name].as_i64().unwrap();
         (of("on_hand"), of("reserved"), of("available"))
     }
@@ -125,7 +114,7 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
         .await;
     assert_eq!(response.status(), StatusCode::OK);
     assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
-    let shown: Value = shop.get(&returned).await.json().await.unwrap();
+    let shown = shop.get(&returned).ok().await;
     assert_eq!(shown["state"], "released");
     assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
 }
@@ -133,12 +122,10 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
 async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
     shop.receive("LAMP", 10).await;
     let line = json!([{"sku": "LAMP", "quantity": 1}]);
-    let first: Value = shop
+    let first = shop
         .reserve(Some("a"), line.clone())
-        .await
-        .json()
-        .await
-        .unwrap();
+        .expect_json(StatusCode::CREATED)
+        .await;
     let again = shop.reserve(Some("a"), line).await;
     assert_eq!(again.status(), StatusCode::CREATED);
     assert_eq!(again.json::<Value>().await.unwrap(), first);
@@ -162,18 +149,13 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
     shop.receive("LAMP", 10).await;
     let reserve = async |key, ttl: u32| {
         let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
-        let response = shop.post("/v1/reservations", Some(key), body).await;
-        assert_eq!(response.status(), StatusCode::CREATED);
-        response.json::<Value>().await.unwrap()
+        shop.post("/v1/reservations", Some(key), body)
+            .expect_json(StatusCode::CREATED)
+            .await
     };
     let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
     let path = format!("/v1/reservations/{}/commit", sold["id"].as_str().unwrap());
-    let sold: Value = shop
-        .post(&path, None, json!({}))
-        .await
-        .json()
-        .await
-        .unwrap();
+    let sold = shop.post(&path, None, json!({})).ok().await;
     assert_eq!(reserve("sold", 600).await, sold);
     // No background task ends reservations here.
     eventually("the retry shows the expiry", SOON, || async {
@@ -215,11 +197,8 @@ async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
         ("*", r#"{ "reason": "x", "delta": 1 }"#, 200),
         (r#""1.1""#, r#"{"delta":1,"reason":"x"}"#, 422),
     ] {
-        let request = shop
-            .world
-            .request(Method::POST, "/v1/stock/LAMP/adjustments");
+        let request = shop.world.post_as(&shop.key, "/v1/stock/LAMP/adjustments");
         let request = request
-            .bearer_auth(&shop.key)
             .header("idempotency-key", "a")
             .header("if-match", tag)
             .header("content-type", "application/json");
@@ -349,10 +328,8 @@ async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
     shop.receive("LAMP", 3).await;
     let tag = shop.get("/v1/stock/LAMP").await.headers()["etag"].clone();
     let adjust = |tag: reqwest::header::HeaderValue| {
-        let request = shop
-            .world
-            .request(Method::POST, "/v1/stock/LAMP/adjustments");
-        let request = request.bearer_auth(&shop.key).header("if-match", tag);
+        let request = shop.world.post_as(&shop.key, "/v1/stock/LAMP/adjustments");
+        let request = request.header("if-match", tag);
         request.json(&json!({"delta": 1})).fetch()
     };
     let changed = adjust(tag.clone()).await;
@@ -410,8 +387,6 @@ async fn a_low_stock_threshold_is_set() {
         .bearer_auth(&shop.key)
         .json(&json!({"threshold": 5}));
     let response: Value = response.read_json().await;
-    assert_eq!(
-        (&response["low_stock"], &response["version"]),
-        (&json!(5), &json!(2))
-    );
+    assert_eq!(response["low_stock"], 5);
+    assert_eq!(response["version"], 2);
 }

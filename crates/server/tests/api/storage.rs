@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::Value;
 use stanchion_testkit::TempDir;
 use stanchion_web::auth::Scope;
@@ -12,9 +12,7 @@ use crate::world::{Fetch as _, Options, World, open, problem, product};
 async fn post(world: &World, writer: &str, sku: &str) -> reqwest::Response {
     let mut body = product(sku, "active");
     body["description"] = Value::from("d".repeat(9_000));
-    let request = world
-        .request(Method::POST, "/v1/products")
-        .bearer_auth(writer);
+    let request = world.post_as(writer, "/v1/products");
     request.json(&body).fetch().await
 }
 
@@ -41,19 +39,13 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
     assert!(made > 0);
     // Otherwise a full disk would remove all servers from the load balancer.
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
-    let export = world
-        .get("/v1/products/export")
-        .bearer_auth(&writer)
-        .fetch()
-        .await;
+    let export = world.get_as(&writer, "/v1/products/export").fetch().await;
     assert_eq!(
         export.text().await.unwrap().lines().count(),
         made,
         "all acknowledged products are stored"
     );
-    let import = world
-        .request(Method::POST, "/v1/products/import")
-        .bearer_auth(&writer);
+    let import = world.post_as(&writer, "/v1/products/import");
     let import = import.header("content-type", "application/x-ndjson");
     let large = product("MORE", "active")
         .to_string()

@@ -3,7 +3,7 @@
 use std::io::Read as _;
 
 use futures_util::stream;
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_testkit::data::{RETAIL_PRODUCTS, retail_products};
 use stanchion_web::auth::Scope;
@@ -20,9 +20,7 @@ async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<
         .chunks(7_001)
         .map(|chunk| Ok::<_, std::io::Error>(chunk.to_vec()))
         .collect();
-    let request = world
-        .request(Method::POST, &format!("/v1/products/import{query}"))
-        .bearer_auth(key);
+    let request = world.post_as(key, &format!("/v1/products/import{query}"));
     let request = request.header("content-type", "application/x-ndjson");
     let request = request.timeout(std::time::Duration::from_secs(60));
     let response = request
@@ -37,11 +35,7 @@ async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<
 }
 
 async fn export(world: &World, key: &str) -> String {
-    let response = world
-        .get("/v1/products/export")
-        .bearer_auth(key)
-        .fetch()
-        .await;
+    let response = world.get_as(key, "/v1/products/export").fetch().await;
     assert_eq!(response.headers()["content-type"], "application/x-ndjson");
     response.text().await.unwrap()
 }
@@ -112,20 +106,16 @@ async fn an_import_can_replace_products_and_accept_duplicates() {
     assert_eq!(lines[0], duplicate);
     let stored = || async { serde_json::from_str::<Value>(&export(&world, &key).await).unwrap() };
     let merged = stored().await;
-    assert_eq!(
-        (&merged["name"], &merged["description"]),
-        (&json!("First"), &json!("A lamp."))
-    );
+    assert_eq!(merged["name"], "First");
+    assert_eq!(merged["description"], "A lamp.");
     let lines = import_to(&world, &key, "?replace=true&allow_duplicates=true", both).await;
     assert_eq!(lines[0]["summary"]["updated"], 2, "{lines:?}");
     let replaced = stored().await;
-    assert_eq!(
-        (&replaced["name"], &replaced["description"]),
-        (&json!("Second"), &json!(""))
-    );
+    assert_eq!(replaced["name"], "Second");
+    assert_eq!(replaced["description"], "");
     for query in ["?replace=1", "?replace=true&replace=true", "?merge=true"] {
         let path = format!("/v1/products/import{query}");
-        let request = world.request(Method::POST, &path).bearer_auth(&key);
+        let request = world.post_as(&key, &path);
         problem(request.fetch().await, "bad-request").await;
     }
 }
@@ -147,7 +137,7 @@ async fn an_export_can_be_compressed() {
     for n in 0..20 {
         world.product(&key, &format!("A-{n}"), "active").await;
     }
-    let request = world.get("/v1/products/export").bearer_auth(&key);
+    let request = world.get_as(&key, "/v1/products/export");
     let response = request.header("accept-encoding", "gzip").fetch().await;
     assert_eq!(response.headers()["content-encoding"], "gzip");
     let compressed = response.bytes().await.unwrap();

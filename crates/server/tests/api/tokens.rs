@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{
@@ -17,7 +17,6 @@ use stanchion_kernel::settings::ServerUrl;
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_testkit::{TempDir, eventually};
 use stanchion_web::AuthConfig;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
 use crate::world::{Fetch as _, Options, SOON, World};
@@ -152,11 +151,7 @@ async fn with_keys(keys: &[Value]) -> (World, TempDir) {
 }
 
 async fn status(world: &World, token: &str) -> StatusCode {
-    world
-        .get("/v1/products/export")
-        .bearer_auth(token)
-        .status()
-        .await
+    world.get_as(token, "/v1/products/export").status().await
 }
 
 #[tokio::test]
@@ -227,14 +222,8 @@ async fn a_token_cannot_choose_its_algorithm() {
     let unsigned = ed.sign_with(&json!({"alg": "none"}), &claims());
     let unsigned = unsigned.rsplit_once('.').unwrap().0;
     let extended = json!({"alg": "EdDSA", "kid": "d", "crit": ["b64"], "b64": false});
-    let other = Signer {
-        kid: "r",
-        ..Signer::ed("x")
-    };
-    let renamed = Signer {
-        kid: "unknown",
-        ..Signer::ed("x")
-    };
+    let other = Signer::ed("r");
+    let renamed = Signer::ed("unknown");
     let good = ed.sign(&claims());
     let (body, signature) = good.rsplit_once('.').unwrap();
     for (case, token) in [
@@ -298,7 +287,7 @@ async fn a_key_that_is_created_with_a_token_expires() {
         (json!(60), 60),
     ] {
         let body = json!({"name": "x", "scopes": ["ops"], "expires_in_seconds": life});
-        let request = world.request(Method::POST, "/v1/keys").bearer_auth(&token);
+        let request = world.post_as(&token, "/v1/keys");
         let made: Value = request.json(&body).read_json().await;
         assert_eq!(made["created_by"], "token:shop");
         let time = |name: &str| -> Timestamp { made[name].as_str().unwrap().parse().unwrap() };
@@ -333,11 +322,7 @@ async fn new_keys_of_an_issuer_are_loaded_and_old_keys_survive_a_failure() {
     for broken in ["", "not JSON", &"x".repeat(300 * 1024)] {
         let before = issuer.downloads();
         issuer.serve(broken);
-        let unknown = Signer {
-            kid: "third",
-            ..Signer::ed("x")
-        }
-        .sign(&claims());
+        let unknown = Signer::ed("third").sign(&claims());
         eventually("an unknown key id is undecided", SOON, || async {
             let undecided = status(&world, &unknown).await == StatusCode::SERVICE_UNAVAILABLE;
             undecided && issuer.downloads() > before
@@ -363,11 +348,7 @@ async fn unknown_key_ids_do_not_cause_repeated_downloads() {
     options.auth.jwks_unknown_kid_seconds = 3_600;
     let world = World::with(options).await;
     for _ in 0..20 {
-        let token = Signer {
-            kid: "unknown",
-            ..Signer::ed("x")
-        }
-        .sign(&claims());
+        let token = Signer::ed("unknown").sign(&claims());
         assert_eq!(status(&world, &token).await, StatusCode::UNAUTHORIZED);
     }
     assert_eq!(
@@ -386,7 +367,6 @@ fn base64_url(bytes: &[u8]) -> String {
 struct Issuer {
     address: SocketAddr,
     state: Arc<Mutex<(String, u32)>>,
-    task: tokio::task::JoinHandle<()>,
 }
 
 impl Issuer {
@@ -395,27 +375,14 @@ impl Issuer {
         let address = listener.local_addr().unwrap();
         let state = Arc::new(Mutex::new((document.to_owned(), 0)));
         let shared = Arc::clone(&state);
-        let task = tokio::spawn(async move {
-            while let Ok((mut stream, _)) = listener.accept().await {
-                let document = {
-                    let mut state = shared.lock().unwrap();
-                    state.1 += 1;
-                    state.0.clone()
-                };
-                let mut head = [0; 2048];
-                let _ = stream.read(&mut head).await;
-                let length = document.len();
-                let head = format!(
-                    "HTTP/1.1 200 OK\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n"
-                );
-                let _ = stream.write_all((head + &document).as_bytes()).await;
-            }
-        });
-        Self {
-            address,
-            state,
-            task,
-        }
+        let download = async move || {
+            let (document, downloads) = &mut *shared.lock().unwrap();
+            *downloads += 1;
+            document.clone()
+        };
+        let server = axum::serve(listener, axum::Router::new().fallback(download));
+        tokio::spawn(server.into_future());
+        Self { address, state }
     }
 
     fn serve(&self, document: &str) {
@@ -424,11 +391,5 @@ impl Issuer {
 
     fn downloads(&self) -> u32 {
         self.state.lock().unwrap().1
-    }
-}
-
-impl Drop for Issuer {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }

@@ -87,6 +87,13 @@ impl World {
         Self::at(&url, home, options).await
     }
 
+    /// Starts a server with changed settings of HTTP.
+    pub(crate) async fn with_http(change: impl FnOnce(&mut HttpConfig)) -> Self {
+        let mut options = Options::default();
+        change(&mut options.http);
+        Self::with(options).await
+    }
+
     /// Starts a server with an existing database.
     pub(crate) async fn over(url: &str, options: Options) -> Self {
         Self::at(url, Home::Elsewhere, options).await
@@ -163,6 +170,27 @@ impl World {
         self.request(Method::GET, path)
     }
 
+    pub(crate) fn get_as(&self, key: &str, path: &str) -> RequestBuilder {
+        self.get(path).bearer_auth(key)
+    }
+
+    pub(crate) fn post_as(&self, key: &str, path: &str) -> RequestBuilder {
+        self.request(Method::POST, path).bearer_auth(key)
+    }
+
+    /// Reads all pages of a list without a key, and returns their items. `path` must have a query.
+    pub(crate) async fn items(&self, path: &str) -> Vec<Value> {
+        let (mut items, mut next) = (Vec::new(), path.to_owned());
+        loop {
+            let page = self.get(&next).fetch().ok().await;
+            items.extend_from_slice(page["items"].as_array().unwrap());
+            let Some(cursor) = page["next_cursor"].as_str() else {
+                return items;
+            };
+            next = format!("{path}&cursor={cursor}");
+        }
+    }
+
     /// Creates a product. Returns the response and the `ETag`.
     pub(crate) async fn product(&self, writer: &str, sku: &str, status: &str) -> (Value, String) {
         let request = self
@@ -214,6 +242,29 @@ impl Fetch for RequestBuilder {
     async fn read_json(self) -> Value {
         self.fetch().await.json().await.unwrap()
     }
+}
+
+/// Shortcut for a response that has not arrived yet.
+pub(crate) trait Pending: Future<Output = Response> + Sized {
+    /// Checks the status and returns the body.
+    async fn expect_json(self, expected: StatusCode) -> Value {
+        let response = self.await;
+        let (status, text) = (response.status(), response.text().await.unwrap());
+        assert_eq!(status, expected, "{text}");
+        serde_json::from_str(&text).unwrap()
+    }
+
+    /// Checks that the status is 200, and returns the body.
+    async fn ok(self) -> Value {
+        self.expect_json(StatusCode::OK).await
+    }
+}
+
+impl<F: Future<Output = Response>> Pending for F {}
+
+/// Returns a header field that the response must have.
+pub(crate) fn header(response: &Response, name: &str) -> String {
+    response.headers()[name].to_str().unwrap().to_owned()
 }
 
 impl Drop for World {

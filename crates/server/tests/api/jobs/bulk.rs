@@ -1,9 +1,9 @@
 use futures_util::future::join_all;
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::client::{Client, fence, merged};
-use crate::world::{Fetch as _, problem};
+use crate::world::{Fetch as _, Pending as _, problem};
 
 on_both_databases! {
     concurrent_and_repeated_completions_succeed
@@ -20,9 +20,7 @@ fn completion(job: &Value) -> Value {
 }
 
 async fn results(client: &Client, path: &str, jobs: Vec<Value>) -> Vec<Value> {
-    let response = client.post(path, json!({"jobs": jobs})).await;
-    assert_eq!(response.status(), StatusCode::OK);
-    let response: Value = response.json().await.unwrap();
+    let response = client.post(path, json!({"jobs": jobs})).ok().await;
     response["results"].as_array().unwrap().clone()
 }
 
@@ -50,9 +48,8 @@ async fn jobs_are_completed_together_with_a_result_for_each(client: Client) {
     for _ in 0..3 {
         jobs.push(client.take(json!({})).await);
     }
-    let given_back = merged(fence(&jobs[1]), &json!({"reason": "given_back"}));
-    let given_back = client.report(&jobs[1], "fail", given_back).await;
-    assert_eq!(given_back.status(), StatusCode::OK);
+    let given_back = json!({"reason": "given_back"});
+    client.fail(&jobs[1], &given_back).await;
     let missing = merged(
         completion(&jobs[0]),
         &json!({"id": "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11"}),
@@ -133,8 +130,7 @@ async fn a_retried_bulk_enqueue_creates_no_jobs(client: Client) {
     let body = json!({"jobs": vec![json!({"kind": "greet", "queue": "mail"}); 3]});
     let mut responses = Vec::new();
     for _ in 0..2 {
-        let request = client.world.request(Method::POST, "/v1/jobs/bulk");
-        let request = request.bearer_auth(&client.worker);
+        let request = client.world.post_as(&client.worker, "/v1/jobs/bulk");
         let request = request.header("idempotency-key", "import-7").json(&body);
         responses.push(request.read_json().await);
     }

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
-use reqwest::{Method, Response, StatusCode};
+use reqwest::{Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion_jobs::backend::RescueRules;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, SOON, World};
+use crate::world::{Fetch as _, FromWorld, Pending as _, SOON, World};
 
 /// A server, with the keys of a worker and of an administrator.
 pub(super) struct Client {
@@ -54,13 +54,11 @@ impl Client {
     }
 
     async fn post_with(&self, key: &str, path: &str, body: Value) -> Response {
-        let request = self.world.request(Method::POST, path);
-        let request = request.bearer_auth(key).json(&body);
-        request.fetch().await
+        self.world.post_as(key, path).json(&body).fetch().await
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
-        let request = self.world.get(path).bearer_auth(&self.admin);
+        let request = self.world.get_as(&self.admin, path);
         let response = request.fetch().await;
         assert_eq!(response.status(), StatusCode::OK, "{path}");
         response.json().await.unwrap()
@@ -69,18 +67,17 @@ impl Client {
     /// Enqueues a job of the kind `greet` in the queue `mail`, with further fields. Returns its id.
     pub(super) async fn enqueue(&self, more: Value) -> String {
         let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}});
-        let response = self.post("/v1/jobs", merged(body, &more)).await;
-        assert_eq!(response.status(), StatusCode::CREATED);
-        let made: Value = response.json().await.unwrap();
+        let made = self
+            .post("/v1/jobs", merged(body, &more))
+            .expect_json(StatusCode::CREATED)
+            .await;
         made["id"].as_str().unwrap().to_owned()
     }
 
     /// Claims jobs from the queue `mail`, with further fields.
     pub(super) async fn claim(&self, more: Value) -> Vec<Value> {
         let body = merged(json!({"worker": "test"}), &more);
-        let response = self.post("/v1/queues/mail/claim", body).await;
-        assert_eq!(response.status(), StatusCode::OK);
-        let claimed: Value = response.json().await.unwrap();
+        let claimed = self.post("/v1/queues/mail/claim", body).ok().await;
         claimed["jobs"].as_array().unwrap().clone()
     }
 
@@ -96,6 +93,16 @@ impl Client {
     pub(super) async fn report(&self, job: &Value, report: &str, body: Value) -> Response {
         let id = job["id"].as_str().unwrap();
         self.post(&format!("/v1/jobs/{id}/{report}"), body).await
+    }
+
+    /// Completes a claimed job, and returns the response.
+    pub(super) async fn complete(&self, job: &Value) -> Value {
+        self.report(job, "complete", fence(job)).ok().await
+    }
+
+    /// Reports the failure of a claimed job with further fields, and returns the response.
+    pub(super) async fn fail(&self, job: &Value, more: &Value) -> Value {
+        self.report(job, "fail", fence_with(job, more)).ok().await
     }
 
     pub(super) async fn job(&self, id: &str) -> Value {

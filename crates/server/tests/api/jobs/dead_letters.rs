@@ -1,11 +1,11 @@
 use std::collections::BTreeSet;
 
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{assert_contains, eventually};
 
-use super::client::{Client, fence, fence_with};
-use crate::world::{Fetch as _, SOON, problem};
+use super::client::{Client, fence};
+use crate::world::{Fetch as _, Pending as _, SOON, problem};
 
 on_both_databases! {
     a_retrying_job_is_shown_and_can_run_now
@@ -19,15 +19,12 @@ on_both_databases! {
 
 async fn a_retried_enqueue_creates_one_job(client: Client) {
     let send = |args: &'static str| {
-        let request = client.world.request(Method::POST, "/v1/jobs");
-        let request = request.bearer_auth(&client.worker);
+        let request = client.world.post_as(&client.worker, "/v1/jobs");
         let request = request.header("idempotency-key", "order-7");
         let body = json!({"kind": "greet", "queue": "mail", "args": args});
         async move { request.json(&body).fetch().await }
     };
-    let first = send("a").await;
-    assert_eq!(first.status(), StatusCode::CREATED);
-    let first: Value = first.json().await.unwrap();
+    let first = send("a").expect_json(StatusCode::CREATED).await;
     let again = send("a").await;
     assert_eq!(again.status(), StatusCode::CREATED);
     assert_eq!(again.headers()["idempotent-replayed"], "true");
@@ -42,9 +39,7 @@ async fn a_duplicate_of_a_unique_job_is_not_enqueued(client: Client) {
     let id = client.enqueue(unique.clone()).await;
     let mut body = json!({"kind": "greet", "queue": "mail"});
     body["unique"] = unique["unique"].clone();
-    let second = client.post("/v1/jobs", body).await;
-    assert_eq!(second.status(), StatusCode::OK);
-    let second: Value = second.json().await.unwrap();
+    let second = client.post("/v1/jobs", body).ok().await;
     assert_eq!(second, json!({"id": id, "duplicate": true}));
     let job = client.take(json!({})).await;
     client.report(&job, "complete", fence(&job)).await;
@@ -58,10 +53,7 @@ async fn dead(client: &Client, count: usize, more: Value) -> BTreeSet<String> {
         ids.insert(client.enqueue(more.clone()).await);
         let job = client.take(json!({})).await;
         let permanent = json!({"reason": "permanent", "message": "no"});
-        let failed = client
-            .report(&job, "fail", fence_with(&job, &permanent))
-            .await;
-        assert_eq!(failed.status(), StatusCode::OK);
+        client.fail(&job, &permanent).await;
     }
     ids
 }
@@ -89,9 +81,10 @@ async fn dead_letters_are_listed_and_requeued(client: Client) {
 
     let path = "/v1/dead-letters/replay";
     let request = json!({"filter": {"kind": "greet", "reason": "permanent"}, "dry_run": true});
-    let planned = client.post_as_admin(path, request.clone()).await;
-    assert_eq!(planned.status(), StatusCode::ACCEPTED);
-    let planned: Value = planned.json().await.unwrap();
+    let planned = client
+        .post_as_admin(path, request.clone())
+        .expect_json(StatusCode::ACCEPTED)
+        .await;
     assert_eq!(ids(&planned["jobs"]), letters);
     for id in &letters {
         assert_eq!(client.job(id).await["state"], "dead");
@@ -118,10 +111,8 @@ async fn a_dead_letter_is_requeued_with_other_arguments(client: Client) {
     let path = format!("/v1/jobs/{id}/retry");
     let edited = client.post_as_admin(&path, json!({"edit": {"size": null, "to": "Bob"}}));
     let edited: Value = edited.await.json().await.unwrap();
-    assert_eq!(
-        (&edited["state"], &edited["failures"]),
-        (&json!("waiting"), &json!(0))
-    );
+    assert_eq!(edited["state"], "waiting");
+    assert_eq!(edited["failures"], 0);
     assert_eq!(edited["args"], json!({"name": "Ann", "to": "Bob"}));
     assert_eq!(edited["attempts"][0]["message"], "no");
     let refused = problem(
@@ -143,19 +134,12 @@ async fn queues_show_waiting_jobs_and_times(client: Client) {
     client.report(&job, "complete", fence(&job)).await;
     client.take(json!({})).await;
     let shown = client.get("/v1/queues?queue=mail").await;
-    assert_eq!(
-        (&shown["backlog"], &shown["in_flight"]),
-        (&json!(1), &json!(1))
-    );
+    assert_eq!(shown["backlog"], 1);
+    assert_eq!(shown["in_flight"], 1);
     let shown_queue = &shown["items"][0];
-    assert_eq!(
-        (
-            &shown_queue["queue"],
-            &shown_queue["priority"],
-            &shown_queue["scheduled"]
-        ),
-        (&json!("mail"), &json!(4), &json!(1))
-    );
+    assert_eq!(shown_queue["queue"], "mail");
+    assert_eq!(shown_queue["priority"], 4);
+    assert_eq!(shown_queue["scheduled"], 1);
     assert_eq!(shown_queue["samples"], 1);
     for times in ["wait", "run"] {
         let p50 = shown_queue[times]["p50"].as_f64().unwrap();
@@ -175,11 +159,8 @@ async fn a_retrying_job_is_shown_and_can_run_now(client: Client) {
         "not-a-dead-letter",
     )
     .await;
-    let failure = fence_with(
-        &job,
-        &json!({"reason": "error", "retry_after_seconds": 3600}),
-    );
-    client.report(&job, "fail", failure).await;
+    let failure = json!({"reason": "error", "retry_after_seconds": 3600});
+    client.fail(&job, &failure).await;
     let queue = &client.get("/v1/queues").await["items"][0];
     assert_eq!(
         ["scheduled", "retrying", "dead"].map(|name| queue[name].clone()),
@@ -197,7 +178,7 @@ async fn a_retrying_job_is_shown_and_can_run_now(client: Client) {
 async fn numbers_in_arguments_keep_their_digits(client: Client) {
     const NUMBERS: &str = "[123456789012345678901234567890,0.12345678901234567890123,1.10,1E3]";
     let post = async |key: &str, path: &str, body: &str| {
-        let request = client.world.request(Method::POST, path).bearer_auth(key);
+        let request = client.world.post_as(key, path);
         let request = request.header("content-type", "application/json");
         let response = request.body(body.replace("NUMBERS", NUMBERS)).fetch().await;
         response.text().await.unwrap()
@@ -208,15 +189,9 @@ async fn numbers_in_arguments_keep_their_digits(client: Client) {
         post(&client.worker, path, body).await;
         let claim = r#"{"worker":"test","wait_seconds":5}"#;
         let claimed = post(&client.worker, "/v1/queues/mail/claim", claim).await;
-        assert!(claimed.contains(NUMBERS), "{claimed}");
+        assert_contains(&claimed, NUMBERS);
         let job = &serde_json::from_str::<Value>(&claimed).unwrap()["jobs"][0];
-        client
-            .report(
-                job,
-                "fail",
-                fence_with(job, &json!({"reason": "permanent"})),
-            )
-            .await;
+        client.fail(job, &json!({"reason": "permanent"})).await;
         let path = format!("/v1/jobs/{}/retry", job["id"].as_str().unwrap());
         let edited = post(&client.admin, &path, r#"{"edit":{"b":NUMBERS}}"#).await;
         assert_eq!(edited.matches(NUMBERS).count(), 2, "{edited}");

@@ -1,4 +1,3 @@
-use reqwest::StatusCode;
 use serde_json::json;
 
 use super::client::{Client, fence};
@@ -17,8 +16,7 @@ async fn a_suspected_job_runs_alone_without_help_from_its_worker(client: Client)
     // The worker gets no other job while it holds the suspect.
     let healthy = client.enqueue(json!({"args": "healthy"})).await;
     assert!(client.claim(json!({"max": 10})).await.is_empty());
-    let done = client.report(&suspect, "complete", fence(&suspect)).await;
-    assert_eq!(done.status(), StatusCode::OK);
+    client.complete(&suspect).await;
     assert_eq!(client.take(json!({})).await["id"], json!(healthy));
 }
 

@@ -1,9 +1,9 @@
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_testkit::eventually;
 
 use super::client::{Client, IMPATIENT, fence, fence_with};
-use crate::world::{Fetch as _, SOON, client as http_client, problem};
+use crate::world::{Fetch as _, Pending as _, SOON, client as http_client, problem};
 
 on_both_databases! {
     a_job_is_enqueued_claimed_extended_and_completed
@@ -45,10 +45,8 @@ async fn pages_of_large_jobs_end_early(client: Client) {
 
 async fn a_job_is_enqueued_claimed_extended_and_completed(client: Client) {
     let trace = "4bf92f3577b34da6a3ce929d0e0e4736";
-    let request = client.world.request(Method::POST, "/v1/jobs");
-    let request = request
-        .bearer_auth(&client.worker)
-        .header("traceparent", format!("00-{trace}-00f067aa0ba902b7-01"));
+    let request = client.world.post_as(&client.worker, "/v1/jobs");
+    let request = request.header("traceparent", format!("00-{trace}-00f067aa0ba902b7-01"));
     let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}, "priority": 2});
     let made = request.json(&body).fetch().await;
     assert_eq!(made.status(), StatusCode::CREATED);
@@ -71,20 +69,16 @@ async fn a_job_is_enqueued_claimed_extended_and_completed(client: Client) {
     let news = json!({"progress": {"percent": 40, "message": "half"}, "lease_seconds": 60});
     let kept = client
         .report(&job, "heartbeat", fence_with(&job, &news))
+        .ok()
         .await;
-    let kept: Value = kept.json().await.unwrap();
     assert_eq!(kept, json!({"cancel_requested": false}));
     let shown = client.get(&location).await;
     assert_eq!(shown["progress"], json!({"percent": 40, "message": "half"}));
-    assert_eq!(
-        (&shown["state"], &shown["worker"]),
-        (&json!("running"), &json!("test"))
-    );
+    assert_eq!(shown["state"], "running");
+    assert_eq!(shown["worker"], "test");
 
     for _ in 0..2 {
-        let done = client.report(&job, "complete", fence(&job)).await;
-        assert_eq!(done.status(), StatusCode::OK);
-        let done: Value = done.json().await.unwrap();
+        let done = client.complete(&job).await;
         assert_eq!(done, json!({"id": job["id"], "state": "completed"}));
     }
     assert_eq!(client.get(&location).await["state"], "completed");
@@ -95,14 +89,9 @@ async fn an_expired_fence_changes_nothing(client: Client) {
     let first = client.take(json!({"lease_seconds": 1})).await;
     // The worker returns the job before the lease expires, so its input is not suspected.
     let given = json!({"reason": "given_back"});
-    let given = client
-        .report(&first, "fail", fence_with(&first, &given))
-        .await;
-    let given: Value = given.json().await.unwrap();
-    assert_eq!(
-        (&given["state"], &given["failures"]),
-        (&json!("waiting"), &json!(0))
-    );
+    let given = client.fail(&first, &given).await;
+    assert_eq!(given["state"], "waiting");
+    assert_eq!(given["failures"], 0);
     let second = client.take(json!({})).await;
     assert_eq!(second["id"], json!(id));
     for report in ["heartbeat", "complete", "fail"] {
@@ -117,8 +106,7 @@ async fn an_expired_fence_changes_nothing(client: Client) {
         problem(refused, "lease-lost").await;
     }
     assert_eq!(client.job(&id).await["state"], "running");
-    let done = client.report(&second, "complete", fence(&second)).await;
-    assert_eq!(done.status(), StatusCode::OK);
+    client.complete(&second).await;
     problem(
         client.report(&first, "complete", fence(&first)).await,
         "lease-lost",
@@ -130,21 +118,15 @@ async fn a_failing_job_is_retried_and_becomes_a_dead_letter(client: Client) {
     let id = client.enqueue(json!({"policy": {"max_attempts": 2}})).await;
     let job = client.take(json!({})).await;
     let again = json!({"message": "no paper", "retry_after_seconds": 0});
-    let failed = client.report(&job, "fail", fence_with(&job, &again)).await;
-    let failed: Value = failed.json().await.unwrap();
-    assert_eq!(
-        (&failed["state"], &failed["failures"]),
-        (&json!("waiting"), &json!(1))
-    );
+    let failed = client.fail(&job, &again).await;
+    assert_eq!(failed["state"], "waiting");
+    assert_eq!(failed["failures"], 1);
     let job = client.take(json!({})).await;
     assert_eq!((&job["attempt"], &job["failures"]), (&json!(2), &json!(1)));
     let broke = json!({"reason": "panic", "message": "it broke"});
-    let failed = client.report(&job, "fail", fence_with(&job, &broke)).await;
-    let failed: Value = failed.json().await.unwrap();
-    assert_eq!(
-        (&failed["state"], &failed["reason"]),
-        (&json!("dead"), &json!("panic"))
-    );
+    let failed = client.fail(&job, &broke).await;
+    assert_eq!(failed["state"], "dead");
+    assert_eq!(failed["reason"], "panic");
     let dead = client.job(&id).await;
     let reasons = dead["attempts"].as_array().unwrap().iter();
     let reasons: Vec<_> = reasons.map(|attempt| &attempt["reason"]).collect();
@@ -154,22 +136,16 @@ async fn a_failing_job_is_retried_and_becomes_a_dead_letter(client: Client) {
     let id = client.enqueue(json!({})).await;
     let job = client.take(json!({})).await;
     let permanent = json!({"reason": "permanent"});
-    let failed = client
-        .report(&job, "fail", fence_with(&job, &permanent))
-        .await;
-    assert_eq!(failed.status(), StatusCode::OK);
+    client.fail(&job, &permanent).await;
     assert_eq!(client.job(&id).await["reason"], "permanent");
 
     let id = client.enqueue(json!({})).await;
     let job = client.take(json!({})).await;
     let later = json!({"reason": "snoozed", "retry_after_seconds": 3600});
-    let failed = client.report(&job, "fail", fence_with(&job, &later)).await;
-    assert_eq!(failed.status(), StatusCode::OK);
+    client.fail(&job, &later).await;
     let shown = client.job(&id).await;
-    assert_eq!(
-        (&shown["state"], &shown["failures"]),
-        (&json!("waiting"), &json!(0))
-    );
+    assert_eq!(shown["state"], "waiting");
+    assert_eq!(shown["failures"], 0);
     assert!(shown["run_at"].as_str() > shown["created_at"].as_str());
 }
 
@@ -220,10 +196,8 @@ async fn a_lease_cannot_be_extended_beyond_the_timeout(client: Client) {
     })
     .await;
     let shown = client.job(&id).await;
-    assert_eq!(
-        (&shown["state"], &shown["failures"]),
-        (&json!("waiting"), &json!(1))
-    );
+    assert_eq!(shown["state"], "waiting");
+    assert_eq!(shown["failures"], 1);
     assert_eq!(shown["attempts"][0]["reason"], "timeout");
     let late = client.report(&job, "complete", fence(&job)).await;
     problem(late, "lease-lost").await;
@@ -233,22 +207,13 @@ async fn a_heartbeat_reports_a_cancellation(client: Client) {
     let id = client.enqueue(json!({})).await;
     let job = client.take(json!({})).await;
     let path = format!("/v1/jobs/{id}/cancel");
-    let asked: Value = client
-        .post_as_admin(&path, json!({}))
-        .await
-        .json()
-        .await
-        .unwrap();
-    assert_eq!(
-        (&asked["state"], &asked["cancel_requested"]),
-        (&json!("running"), &json!(true))
-    );
-    let pulse = client.report(&job, "heartbeat", fence(&job)).await;
-    let pulse: Value = pulse.json().await.unwrap();
+    let asked = client.post_as_admin(&path, json!({})).ok().await;
+    assert_eq!(asked["state"], "running");
+    assert_eq!(asked["cancel_requested"], true);
+    let pulse = client.report(&job, "heartbeat", fence(&job)).ok().await;
     assert_eq!(pulse, json!({"cancel_requested": true}));
     let ends = json!({"reason": "given_back"});
-    let ended = client.report(&job, "fail", fence_with(&job, &ends)).await;
-    let ended: Value = ended.json().await.unwrap();
+    let ended = client.fail(&job, &ends).await;
     assert_eq!(ended["state"], "cancelled");
     // A repeated request changes nothing.
     let again = client.post_as_admin(&path, json!({})).await;
@@ -256,12 +221,7 @@ async fn a_heartbeat_reports_a_cancellation(client: Client) {
 
     let waiting = client.enqueue(json!({})).await;
     let path = format!("/v1/jobs/{waiting}/cancel");
-    let ended: Value = client
-        .post_as_admin(&path, json!({}))
-        .await
-        .json()
-        .await
-        .unwrap();
+    let ended = client.post_as_admin(&path, json!({})).ok().await;
     assert_eq!(ended["state"], "cancelled");
     client.enqueue(json!({})).await;
     let job = client.take(json!({})).await;
@@ -275,10 +235,7 @@ async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(client: Clien
     let id = client.enqueue(json!({})).await;
     let job = client.take(json!({})).await;
     let unknown = json!({"reason": "unknown_kind"});
-    let parked = client
-        .report(&job, "fail", fence_with(&job, &unknown))
-        .await;
-    let parked: Value = parked.json().await.unwrap();
+    let parked = client.fail(&job, &unknown).await;
     assert_eq!(parked["state"], "parked");
     assert!(client.claim(json!({"kinds": ["other"]})).await.is_empty());
     // A worker of another queue does not return the job to its queue.
