@@ -9,7 +9,7 @@ use stanchion_testkit::{TempDir, eventually};
 
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
-use crate::process::{DEADLINE, directory_with_database};
+use crate::process::{DEADLINE, directory_with_database, terminate};
 use crate::server::{Server, serve};
 use crate::work::{metrics_at, work};
 
@@ -143,7 +143,7 @@ async fn create_all_outcomes(client: &JobsClient) {
         client.post(&format!("/v1/jobs/{id}/{word}"), told).await;
     }
     let lost = jobs[3]["id"].as_str().expect("an id");
-    client.becomes(lost, "waiting").await;
+    client.job_in_state(lost, "waiting").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -194,8 +194,7 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
     })
     .await;
     shown.push_str(&metrics_at(&line).await);
-    supervisor.terminate();
-    assert!(supervisor.wait(DEADLINE).await.success());
+    terminate(&supervisor).await;
     let count = metrics_of_dashboard("stanchion-jobs", &shown);
     assert!(count >= 22, "the dashboard uses only {count} metrics");
     let alerts = alerts("jobs");
@@ -207,12 +206,9 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
 async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
     let directory = TempDir::new().expect("a directory");
     let server = Server::with_key(serve(directory.path())).await;
-    let disk =
-        |line: &str| line.starts_with(r#"stanchion_disk_available_bytes{directory="database"}"#);
-    eventually("the free space is measured", DEADLINE, || async {
-        server.text("/metrics").await.lines().any(disk)
-    })
-    .await;
+    server
+        .wait_for_metric(r#"stanchion_disk_available_bytes{directory="database"}"#)
+        .await;
     let shown = server.text("/metrics").await;
     server.stop().await;
     let alerts = alerts("service");
@@ -227,7 +223,6 @@ async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
 async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     use crate::dashboard::metrics_of_events_row;
     use crate::events::shop::Shop;
-    use reqwest::Method;
     use stanchion_testkit::{Broker, BrokerKind, BrokerOptions};
 
     let broker = Broker::start(BrokerKind::ElasticMq, BrokerOptions::default()).await;
@@ -238,13 +233,11 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     let shop = Shop::start(&config, None, broker.variables()).await;
     shop.product("A-1").await;
     let claim = json!({"worker": "w", "wait_seconds": 20});
-    let claimed = shop
-        .ok(Method::POST, "/v1/queues/copies/claim", claim)
-        .await;
+    let claimed = shop.post("/v1/queues/copies/claim", claim).await;
     let job = &claimed["jobs"][0];
     let path = format!("/v1/jobs/{}/complete", job["id"].as_str().expect("a job"));
     let lease = json!({"attempt": job["attempt"], "lease": job["lease"]});
-    shop.ok(Method::POST, &path, lease).await;
+    shop.post(&path, lease).await;
     for line in [
         r#"stanchion_source_connected{source="in"} 1"#,
         r#"stanchion_source_messages_total{source="in",outcome="invalid"} 0"#,
@@ -252,8 +245,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
         r#"stanchion_subscription_delivery_seconds_bucket{subscription="out",le="1800"} 1"#,
         r#"stanchion_jobs_publish_to_completion_seconds_bucket{queue="copies",priority="4",le="1800"} 1"#,
     ] {
-        let is_shown = || async { shop.server.text("/metrics").await.contains(line) };
-        eventually(line, DEADLINE, is_shown).await;
+        shop.wait_for_metric(line).await;
     }
     let (shown, alerts) = (shop.server.text("/metrics").await, alerts("events"));
     let expressions = alerts.iter().map(|alert| alert.expr.as_str());

@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use reqwest::{Method, RequestBuilder, StatusCode};
+use reqwest::{Method, RequestBuilder};
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use serde_json::{Value, json};
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Postgres, Process, S3, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, S3, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, fail, finish, new_key, stanchion, succeed};
-use crate::server::{Server, product, status};
+use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
+use crate::server::{Fetch as _, Server, product, status};
 
 const SCOPES: &str =
     "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
@@ -45,13 +45,18 @@ fn media(database: &str) -> String {
 fn process(directory: &Path, database: &str, arguments: &[&str]) -> Process {
     let media = format!("file:{}", media(database));
     stanchion(directory)
-        .env("STANCHION_DATABASE__URL", database)
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .migrating(database)
         .env("STANCHION_MEDIA__STORE", media)
         .env("STANCHION_MEDIA__DIRECTORY", "work")
         .env("STANCHION_MEDIA__SWEEP_MS", "100")
         .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
         .args(arguments)
+}
+
+/// Restores the backup `one` to `database`, with the image store of `shop.db`.
+fn restore_beside(directory: &Path, database: &str) -> Process {
+    let media = format!("file:{}", media("sqlite:shop.db"));
+    process(directory, database, &["restore", "one"]).env("STANCHION_MEDIA__STORE", media)
 }
 
 async fn serve(directory: &Path, database: &str, key: &str) -> Server {
@@ -69,35 +74,19 @@ async fn start(directory: &Path, database: &str) -> Server {
 }
 
 async fn send(request: RequestBuilder) -> Value {
-    let response = request.send().await.expect("a response");
-    let (status, url) = (response.status(), response.url().clone());
-    let body: Value = response.json().await.expect("JSON");
-    assert!(status.is_success(), "{url}: {status} {body}");
+    let (status, body) = request.status_and_json().await;
+    assert!((200..300).contains(&status), "{status} {body}");
     body
 }
 
-async fn post(server: &Server, path: &str, body: Value) -> Value {
-    send(server.with(&server.key, Method::POST, path).json(&body)).await
-}
-
-async fn delete(server: &Server, path: &str) {
-    let delete = server.with(&server.key, Method::DELETE, path);
-    let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(
-        deleted.expect("a response").status(),
-        StatusCode::NO_CONTENT
-    );
-}
-
 async fn upload(server: &Server, product: &str, number: u64) -> Value {
-    let request = server.with(&server.key, Method::POST, &format!("{product}/images"));
+    let request = server.request(Method::POST, &format!("{product}/images"));
     let request = request.body(product_image(number, "tents").expect("an image"));
     send(request.header("content-type", "image/jpeg")).await
 }
 
 async fn etag(server: &Server, path: &str) -> String {
-    let response = server.anonymous(Method::GET, path).send().await;
-    let response = response.expect("a response");
+    let response = server.anonymous(Method::GET, path).fetch().await;
     response.headers()["etag"]
         .to_str()
         .expect("a tag")
@@ -106,7 +95,7 @@ async fn etag(server: &Server, path: &str) -> String {
 
 fn reserve(server: &Server) -> RequestBuilder {
     let body = json!({"lines": [{"sku": "TENT", "quantity": 2}], "ttl_seconds": 3600});
-    let request = server.with(&server.key, Method::POST, "/v1/reservations");
+    let request = server.request(Method::POST, "/v1/reservations");
     request.header("idempotency-key", "cart-1").json(&body)
 }
 
@@ -117,38 +106,30 @@ async fn fill(server: &Server) -> Vec<String> {
         "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "people": 2, "weight": 2.35},
         "barcode": "4006381333931",
     });
-    let tent = post(server, "/v1/products", product).await;
+    let tent = server.post("/v1/products", product).await;
     let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
     for sku in ["LAMP", "GONE"] {
         assert_eq!(server.create(&server.key, sku).await.status(), 201);
     }
     let gone = &server.json("/v1/products").await["items"][0]["id"];
     let gone = format!("/v1/products/{}", gone.as_str().expect("an id"));
-    delete(server, &gone).await;
+    server.delete(&gone).await;
 
     let uploaded = upload(server, &tent, 1).await;
     let image = uploaded["image_id"].as_str().expect("an id");
     let image = format!("/v1/images/{image}");
-    eventually("the image is rendered", DEADLINE, || async {
-        let image = send(server.with(&server.key, Method::GET, &image)).await;
-        let renditions = image["renditions"].as_array();
-        renditions.is_some_and(|renditions| renditions.len() == 6)
-    })
-    .await;
+    let is_rendered = |image: &Value| image["renditions"].as_array().map(Vec::len) == Some(6);
+    server.until(&image, is_rendered).await;
     let view = server.anonymous(Method::POST, &format!("{tent}/views"));
     assert_eq!(status(view).await, 204);
 
-    post(server, "/v1/stock/TENT/adjustments", json!({"delta": 10})).await;
+    server.adjust("TENT", 10).await;
     let reserved = send(reserve(server)).await;
     let job = json!({"kind": "mail.send", "queue": "mail", "args": {"to": "buyer"}});
-    let job = post(server, "/v1/jobs", job).await;
+    let job = server.post("/v1/jobs", job).await;
     let limit = json!({"rate": {"tokens": 1000, "period_seconds": 1}, "burst": 7});
-    let limit = server
-        .with(&server.key, Method::PUT, "/v1/limits/mails")
-        .json(&limit);
-    send(limit).await;
-    let switch = server.with(&server.key, Method::PUT, "/v1/switches/imports");
-    send(switch.json(&json!({"enabled": false}))).await;
+    server.put("/v1/limits/mails", limit).await;
+    server.set_switch("imports", false).await;
     let paths = [
         "/v1/switches".to_owned(),
         "/v1/limits/mails".to_owned(),
@@ -171,7 +152,7 @@ async fn fill(server: &Server) -> Vec<String> {
 async fn state(server: &Server, paths: &[String]) -> Vec<Value> {
     let mut state = Vec::new();
     for path in paths {
-        state.push(send(server.with(&server.key, Method::GET, path)).await);
+        state.push(server.get(path).await);
     }
     state
 }
@@ -235,10 +216,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
         succeed(process(directory, database, &["backup", &backup])).await;
         server.stop().await;
         let printed = succeed(process(directory, next, &["restore", &backup])).await;
-        assert!(
-            printed.contains("7 files of images; 0 missing"),
-            "{printed}"
-        );
+        assert_contains(&printed, "7 files of images; 0 missing");
         succeed(process(directory, next, &["audit"])).await;
         succeed(process(directory, next, &["events", "resume"])).await;
         server = serve(directory, next, &key).await;
@@ -268,10 +246,10 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     assert_eq!(empty, NOT_IN_BACKUPS);
     assert_eq!(last, first);
 
-    post(&server, "/v1/stock/TENT/adjustments", json!({"delta": 1})).await;
+    server.adjust("TENT", 1).await;
     assert_eq!(server.create(&server.key, "GONE").await.status(), 201);
     // The restored database owns its images.
-    delete(&server, &paths[1]).await;
+    server.delete(&paths[1]).await;
     eventually("the unused images are deleted", DEADLINE, || async {
         let files = std::fs::read_dir(directory.join(media(database)));
         // `OWNER` and `HEARTBEAT` remain.
@@ -286,18 +264,13 @@ async fn trade(server: &Server, end: &AtomicBool) {
     while !end.load(Ordering::Relaxed) {
         number += 1;
         let sku = format!("LAMP-{number}");
-        let lamp = send(
-            server
-                .with(&server.key, Method::POST, "/v1/products")
-                .json(&product(&sku)),
-        )
-        .await;
+        let lamp = server.post("/v1/products", product(&sku)).await;
         let lamp = format!("/v1/products/{}", lamp["id"].as_str().expect("an id"));
         upload(server, &lamp, number % 5).await;
-        post(server, "/v1/stock/TENT/adjustments", json!({"delta": 1})).await;
+        server.adjust("TENT", 1).await;
         let reservation = json!({"lines": [{"sku": "TENT", "quantity": 1}], "ttl_seconds": 60});
-        post(server, "/v1/reservations", reservation).await;
-        delete(server, &lamp).await;
+        server.post("/v1/reservations", reservation).await;
+        server.delete(&lamp).await;
     }
 }
 
@@ -344,39 +317,37 @@ async fn missing_and_damaged_files_are_reported() {
     fill(&server).await;
     succeed(process(directory, old, &["backup", "one"])).await;
     let error = fail(process(directory, old, &["backup", "one"])).await;
-    assert!(error.contains("not empty"), "{error}");
+    assert_contains(&error, "not empty");
     let error = fail(process(directory, old, &["restore", "one"])).await;
-    assert!(error.contains("in use or contains data"), "{error}");
+    assert_contains(&error, "in use or contains data");
     succeed(process(directory, new, &["restore", "--check", "one"])).await;
     let error = fail(process(directory, new, &["restore", "none"])).await;
-    assert!(error.contains("no complete backup"), "{error}");
+    assert_contains(&error, "no complete backup");
 
     let original = find(&directory.join("one/objects"), "o-");
     std::fs::write(&original, b"damaged").expect("a damaged file");
     for arguments in [&["restore", "--check", "one"][..], &["restore", "one"]] {
         let error = fail(process(directory, new, arguments)).await;
-        assert!(error.contains("missing: o-"), "{error}");
+        assert_contains(&error, "missing: o-");
     }
     succeed(process(directory, new, &["audit"])).await;
-    let beside = process(directory, "sqlite:beside.db", &["restore", "one"]);
-    let (_, beside) =
-        finish(beside.env("STANCHION_MEDIA__STORE", format!("file:{}", media(old)))).await;
+    let (_, beside) = finish(restore_beside(directory, "sqlite:beside.db")).await;
     let note = beside.stderr();
-    assert!(note.contains("stanchion media adopt"), "{note}");
+    assert_contains(&note, "stanchion media adopt");
 
     std::fs::remove_file(find(&directory.join(media(old)), "o-")).expect("a file");
     let error = fail(process(directory, old, &["backup", "two"])).await;
-    assert!(error.contains("missing: o-"), "{error}");
+    assert_contains(&error, "missing: o-");
     let database = directory.join("two/database.sqlite");
     let mut bytes = std::fs::read(&database).expect("the database");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&database, bytes).expect("a damaged database");
     let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
-    assert!(error.contains("the backup is damaged"), "{error}");
+    assert_contains(&error, "the backup is damaged");
     std::fs::remove_file(directory.join("two/manifest.json")).expect("an interrupted backup");
     let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
-    assert!(error.contains("no complete backup"), "{error}");
+    assert_contains(&error, "no complete backup");
     assert!(!directory.join("other.db").exists());
 }
 
@@ -394,7 +365,7 @@ async fn truncated_images_are_not_certified() {
         let (_, ended) = finish(process(directory, database, arguments)).await;
         let printed = ended.stdout();
         let summary = "5 files of images; 2 missing";
-        assert!(printed.contains(summary), "{printed}");
+        assert_contains(&printed, summary);
     }
 }
 
@@ -411,12 +382,8 @@ async fn a_restore_repairs_damaged_images_of_the_right_size() {
     for file in &files {
         std::fs::write(file, vec![0; read(file).len()]).expect("a damaged file");
     }
-    let restore = process(directory, "sqlite:new.db", &["restore", "one"]);
-    succeed(restore.env(
-        "STANCHION_MEDIA__STORE",
-        format!("file:{}", media(database)),
-    ))
-    .await;
+
+    succeed(restore_beside(directory, "sqlite:new.db")).await;
     assert!(files.each_ref().map(read) == intact, "still damaged");
 }
 
@@ -433,12 +400,8 @@ async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
     fail(process(directory, database, &["backup", "one"])).await;
     let owner = || std::fs::read_to_string(store.join("OWNER")).expect("an owner");
     let before = owner();
-    let restore = process(directory, "sqlite:new.db", &["restore", "one"]);
-    let note = fail(restore.env(
-        "STANCHION_MEDIA__STORE",
-        format!("file:{}", media(database)),
-    ))
-    .await;
+
+    let note = fail(restore_beside(directory, "sqlite:new.db")).await;
     assert_eq!(owner(), before, "{note}");
 }
 
@@ -448,7 +411,7 @@ async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
     let directory = directory.path();
     let database = "sqlite:shop.db";
     let server = start(directory, database).await;
-    let tent = post(&server, "/v1/products", product("TENT")).await;
+    let tent = server.post("/v1/products", product("TENT")).await;
     let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
     let before = etag(&server, &tent).await;
     server.stop().await;
@@ -464,9 +427,7 @@ async fn a_backup_can_be_stored_on_s3() {
     let (directory, cloud) = (TempDir::new().expect("a directory"), S3::start().await);
     let directory = directory.path();
     let with_cloud = |database, arguments: &[&str]| {
-        let process = process(directory, database, arguments);
-        let settings = cloud.settings().into_iter();
-        settings.fold(process, |process, (name, value)| process.env(name, value))
+        process(directory, database, arguments).envs(cloud.settings())
     };
     let old = "sqlite:shop.db";
     let server = start(directory, old).await;

@@ -1,4 +1,4 @@
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir};
+use stanchion_testkit::{Postgres, TempDir, assert_contains};
 
 use crate::process::{fail, stanchion, succeed};
 
@@ -12,17 +12,17 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
             "hunter2hunter2hunter2hunter2hunter2",
         );
     let printed = succeed(check).await;
-    assert!(printed.contains("listen = \"127.0.0.1:9\""), "{printed}");
+    assert_contains(&printed, "listen = \"127.0.0.1:9\"");
     assert!(
         printed.contains("secret = \"***\"") && !printed.contains("hunter2"),
         "{printed}"
     );
-    assert!(printed.contains("does not exist yet"), "{printed}");
+    assert_contains(&printed, "does not exist yet");
     assert!(!directory.path().join("shop.db").exists());
 
     succeed(stanchion(directory.path()).arg("migrate")).await;
     let printed = succeed(stanchion(directory.path()).args(["serve", "--check"])).await;
-    assert!(printed.contains("the schema is up to date"), "{printed}");
+    assert_contains(&printed, "the schema is up to date");
 }
 
 #[tokio::test]
@@ -31,33 +31,29 @@ async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
     let check = stanchion(directory.path()).args(["serve", "--check"]);
     let check = check.env("STANCHION_DATABASE__URL", "postgres://127.0.0.1:1/shop");
     let complaint = fail(check.env("PGREQUIRESSL", "1")).await;
-    assert!(complaint.contains("PGREQUIRESSL"), "{complaint}");
+    assert_contains(&complaint, "PGREQUIRESSL");
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover() {
     let directory = TempDir::new().expect("a directory");
-    let options = PostgresOptions {
-        fsync: true,
-        ..PostgresOptions::default()
-    };
-    let postgres = Postgres::start(options).await;
+    let postgres = Postgres::start_durable().await;
     let database = postgres.empty_database().await;
     let on_postgres = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = fail(on_postgres().args(["serve", "--check"])).await;
-    assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
+    assert_contains(&complaint, "run `stanchion migrate`");
     succeed(on_postgres().arg("migrate")).await;
     let printed = succeed(on_postgres().args(["serve", "--check"])).await;
-    assert!(printed.contains("may be LOST in a failover"), "{printed}");
-    assert!(printed.contains("is NOT encrypted"), "{printed}");
+    assert_contains(&printed, "may be LOST in a failover");
+    assert_contains(&printed, "is NOT encrypted");
     for (value, is_read_only) in [("on", true), ("off", false)] {
         let name = database.name();
         let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
         postgres.psql(&set).await;
         if is_read_only {
             let complaint = fail(on_postgres().args(["serve", "--check"])).await;
-            assert!(complaint.contains("read-only"), "{complaint}");
+            assert_contains(&complaint, "read-only");
         }
     }
     database
@@ -89,7 +85,7 @@ async fn a_check_fails_if_the_object_store_cannot_be_opened() {
     };
     for url in ["s3:///images", "az:///images"] {
         let complaint = fail(with(url)).await;
-        assert!(complaint.contains("cannot open"), "{complaint}");
+        assert_contains(&complaint, "cannot open");
     }
     succeed(with("file:media")).await;
     assert!(!directory.path().join("media").exists());

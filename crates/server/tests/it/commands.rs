@@ -1,8 +1,8 @@
 use std::fs;
 
-use stanchion_testkit::{Postgres, TempDir};
+use stanchion_testkit::{Postgres, TempDir, assert_contains};
 
-use crate::process::{fail, finish, stanchion, succeed};
+use crate::process::{Arguments as _, fail, finish, stanchion, succeed};
 
 #[tokio::test]
 async fn exit_codes_distinguish_success_failure_and_usage_errors() {
@@ -37,14 +37,11 @@ async fn an_invalid_configuration_is_reported_with_file_and_line() {
     .expect("written");
     let process = stanchion(directory.path()).args(["export", "--config", "shop.toml"]);
     let complaint = fail(process.env("STANCHION_AUTH__SECRET", "short-and-secret")).await;
-    assert!(
-        complaint.contains("shop.toml, line 3: unknown key `server.max_header`"),
-        "{complaint}"
+    assert_contains(
+        &complaint,
+        "shop.toml, line 3: unknown key `server.max_header`",
     );
-    assert!(
-        complaint.contains("STANCHION_AUTH__SECRET: `auth.secret` is ***"),
-        "{complaint}"
-    );
+    assert_contains(&complaint, "STANCHION_AUTH__SECRET: `auth.secret` is ***");
     assert!(!complaint.contains("short-and-secret"), "{complaint}");
     assert!(!directory.path().join("shop.db").exists());
 }
@@ -80,7 +77,7 @@ async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
                 .env("STANCHION_DATABASE__URL", url),
         )
         .await;
-        assert!(complaint.contains("cannot open"), "{complaint}");
+        assert_contains(&complaint, "cannot open");
         assert!(!complaint.contains("hunter2"), "{complaint}");
     }
 }
@@ -92,7 +89,7 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
     let database = Postgres::shared().await.empty_database().await;
     let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = fail(process().arg("export")).await;
-    assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
+    assert_contains(&complaint, "run `stanchion migrate`");
     let printed = succeed(process().args(["migrate", "--json"])).await;
     assert!(
         printed.starts_with("{\"applied\":") && !printed.contains(":0}"),
@@ -110,8 +107,6 @@ async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
 async fn auto_migrate_lets_every_command_migrate_postgres() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let process = stanchion(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    let process = stanchion(directory.path()).migrating(database.url());
     assert_eq!(succeed(process.arg("export")).await, "");
 }

@@ -2,6 +2,7 @@ use proptest::prelude::*;
 use stanchion::config::{self, Config, ConfigError, Draft, LogFormat};
 use stanchion_kernel::settings::Secret;
 use stanchion_limits_api::{BackendWord, LimitEntry};
+use stanchion_testkit::assert_contains;
 
 fn from_file(text: &str) -> Result<Config, ConfigError> {
     config::parse(text, [])
@@ -108,24 +109,19 @@ fn the_error_for_an_unknown_key_contains_its_line_and_the_nearest_key() {
         ),
     ] {
         let message = message(from_file(text));
-        assert!(message.contains(expected), "{message}");
+        assert_contains(&message, expected);
     }
 }
 
 #[test]
 fn the_error_for_an_unknown_variable_contains_the_nearest_key() {
     let wrong = message(from_environment(&[("STANCHION_DATABASE__URI", "x")]));
-    assert!(
-        wrong.contains(
-            "STANCHION_DATABASE__URI: unknown key `database.uri`; the nearest is `database.url`"
-        ),
-        "{wrong}"
+    assert_contains(
+        &wrong,
+        "STANCHION_DATABASE__URI: unknown key `database.uri`; the nearest is `database.url`",
     );
     let single = message(from_environment(&[("STANCHION_DATABASE_URL", "x")]));
-    assert!(
-        single.contains("did you mean STANCHION_DATABASE__URL"),
-        "{single}"
-    );
+    assert_contains(&single, "did you mean STANCHION_DATABASE__URL");
     from_environment(&[
         ("STANCHION_PORT", "tcp://10.0.0.1:80"),
         ("STANCHION_SERVICE_HOST", "10.0.0.1"),
@@ -184,7 +180,7 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
         ),
     ] {
         let message = message(from_file(text));
-        assert!(message.contains(expected), "{message}");
+        assert_contains(&message, expected);
     }
 }
 
@@ -299,7 +295,7 @@ const INVALID_LIMITS: [(&str, &str); 21] = [
 fn an_invalid_limit_is_reported_with_its_number_and_reason() {
     for (more, expected) in INVALID_LIMITS {
         let message = message(limits(&limit_with(more)));
-        assert!(message.contains("line 3: `limiter.limits` 1"), "{message}");
+        assert_contains(&message, "line 3: `limiter.limits` 1");
         assert!(message.contains(expected), "{more}: {message}");
     }
     for (value, expected) in [
@@ -307,7 +303,7 @@ fn an_invalid_limit_is_reported_with_its_number_and_reason() {
         ("7", "must be a list of tables"),
     ] {
         let message = message(limits_of_environment(value));
-        assert!(message.contains(expected), "{message}");
+        assert_contains(&message, expected);
     }
 }
 
@@ -348,20 +344,17 @@ fn servers_that_share_buckets_must_be_able_to_reach_each_other() {
 fn conflicting_limits_are_errors() {
     let twice = message(limits(&(limit_with("") + &limit_with(""))));
     let expected = "`limiter.limits` 2 (\"a\"): the name is not unique";
-    assert!(twice.contains(expected), "{twice}");
+    assert_contains(&twice, expected);
     let many = (0..17).map(|n| limit_with(&format!("name = \"l{n}\"")));
     let many = message(limits(&many.collect::<String>()));
-    assert!(
-        many.contains("at most 16 limits can apply to routes"),
-        "{many}"
-    );
+    assert_contains(&many, "at most 16 limits can apply to routes");
 }
 
 #[test]
 fn the_error_for_an_unknown_backend_lists_the_valid_ones() {
     let backend = message(from_file("[limiter]\nbackend = \"etcd\""));
     let expected = "is \"etcd\" but must be one of database";
-    assert!(backend.contains(expected), "{backend}");
+    assert_contains(&backend, expected);
 }
 
 #[test]
@@ -381,10 +374,7 @@ fn a_redis_for_the_cache_needs_postgres_and_complete_settings() {
     let one = "redis_urls = [\"redis://a\"]";
     assert!(from_file(&format!("{postgres}{one}")).is_ok());
     let sqlite = check(&format!("[cache]\n{one}"));
-    assert!(
-        sqlite.contains("`cache.redis_urls` needs a PostgreSQL server"),
-        "{sqlite}"
-    );
+    assert_contains(&sqlite, "`cache.redis_urls` needs a PostgreSQL server");
     for (settings, expected) in [
         (
             "redis_urls = [\"redis://a\", \"redis://b\"]",
@@ -394,7 +384,7 @@ fn a_redis_for_the_cache_needs_postgres_and_complete_settings() {
         ("redis_prefix = \"{shop}\"", "must not contain braces"),
     ] {
         let found = check(&format!("{postgres}{settings}"));
-        assert!(found.contains(expected), "{found}");
+        assert_contains(&found, expected);
     }
 }
 
@@ -407,7 +397,7 @@ fn all_errors_are_reported_at_once() {
 #[test]
 fn a_syntax_error_contains_the_line_number_but_not_the_line() {
     let message = message(from_file("[database]\nurl = \"postgres://u:hunter2@h/d\n"));
-    assert!(message.contains("line 2: not TOML"), "{message}");
+    assert_contains(&message, "line 2: not TOML");
     assert!(!message.contains("hunter2"), "{message}");
 }
 
@@ -421,7 +411,7 @@ fn a_printed_configuration_contains_no_secret() {
         "{config:?}\n{}",
         toml::to_string(&config).expect("serialisable")
     );
-    assert!(printed.contains("postgres://u:***@h/d"), "{printed}");
+    assert_contains(&printed, "postgres://u:***@h/d");
     assert!(!printed.contains("hunter2"), "{printed}");
     assert_eq!(
         config.auth.secret.as_ref().map(Secret::reveal),
@@ -432,10 +422,7 @@ fn a_printed_configuration_contains_no_secret() {
 #[test]
 fn the_error_for_a_short_secret_does_not_contain_it() {
     let message = message(from_file("[auth]\nsecret = \"hunter2\""));
-    assert!(
-        message.contains("must be a string of at least 32 characters"),
-        "{message}"
-    );
+    assert_contains(&message, "must be a string of at least 32 characters");
     assert!(!message.contains("hunter2"), "{message}");
 }
 

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use reqwest::{Response, StatusCode};
 use stanchion_testkit::{Postgres, TempDir};
 
+use crate::process::Arguments as _;
 use crate::server::{Server, serve};
 
 /// `database.max_connections`, and three connections for the leases of jobs.
@@ -20,8 +21,7 @@ async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let database = postgres.empty_database().await;
     let directory = TempDir::new().expect("a directory");
     let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .migrating(database.url())
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
     let server = Server::with_key(process).await;

@@ -4,11 +4,11 @@
 mod faults;
 mod shop;
 
-use stanchion_testkit::{Postgres, PostgresOptions, Proxy, TempDir, eventually};
+use stanchion_testkit::{Postgres, Proxy, TempDir, assert_contains, eventually};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
 use self::shop::{Shop, Stored, clients_key};
-use crate::process::{DEADLINE, directory_with_database, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, directory_with_database, stanchion, succeed};
 use crate::server::Server;
 
 /// Reservations, each with the idempotency key of its request.
@@ -25,11 +25,7 @@ const OPEN_CONNECTIONS: &str =
 #[ignore = "needs PostgreSQL"]
 async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgres() {
     let faults = FaultPlan::new();
-    let postgres = Postgres::start(PostgresOptions {
-        fsync: true,
-        ..PostgresOptions::default()
-    })
-    .await;
+    let postgres = Postgres::start_durable().await;
     let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", postgres.port())));
     let directory = TempDir::new().expect("a directory");
     let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
@@ -41,7 +37,7 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
         stanchion(directory.path())
             .env("STANCHION_DATABASE__URL", through)
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
-            .args(["serve", "--listen", "127.0.0.1:0"])
+            .serving()
     };
     let shop = Shop::open(serve(0), serve(1), key).await;
     let targets = Targets {
@@ -69,7 +65,7 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
     });
     shop.check_history(&history, &stored.collect());
     let said = succeed(process().arg("audit")).await;
-    assert!(said.contains("the ledger is consistent"), "{said}");
+    assert_contains(&said, "the ledger is consistent");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -77,7 +73,7 @@ async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
     let directory = directory_with_database().await;
     let process = || stanchion(directory.path());
     let key = clients_key(process()).await;
-    let serve = || process().args(["serve", "--listen", "127.0.0.1:0"]);
+    let serve = || process().serving();
     let shop = Shop::open(serve(), serve(), key).await;
     let history = shop
         .under_faults(&[60; 4], |round| {
@@ -98,5 +94,5 @@ async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
     let stored: Result<Stored, _> = stored.expect("rows").collect();
     shop.check_history(&history, &stored.expect("ids and keys"));
     let said = succeed(process().arg("audit")).await;
-    assert!(said.contains("the ledger is consistent"), "{said}");
+    assert_contains(&said, "the ledger is consistent");
 }

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use reqwest::Method;
 use rusqlite::Connection;
-use stanchion_testkit::{Postgres, TempDir, eventually};
+use stanchion_testkit::{Postgres, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, directory_with_database};
-use crate::server::{Server, serve};
+use crate::process::{Arguments as _, DEADLINE, directory_with_database};
+use crate::server::{Fetch as _, Server, serve};
 
 /// Overwrites a table and its indexes.
 fn damage(database: &Path, table: &str) {
@@ -27,11 +27,10 @@ fn damage(database: &Path, table: &str) {
 }
 
 async fn assert_not_ready(server: &Server) {
-    let response = server.anonymous(Method::GET, "/readyz").send().await;
-    let response = response.expect("a response");
+    let response = server.anonymous(Method::GET, "/readyz").fetch().await;
     assert_eq!(response.status(), 503);
     let reason = response.text().await.expect("a body");
-    assert!(reason.contains("the database is damaged"), "{reason}");
+    assert_contains(&reason, "the database is damaged");
     assert_eq!(server.status("/healthz").await, 200);
     let metrics = server.text("/metrics").await;
     let counts = |line: &str| {
@@ -59,9 +58,7 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    let process = serve(directory.path()).migrating(database.url());
     let server = Server::with_key(process).await;
     let damage = "CREATE FUNCTION damage() RETURNS trigger LANGUAGE plpgsql AS
             $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'XX001'; END $$;

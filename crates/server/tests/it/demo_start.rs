@@ -4,10 +4,10 @@ use reqwest::Method;
 use reqwest::header::{ETAG, IF_NONE_MATCH};
 use serde_json::Value;
 use stanchion::demo;
-use stanchion_testkit::{Clock, Postgres, TempDir, eventually};
+use stanchion_testkit::{Clock, Postgres, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::process::{DEADLINE, import, stanchion, succeed};
+use crate::server::{Fetch as _, Server, serve, status};
 
 #[tokio::test]
 async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
@@ -43,11 +43,7 @@ async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
 
     let id = found["items"][0]["id"].as_str().expect("an id").to_owned();
     let path = format!("/v1/products/{id}");
-    let one = server
-        .anonymous(Method::GET, &path)
-        .send()
-        .await
-        .expect("a result");
+    let one = server.anonymous(Method::GET, &path).fetch().await;
     let etag = one.headers()[ETAG].clone();
     assert_eq!(
         status(
@@ -66,15 +62,7 @@ async fn drafts_are_hidden_without_a_key() {
     let directory = TempDir::new().expect("a directory");
     let server = Server::demo(directory.path()).await;
     let path = "/v1/products?status=draft";
-    let request = server.with(&server.key, Method::GET, path);
-    let drafts = request
-        .send()
-        .await
-        .expect("a result")
-        .text()
-        .await
-        .expect("a body");
-    let drafts: serde_json::Value = serde_json::from_str(&drafts).expect("JSON");
+    let drafts = server.get(path).await;
     let id = drafts["items"][0]["id"]
         .as_str()
         .expect("a draft")
@@ -113,14 +101,7 @@ async fn the_demo_renders_its_images_in_the_background() {
         },
     )
     .await;
-    let request = server.with(&server.key, Method::GET, "/v1/queues");
-    let queues: Value = request
-        .send()
-        .await
-        .expect("a result")
-        .json()
-        .await
-        .expect("JSON");
+    let queues = server.get("/v1/queues").await;
     assert!(queues.to_string().contains("renditions"), "{queues}");
     server.stop().await;
 }
@@ -132,10 +113,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
     let victim = first.json("/v1/products?sort=name&limit=1").await["items"][0].clone();
     let path = format!("/v1/products/{}", victim["id"].as_str().expect("an id"));
-    let delete = first
-        .with(&first.key, Method::DELETE, &path)
-        .header("if-match", "*");
-    assert_eq!(status(delete).await, 204);
+    first.delete(&path).await;
     first.stop().await;
 
     let second = Server::demo(directory.path()).await;
@@ -144,10 +122,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
         status(second.with(&first.key, Method::GET, "/v1/keys")).await,
         401
     );
-    assert_eq!(
-        status(second.with(&second.key, Method::GET, "/v1/keys")).await,
-        200
-    );
+    assert_eq!(status(second.request(Method::GET, "/v1/keys")).await, 200);
     second.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
@@ -162,12 +137,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
 async fn a_demo_start_does_not_change_a_catalog_with_other_products() {
     let directory = TempDir::new().expect("a directory");
     let line = crate::server::product("MINE-1").to_string();
-    succeed(
-        stanchion(directory.path())
-            .args(["import", "--create", "-"])
-            .input(line.as_bytes()),
-    )
-    .await;
+    import(stanchion(directory.path()), line.as_bytes()).await;
     Server::demo(directory.path()).await.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), 1);
@@ -181,12 +151,7 @@ async fn a_demo_start_continues_an_interrupted_fill() {
         serde_json::to_writer(&mut lines, &product).expect("JSON");
         lines.push(b'\n');
     }
-    succeed(
-        stanchion(directory.path())
-            .args(["import", "--create", "-"])
-            .input(&lines),
-    )
-    .await;
+    import(stanchion(directory.path()), &lines).await;
     Server::demo(directory.path()).await.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), demo::PRODUCTS);
@@ -199,7 +164,7 @@ async fn the_demo_runs_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
     let process = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     let complaint = crate::process::fail(process().arg("--demo")).await;
-    assert!(complaint.contains("run `stanchion migrate`"), "{complaint}");
+    assert_contains(&complaint, "run `stanchion migrate`");
     let migrating = process()
         .arg("--demo")
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");

@@ -2,17 +2,17 @@ use std::time::Duration;
 
 use reqwest::{Method, Response};
 use rusqlite::Connection;
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, fail, stanchion, succeed};
-use crate::server::{Server, product, serve};
+use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
+use crate::server::{Fetch as _, Server, product, serve};
 
 /// Creates a product of 9 kB.
 async fn create_large(server: &Server, sku: &str) -> Response {
     let mut body = product(sku);
     body["description"] = "x".repeat(9_000).into();
-    let request = server.with(&server.key, Method::POST, "/v1/products");
-    request.json(&body).send().await.expect("a response")
+    let request = server.request(Method::POST, "/v1/products");
+    request.json(&body).fetch().await
 }
 
 /// Sends more writes to a full database.
@@ -49,7 +49,7 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
     };
     assert_eq!(refused.status(), 507);
     let problem = refused.text().await.expect("a body");
-    assert!(problem.contains("/problems/"), "{problem}");
+    assert_contains(&problem, "/problems/");
     assert_eq!(server.status("/v1/products").await, 200, "reads still work");
     assert_few_errors_are_logged(&server).await;
     server.stop().await;
@@ -71,7 +71,7 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
         .args(["import", "-"])
         .input(lines.as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__MAX_BYTES", &bound)).await;
-    assert!(complaint.contains("no space left"), "{complaint}");
+    assert_contains(&complaint, "no space left");
     assert_eq!(
         succeed(stanchion(directory.path()).arg("export")).await,
         exported,
@@ -94,7 +94,7 @@ async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
         .args(["import", "-"])
         .input(product("LOCK-2").to_string().as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "10")).await;
-    assert!(complaint.contains("busy"), "{complaint}");
+    assert_contains(&complaint, "busy");
     other.execute_batch("ROLLBACK").expect("unlocked");
     eventually("writes work again", DEADLINE, || async {
         server.create(&server.key, "LOCK-3").await.status() == 201
@@ -110,10 +110,7 @@ async fn a_file_that_is_not_a_database_is_reported_and_not_changed() {
     std::fs::write(&path, "important text, not a database\n".repeat(100)).expect("written");
     let before = std::fs::read(&path).expect("read");
     let complaint = fail(serve(directory.path())).await;
-    assert!(
-        complaint.contains("cannot open sqlite:shop.db"),
-        "{complaint}"
-    );
+    assert_contains(&complaint, "cannot open sqlite:shop.db");
     assert_eq!(std::fs::read(&path).expect("read"), before);
 }
 
@@ -168,8 +165,7 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     database.psql(&owner).await;
     let url = database.url().replace("postgres@", &format!("{user}@"));
     let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", url)
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .migrating(url)
         // Cached lists can be read without the database.
         .env("STANCHION_CACHE__L1_BYTES", "0")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
@@ -224,14 +220,8 @@ async fn a_gauge_shows_that_postgres_is_read_only() {
 /// Waits for the gauges of the queues, which appear with the first count of jobs.
 async fn wait_for_counted_jobs(server: &Server) {
     let job = serde_json::json!({"queue": "mail", "kind": "greet"});
-    let enqueue = server.with(&server.key, Method::POST, "/v1/jobs");
-    let enqueued = enqueue.json(&job).send().await.expect("a response");
-    assert!(enqueued.status().is_success());
-    eventually("the job is counted", DEADLINE, || async {
-        let metrics = server.text("/metrics").await;
-        metrics.contains("stanchion_jobs_backlog{")
-    })
-    .await;
+    server.post("/v1/jobs", job).await;
+    server.wait_for_metric("stanchion_jobs_backlog{").await;
 }
 
 #[tokio::test]
@@ -241,8 +231,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
     let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .migrating(database.url())
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
         // A server with cached products stays ready.
@@ -254,7 +243,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
 
     postgres.kill9().await;
     let list = server.anonymous(Method::GET, "/v1/products");
-    let response = list.send().await.expect("a response");
+    let response = list.fetch().await;
     assert_eq!(response.status(), 503);
     assert_eq!(
         response.headers()["content-type"],

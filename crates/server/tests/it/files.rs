@@ -5,9 +5,9 @@ use std::io::Write as _;
 use std::path::Path;
 
 use rusqlite::Connection;
-use stanchion_testkit::{Certificate, TempDir, eventually};
+use stanchion_testkit::{Certificate, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed, terminate};
 use crate::server::{Server, product, serve};
 use crate::work::work;
 
@@ -101,7 +101,7 @@ async fn the_database_of_another_application_is_never_changed() {
             stanchion(directory.path()).arg("export"),
         ] {
             let complaint = fail(process).await;
-            assert!(complaint.contains("of another application"), "{complaint}");
+            assert_contains(&complaint, "of another application");
             assert!(contents(directory.path()) == before, "{journal}");
         }
         drop(other);
@@ -121,8 +121,7 @@ async fn a_stopped_server_leaves_all_data_in_one_file() {
     assert_eq!(server.create(&server.key, "LAST-1").await.status(), 201);
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert!(has_log(directory.path()), "the server still uses its log");
-    server.running.terminate();
-    assert_eq!(server.running.wait(DEADLINE).await.code(), Some(0));
+    terminate(&server.running).await;
     assert!(!has_log(directory.path()), "{}", server.running.stderr());
     let copy = TempDir::new().expect("a directory");
     std::fs::copy(
@@ -153,8 +152,7 @@ async fn every_command_leaves_all_data_in_one_file() {
         workers.stdout().matches("Stanchion worker work-").count() == 2
     })
     .await;
-    workers.terminate();
-    assert!(workers.wait(DEADLINE).await.success());
+    terminate(&workers).await;
     assert!(!has_log(directory.path()), "{}", workers.stderr());
 }
 

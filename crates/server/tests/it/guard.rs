@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::Method;
-use serde_json::{Value, json};
+use serde_json::json;
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, eventually, hold,
+    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
+    hold,
 };
 
-use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Server, product, serve, status};
+use crate::process::{
+    Arguments as _, DEADLINE, directory_with_database, fail, new_key, stanchion, succeed,
+};
+use crate::server::{Fetch as _, Server, product, serve, status};
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
 
@@ -24,22 +27,8 @@ fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Proc
 }
 
 async fn is_search_off(server: &Server) -> bool {
-    let response = server
-        .anonymous(Method::GET, "/v1/products?q=a")
-        .send()
-        .await;
-    let body = response.expect("a response").text().await;
-    body.expect("a body").contains("switched-off")
-}
-
-async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value {
-    let response = server
-        .with(&server.key, method, path)
-        .json(&body)
-        .send()
-        .await;
-    let response = response.expect("a response").error_for_status();
-    response.expect("success").json().await.expect("JSON")
+    let search = server.anonymous(Method::GET, "/v1/products?q=a");
+    search.read_text().await.contains("switched-off")
 }
 
 /// Sends requests until the breaker of a dependency rejects calls.
@@ -77,8 +66,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
         Server::start(on_postgres(serve(directory))).await,
     ];
     for server in &servers {
-        let has_key = || async { server.text("/metrics").await.contains("key_find") };
-        eventually("the key is loaded", DEADLINE, has_key).await;
+        server.wait_for_metric("key_find").await;
     }
     let on_both = |line: &str| mitigate(directory, &key, &servers, line);
 
@@ -107,10 +95,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     };
     eventually("the audit trail is complete", DEADLINE, is_stored).await;
     let history = succeed(on_both("history")).await;
-    assert!(
-        history.contains("quiet: search disabled for 600 s by Ann (outage)"),
-        "{history}"
-    );
+    assert_contains(&history, "quiet: search disabled for 600 s by Ann (outage)");
     let third = Server::start(on_postgres(serve(directory))).await;
     assert!(is_search_off(&third).await);
     succeed(mitigate(directory, &key, &servers[..1], "end quiet")).await;
@@ -123,7 +108,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     hold("the cache of keys expires", Duration::from_secs(1)).await;
     servers[0].running.kill9();
     let complaint = fail(on_both(NO_SEARCH).arg("1h")).await;
-    assert!(complaint.contains(&servers[0].base), "{complaint}");
+    assert_contains(&complaint, &servers[0].base);
     assert!(is_search_off(&servers[1]).await);
     postgres.resume().await;
 }
@@ -134,8 +119,8 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
     let mut first = Server::start(serve(directory.path())).await;
     first.key = new_key(stanchion(directory.path()), "ops").await;
     let set = async |server: &Server, enabled: bool| {
-        for path in ["/v1/switches/queue.mail", "/v1/switches/queue.renditions"] {
-            send(server, Method::PUT, path, json!({"enabled": enabled})).await;
+        for name in ["queue.mail", "queue.renditions"] {
+            server.set_switch(name, enabled).await;
         }
     };
     set(&first, false).await;
@@ -143,31 +128,18 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
 
     let server = Server::demo(directory.path()).await;
     let claim = async |queue: &str| {
-        send(
-            &server,
-            Method::POST,
-            "/v1/jobs",
-            json!({"queue": queue, "kind": "greet", "args": {}}),
-        )
-        .await;
+        let job = json!({"queue": queue, "kind": "greet", "args": {}});
+        server.post("/v1/jobs", job).await;
         let claim = json!({"worker": "w", "max": 9, "wait_seconds": 1});
-        let claimed = send(
-            &server,
-            Method::POST,
-            &format!("/v1/queues/{queue}/claim"),
-            claim,
-        )
-        .await;
+        let claimed = server
+            .post(&format!("/v1/queues/{queue}/claim"), claim)
+            .await;
         claimed["jobs"].as_array().expect("jobs").len()
     };
     let images = async |filter: &str| {
-        let page = send(
-            &server,
-            Method::GET,
-            &format!("/v1/jobs?queue=renditions{filter}"),
-            Value::Null,
-        )
-        .await;
+        let page = server
+            .get(&format!("/v1/jobs?queue=renditions{filter}"))
+            .await;
         page["items"] != json!([])
     };
     eventually("an image waits", DEADLINE, || images("")).await;
@@ -188,8 +160,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     let redis = Redis::start(RedisOptions::default()).await;
     let database = Postgres::shared().await.empty_database().await;
     let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+        .migrating(database.url())
         .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
     let process = process
         .env("STANCHION_LIMITER__ENABLED", "true")
@@ -232,17 +203,10 @@ async fn the_import_command_obeys_read_only() {
         let import = stanchion(directory.path()).args(["import", "-"]);
         import.input(product("TENT").to_string().as_bytes())
     };
-    let switch = |enabled: bool| {
-        send(
-            &server,
-            Method::PUT,
-            "/v1/switches/read-only",
-            json!({"enabled": enabled}),
-        )
-    };
-    switch(true).await;
+
+    server.set_switch("read-only", true).await;
     let complaint = fail(import()).await;
-    assert!(complaint.contains("the switch `read-only`"), "{complaint}");
-    switch(false).await;
-    assert!(succeed(import()).await.contains("1 created"));
+    assert_contains(&complaint, "the switch `read-only`");
+    server.set_switch("read-only", false).await;
+    assert_contains(&succeed(import()).await, "1 created");
 }

@@ -19,25 +19,21 @@ mod uploads;
 
 use reqwest::{Method, StatusCode};
 use serde_json::json;
-use stanchion_media::demo::product_image;
 use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
 
-use crate::process::DEADLINE;
-use client::ImagesClient;
+use crate::process::{Arguments as _, DEADLINE};
+use crate::server::Fetch as _;
+use client::{ImagesClient, image_id, lamp};
 
 /// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
 async fn assert_life_cycle(client: &ImagesClient) {
     let product = client.product("A-1").await;
-    let taken = client
-        .upload(&product, product_image(1, "lamps").expect("an image"))
-        .await;
-    let image = taken["image_id"].as_str().expect("an id");
+    let taken = client.upload(&product, lamp(1)).await;
+    let image = image_id(&taken);
     let ready = client.rendered(image, 6).await;
     assert_eq!(ready["media_type"], "image/jpeg");
-    assert_eq!(
-        (&ready["width"], &ready["height"]),
-        (&json!(800), &json!(600))
-    );
+    assert_eq!(ready["width"], 800);
+    assert_eq!(ready["height"], 600);
     let sizes = ready["renditions"].as_array().expect("renditions").iter();
     let sizes = sizes.map(|one| {
         (
@@ -65,13 +61,11 @@ async fn assert_life_cycle(client: &ImagesClient) {
             taken["job_id"].as_str().expect("an id")
         ))
         .await;
-    assert_eq!(
-        (&job["state"], &job["attempt"]),
-        (&json!("completed"), &json!(1))
-    );
+    assert_eq!(job["state"], "completed");
+    assert_eq!(job["attempt"], 1);
 
     // A second upload of the same bytes returns the same image, also from a form.
-    let bytes = product_image(1, "lamps").expect("an image");
+    let bytes = lamp(1);
     assert_eq!(client.upload(&product, bytes.clone()).await, taken);
     assert_eq!(client.upload_form(&product, bytes).await, taken);
 
@@ -92,8 +86,7 @@ async fn assert_deleted(client: &ImagesClient, url: &str) {
     .await;
     let tag = url.replace("/media/", "\"") + "\"";
     let cached = client.request(Method::GET, url);
-    let cached = cached.header("if-none-match", tag).send().await;
-    let cached = cached.expect("a response");
+    let cached = cached.header("if-none-match", tag).fetch().await;
     assert_eq!(cached.status(), StatusCode::NOT_FOUND);
 }
 
@@ -113,9 +106,7 @@ async fn images_can_be_stored_on_s3_and_postgres() {
     let (database, cloud) = (Postgres::shared().await, S3::start().await);
     let database = database.empty_database().await;
     let process = |process: Process| {
-        let process = process
-            .env("STANCHION_DATABASE__URL", database.url())
-            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+        let process = process.migrating(database.url());
         ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings())
     };
     assert_life_cycle(&ImagesClient::with(process).await).await;
@@ -134,26 +125,22 @@ async fn images_can_be_stored_on_azure() {
 async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
     let client = ImagesClient::open().await;
     let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
-    let bytes = product_image(2, "lamps").expect("an image");
+    let bytes = lamp(2);
     let mut images = Vec::new();
     for product in [&kept, &deleted] {
         let taken = client.upload(product, bytes.clone()).await;
-        images.push(taken["image_id"].as_str().expect("an id").to_owned());
+        images.push(image_id(&taken).to_owned());
     }
     let ready = client.rendered(&images[0], 6).await;
     client.rendered(&images[1], 6).await;
-    let other = client
-        .upload(&deleted, product_image(3, "lamps").expect("an image"))
-        .await;
-    client
-        .rendered(other["image_id"].as_str().expect("an id"), 6)
-        .await;
+    let other = client.upload(&deleted, lamp(3)).await;
+    client.rendered(image_id(&other), 6).await;
     assert_eq!(
         client.stored().len(),
         14,
         "two originals with six renditions each"
     );
-    client.delete_product(&deleted).await;
+    client.delete(&format!("/v1/products/{deleted}")).await;
     eventually(
         "only the files of the other product are left",
         DEADLINE,
@@ -172,9 +159,7 @@ async fn renditions_are_upright_for_every_orientation() {
     let product = client.product("A-1").await;
     for (number, (bytes, is_wide)) in client::oriented().into_iter().enumerate() {
         let taken = client.upload(&product, bytes).await;
-        let ready = client
-            .rendered(taken["image_id"].as_str().expect("an id"), 3)
-            .await;
+        let ready = client.rendered(image_id(&taken), 3).await;
         let largest = &ready["renditions"][0];
         let (width, height) = (largest["width"].as_i64(), largest["height"].as_i64());
         assert_eq!(width > height, is_wide, "{number}: {ready}");

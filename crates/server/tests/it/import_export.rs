@@ -1,6 +1,6 @@
-use stanchion_testkit::{Postgres, Process, TempDir, data};
+use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, data};
 
-use crate::process::{directory_with_database, fail, finish, stanchion, succeed};
+use crate::process::{directory_with_database, fail, finish, import, stanchion, succeed};
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","price":{"amount":1,"currency":"EUR"},"attributes":{},"status":"active"}"#;
 
@@ -25,7 +25,7 @@ async fn export_import_export_is_byte_identical_from_sqlite_to_postgres() {
 
 async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
     let (_, lines) = data::retail_products();
-    let printed = succeed(first().args(["import", "--create", "-"]).input(&lines)).await;
+    let printed = import(first(), &lines).await;
     assert_eq!(
         printed,
         "2465 lines: 2465 created, 0 updated, 0 unchanged, 0 failed\n"
@@ -33,12 +33,7 @@ async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
     let exported = succeed(first().arg("export")).await;
     assert_eq!(exported.lines().count(), data::RETAIL_PRODUCTS);
 
-    succeed(
-        second()
-            .args(["import", "--create", "-"])
-            .input(exported.as_bytes()),
-    )
-    .await;
+    import(second(), exported.as_bytes()).await;
     assert_eq!(succeed(second().arg("export")).await, exported);
 
     let again = succeed(
@@ -88,7 +83,7 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
         "line 6: /price/amount",
         "line 7: /sku is a duplicate",
     ] {
-        assert!(complaints.contains(expected), "{complaints}");
+        assert_contains(&complaints, expected);
     }
     assert_eq!(
         running.stdout(),
@@ -119,12 +114,7 @@ async fn invalid_lines_are_reported_as_json_with_the_flag() {
 async fn a_replacing_import_restores_an_export() {
     let directory = TempDir::new().expect("a directory");
     let (_, products) = data::retail_products();
-    succeed(
-        stanchion(directory.path())
-            .args(["import", "--create", "-"])
-            .input(&products),
-    )
-    .await;
+    import(stanchion(directory.path()), &products).await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     let changed: String = exported
         .lines()
@@ -154,8 +144,7 @@ async fn a_replacing_import_restores_an_export() {
 async fn a_failed_export_keeps_the_previous_one() {
     let directory = TempDir::new().expect("a directory");
     let (_, lines) = data::retail_products();
-    let import = ["import", "--create", "-"];
-    succeed(stanchion(directory.path()).args(import).input(&lines)).await;
+    import(stanchion(directory.path()), &lines).await;
     let export = ["export", "--output", "backup.ndjson"];
     succeed(stanchion(directory.path()).args(export)).await;
     let backup = || std::fs::read(directory.path().join("backup.ndjson")).expect("a backup");
@@ -170,7 +159,7 @@ async fn a_failed_export_keeps_the_previous_one() {
     let limited = Process::new("sh").args(["-c", script, "sh", env!("CARGO_BIN_EXE_stanchion")]);
     let limited = limited.cwd(directory.path()).args(export);
     let complaint = fail(limited.env("STANCHION_DATABASE__URL", "sqlite:shop.db")).await;
-    assert!(complaint.contains("cannot write"), "{complaint}");
+    assert_contains(&complaint, "cannot write");
     assert!(backup() == complete);
     let files = std::fs::read_dir(directory.path()).expect("a directory");
     assert_eq!(files.count(), 2, "the incomplete file is deleted");
@@ -179,13 +168,7 @@ async fn a_failed_export_keeps_the_previous_one() {
 #[tokio::test]
 async fn an_export_can_be_written_to_a_pipe() {
     let directory = TempDir::new().expect("a directory");
-    let import = ["import", "--create", "-"];
-    succeed(
-        stanchion(directory.path())
-            .args(import)
-            .input(GOOD.as_bytes()),
-    )
-    .await;
+    import(stanchion(directory.path()), GOOD.as_bytes()).await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     let export = ["export", "--output", "/dev/stdout"];
     assert_eq!(
@@ -199,14 +182,14 @@ async fn a_compressed_file_is_reported() {
     let directory = directory_with_database().await;
     let import = stanchion(directory.path()).args(["import", "-"]);
     let complaint = fail(import.input(b"\x1f\x8b\x08\0rest")).await;
-    assert!(complaint.contains("decompress it first"), "{complaint}");
+    assert_contains(&complaint, "decompress it first");
 }
 
 #[tokio::test]
 async fn a_missing_file_is_reported() {
     let directory = TempDir::new().expect("a directory");
     let complaint = fail(stanchion(directory.path()).args(["import", "none.ndjson"])).await;
-    assert!(complaint.contains("cannot open none.ndjson"), "{complaint}");
+    assert_contains(&complaint, "cannot open none.ndjson");
     assert!(
         !directory.path().join("shop.db").exists(),
         "no database is created"

@@ -7,11 +7,11 @@ use serde_json::Value;
 use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
 
 use crate::events::shop::{SECRET, Webhook};
 use crate::process::{DEADLINE, fail, new_key, stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::server::{Fetch as _, Server, serve, status};
 
 const PROTOBUF: &str = "application/x-protobuf";
 
@@ -55,8 +55,7 @@ impl Receiver {
     }
 
     async fn text(&self, path: &str) -> String {
-        let response = self.server.with(&self.key, Method::GET, path).send().await;
-        let response = response.expect("a response");
+        let response = self.server.with(&self.key, Method::GET, path).fetch().await;
         let (status, text) = (response.status(), response.text().await.expect("a body"));
         assert_eq!(status, 200, "{path}: {text}");
         text
@@ -119,10 +118,9 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
         ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
     ])
     .await;
-    assert!(
-        succeed(receiver.command(&["investigate"]))
-            .await
-            .contains("no incident")
+    assert_contains(
+        &succeed(receiver.command(&["investigate"])).await,
+        "no incident",
     );
     let message = gzip(&shift(30));
     let frame = [&[1][..], &(message.len() as u32).to_be_bytes(), &message].concat();
@@ -157,11 +155,9 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
             .await
             .starts_with("# The p95 of GET /cart in web rose")
     );
-    assert!(
-        receiver
-            .text(&format!("{report}?format=html"))
-            .await
-            .contains("<svg")
+    assert_contains(
+        &receiver.text(&format!("{report}?format=html")).await,
+        "<svg",
     );
     assert_eq!(receiver.server.status(&report).await, 401);
 }
@@ -180,13 +176,7 @@ async fn the_receiver_checks_key_type_size_and_rate() {
         r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{}]}]}]}"#,
     );
     assert_eq!(
-        without_ids
-            .send()
-            .await
-            .unwrap()
-            .json::<Value>()
-            .await
-            .unwrap()["partialSuccess"]["rejectedSpans"],
+        without_ids.read_json().await["partialSuccess"]["rejectedSpans"],
         "1"
     );
     for (request, expected) in [
@@ -203,15 +193,13 @@ async fn the_receiver_checks_key_type_size_and_rate() {
     ] {
         assert_eq!(status(request).await, expected);
     }
-    let anonymous = receiver.export("wrong", PROTOBUF, "").send().await.unwrap();
+    let anonymous = receiver.export("wrong", PROTOBUF, "").fetch().await;
     assert_eq!(anonymous.headers()["www-authenticate"], "Bearer");
-    let limited = receiver.export(key, PROTOBUF, "").send().await.unwrap();
+    let limited = receiver.export(key, PROTOBUF, "").fetch().await;
     assert!(limited.status() == 503 && limited.headers().contains_key("retry-after"));
-    assert!(
-        receiver
-            .text("/metrics")
-            .await
-            .contains("stanchion_incident_dropped_total{reason=\"invalid\"} 1")
+    assert_contains(
+        &receiver.text("/metrics").await,
+        "stanchion_incident_dropped_total{reason=\"invalid\"} 1",
     );
 }
 
@@ -265,16 +253,10 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
     );
     postgres.stop().await;
     receiver.wait_for("/v1/incidents", "GET /cart").await;
-    assert!(
-        receiver
-            .text("/v1/incidents")
-            .await
-            .contains("\"complete\":false")
-    );
-    assert!(
-        succeed(receiver.command(&["investigate"]))
-            .await
-            .contains("Cause: Slow code in web")
+    assert_contains(&receiver.text("/v1/incidents").await, "\"complete\":false");
+    assert_contains(
+        &succeed(receiver.command(&["investigate"])).await,
+        "Cause: Slow code in web",
     );
     postgres.start_again().await;
     let count = "SELECT count(*) FROM stanchion_incident.incidents";
@@ -286,10 +268,9 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
 
 #[tokio::test]
 async fn drills_need_a_demo_server() {
-    assert!(
-        fail(Receiver::start(&[]).await.command(&["drill", "hot-sku"]))
-            .await
-            .contains("`--demo`")
+    assert_contains(
+        &fail(Receiver::start(&[]).await.command(&["drill", "hot-sku"])).await,
+        "`--demo`",
     );
 }
 
@@ -297,7 +278,7 @@ async fn drills_need_a_demo_server() {
 async fn files_are_investigated_without_a_database() {
     let directory = TempDir::new().unwrap();
     let investigate = || stanchion(directory.path()).args(["investigate", "--json", "."]);
-    assert!(fail(investigate()).await.contains("no telemetry"));
+    assert_contains(&fail(investigate()).await, "no telemetry");
     std::fs::write(
         directory.path().join("normal.csv"),
         "time,carts_cpu\n1,5\n2,6\n3,5\n",
@@ -312,7 +293,7 @@ async fn files_are_investigated_without_a_database() {
             format!("time,carts_cpu\n4,{cpu}\n5,{cpu}\n"),
         )
         .unwrap();
-        assert!(succeed(investigate()).await.contains(cause));
+        assert_contains(&succeed(investigate()).await, cause);
     }
     assert!(!directory.path().join("shop.db").exists());
 }

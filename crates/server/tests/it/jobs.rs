@@ -1,21 +1,29 @@
 //! Jobs over HTTP and on the command line.
 
-use std::path::{Path, PathBuf};
+use std::ops::Deref;
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Process, TempDir, eventually, hold};
+use stanchion_testkit::{Process, TempDir, assert_contains, eventually, hold};
 
+use crate::alerts::in_repository;
 use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::server::{Fetch as _, Server, serve};
 
 /// A server that detects expired leases quickly, with a key for jobs.
 pub(crate) struct JobsClient {
     pub(crate) server: Server,
-    key: String,
     directory: TempDir,
+}
+
+impl Deref for JobsClient {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
 }
 
 impl JobsClient {
@@ -28,22 +36,9 @@ impl JobsClient {
         let directory = directory_with_database().await;
         let key = new_key(stanchion(directory.path()), "jobs:work,jobs:admin").await;
         let process = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
-        Self {
-            server: Server::start(change(process)).await,
-            key,
-            directory,
-        }
-    }
-
-    pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
-        let request = self.server.with(&self.key, Method::POST, path).json(&body);
-        let response = request.send().await.expect("a response");
-        assert!(
-            response.status().is_success(),
-            "{path}: {}",
-            response.status()
-        );
-        response.json().await.expect("JSON")
+        let mut server = Server::start(change(process)).await;
+        server.key = key;
+        Self { server, directory }
     }
 
     pub(crate) async fn enqueue(&self, kind: &str, args: Value) -> String {
@@ -55,26 +50,15 @@ impl JobsClient {
     /// Enqueues a greeting whose name is JSON text.
     pub(crate) async fn enqueue_text(&self, name: &str) {
         let body = format!(r#"{{"kind":"greet","queue":"mail","args":{{"name":{name}}}}}"#);
-        let request = self.server.with(&self.key, Method::POST, "/v1/jobs");
+        let request = self.request(Method::POST, "/v1/jobs");
         let request = request
             .header("content-type", "application/json")
             .body(body);
-        assert_eq!(request.send().await.expect("a response").status(), 201);
+        assert_eq!(request.fetch().await.status(), 201);
     }
 
     pub(crate) async fn job(&self, id: &str) -> Value {
-        let path = format!("/v1/jobs/{id}");
-        let request = self.server.with(&self.key, Method::GET, &path);
-        let response = request.send().await.expect("a response");
-        response.json().await.expect("JSON")
-    }
-
-    pub(crate) async fn becomes(&self, id: &str, state: &str) -> Value {
-        eventually("the job has the expected state", DEADLINE, || async {
-            self.job(id).await["state"] == state
-        })
-        .await;
-        self.job(id).await
+        self.get(&format!("/v1/jobs/{id}")).await
     }
 
     /// A `stanchion jobs` command on the database of the server.
@@ -84,9 +68,7 @@ impl JobsClient {
 
     /// An example worker with leases of one second.
     pub(crate) fn worker(&self, process: &str, file: &str) -> Process {
-        let path: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../../docs/examples/jobs")
-            .join(file);
+        let path = in_repository("docs/examples/jobs").join(file);
         Process::new(process)
             .arg(path)
             .args(["--url", &self.server.base, "--queue", "mail"])
@@ -111,11 +93,10 @@ async fn assert_retried_after_a_lost_lease(client: JobsClient) {
     let claim = json!({"worker": "dies", "lease_seconds": 1});
     let claimed = client.post("/v1/queues/mail/claim", claim).await;
     assert_eq!(claimed["jobs"][0]["id"], json!(id));
-    let again = client.becomes(&id, "waiting").await;
-    assert_eq!(
-        (&again["failures"], &again["lost_leases"], &again["alone"]),
-        (&json!(0), &json!(1), &json!(true))
-    );
+    let again = client.job_in_state(&id, "waiting").await;
+    assert_eq!(again["failures"], 0);
+    assert_eq!(again["lost_leases"], 1);
+    assert_eq!(again["alone"], true);
     eventually("the lost lease is counted", DEADLINE, || async {
         let shown = client.server.text("/metrics").await;
         let lost = r#"stanchion_jobs_lease_losses_total{queue="mail",seen_by="rescuer"} 1"#;
@@ -136,7 +117,7 @@ async fn a_paused_server_waits_a_whole_lease_for_heartbeats() {
     hold("the server accepts no heartbeats", lease).await;
     let resumed = clock.monotonic();
     client.server.running.resume();
-    client.becomes(&id, "waiting").await;
+    client.job_in_state(&id, "waiting").await;
     assert!(clock.monotonic().saturating_sub(resumed) >= lease);
     client.server.stop().await;
 }
@@ -145,15 +126,13 @@ async fn a_paused_server_waits_a_whole_lease_for_heartbeats() {
 async fn a_waiting_claim_does_not_delay_a_stop() {
     let client = JobsClient::open().await;
     let path = "/v1/queues/mail/claim";
-    let request = client.server.with(&client.key, Method::POST, path);
+    let request = client.request(Method::POST, path);
     let request = request.json(&json!({"worker": "idle", "wait_seconds": 20}));
     let waiting = tokio::spawn(request.send());
-    eventually("the claim waits", DEADLINE, || async {
-        let shown = client.server.text("/metrics").await;
-        // Requests of probes are not counted.
-        shown.contains("stanchion_http_requests_in_flight 1")
-    })
-    .await;
+    // Requests of probes are not counted.
+    client
+        .wait_for_metric("stanchion_http_requests_in_flight 1")
+        .await;
     client.server.stop().await;
     let response = waiting.await.expect("no panic").expect("a response");
     let response: Value = response.json().await.expect("JSON");
@@ -183,11 +162,7 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
     let ids: Vec<_> = newest_first.rev().collect();
     assert_eq!(ids, dead);
     let shown = succeed(client.command(&["get", &dead[0]])).await;
-    assert_eq!(
-        shown,
-        succeed(client.command(&["get", &dead[0]])).await,
-        "the old name is an alias"
-    );
+
     assert!(
         shown.contains(r#"{"name":"a"}"#) && shown.contains("permanent"),
         "{shown}"
@@ -196,12 +171,10 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
 
     let retried = client.command(&["requeue", &dead[0], "--edit", r#"{"name":"z"}"#, "--json"]);
     let retried: Value = serde_json::from_str(&succeed(retried).await).expect("JSON");
-    assert_eq!(
-        (&retried["state"], &retried["args"]),
-        (&json!("waiting"), &json!({"name": "z"}))
-    );
+    assert_eq!(retried["state"], "waiting");
+    assert_eq!(retried["args"], json!({"name": "z"}));
     let refused = fail(client.command(&["requeue", &dead[0], "--edit", "{}"])).await;
-    assert!(refused.contains("not a dead letter"), "{refused}");
+    assert_contains(&refused, "not a dead letter");
 
     let said = succeed(client.command(&["cancel", &waiting])).await;
     assert_eq!(said.trim(), "cancelled");
@@ -209,10 +182,10 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
 
     let plan = ["requeue", "--kind", "greet", "--dry-run"];
     let planned = succeed(client.command(&plan)).await;
-    assert!(planned.contains("2 would be requeued"), "{planned}");
+    assert_contains(&planned, "2 would be requeued");
     assert_eq!(client.job(&dead[1]).await["state"], "dead");
     let done = succeed(client.command(&["requeue", "--all", "--per-second", "1"])).await;
-    assert!(done.contains("2 requeued"), "{done}");
+    assert_contains(&done, "2 requeued");
     for id in &dead {
         assert_eq!(client.job(id).await["state"], "waiting");
     }
@@ -236,11 +209,10 @@ async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
     let id = job["id"].as_str().expect("an id");
     let failure = json!({"attempt": 1, "lease": job["lease"], "reason": "error", "retry_after_seconds": 3600});
     client.post(&format!("/v1/jobs/{id}/fail"), failure).await;
-    assert!(succeed(client.command(&["list"])).await.contains("error"));
-    assert!(
-        succeed(client.command(&["requeue", id, "--json"]))
-            .await
-            .contains(number)
+    assert_contains(&succeed(client.command(&["list"])).await, "error");
+    assert_contains(
+        &succeed(client.command(&["requeue", id, "--json"])).await,
+        number,
     );
     assert_eq!(claim().await["jobs"][0]["id"], id);
     client.server.stop().await;

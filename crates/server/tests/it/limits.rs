@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, TempDir, eventually};
+use stanchion_testkit::{
+    Postgres, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
+};
 
-use crate::process::{stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::process::{new_key, stanchion, succeed};
+use crate::server::{Fetch as _, Server, serve, status};
 
 /// Time until another server uses a changed limit. It is usually one or two seconds, and longer on a busy machine.
 const WITHIN: Duration = Duration::from_secs(8);
@@ -23,7 +25,7 @@ fn limited(directory: &Path, limits: &str) -> Process {
 
 async fn get(server: &Server, path: &str) -> Response {
     let request = server.anonymous(Method::GET, path);
-    request.send().await.expect("a response")
+    request.fetch().await
 }
 
 #[tokio::test]
@@ -46,18 +48,7 @@ async fn two_servers_on_postgres_share_a_changed_limit() {
 async fn assert_change_is_shared(directory: &Path, on: impl Fn(Process) -> Process) {
     let first = Server::start(on(serve(directory))).await;
     let second = Server::start(on(serve(directory))).await;
-    let create = [
-        "key",
-        "create",
-        "--name",
-        "t",
-        "--scopes",
-        "limits:admin,limits:check",
-        "--json",
-    ];
-    let made = succeed(on(stanchion(directory)).args(create)).await;
-    let made: Value = serde_json::from_str(&made).expect("JSON");
-    let key = made["key"].as_str().expect("a key");
+    let key = &new_key(on(stanchion(directory)), "limits:admin,limits:check").await;
     for burst in [5, 7] {
         let body = json!({"rate": {"tokens": 1000, "period_seconds": 1}, "burst": burst});
         let put = first.with(key, Method::PUT, "/v1/limits/mails").json(&body);
@@ -91,15 +82,15 @@ async fn the_default_limit_applies_only_to_anonymous_callers() {
         response.headers()["ratelimit-policy"],
         "\"anonymous\";q=200;w=2"
     );
-    let response = server.with(&server.key, Method::GET, "/v1/limits");
-    let response = response.send().await.expect("a response");
+    let response = server.request(Method::GET, "/v1/limits");
+    let response = response.fetch().await;
     assert!(!response.headers().contains_key("ratelimit-policy"));
     let limits: Value = response.json().await.expect("JSON");
     assert_eq!(limits["items"][0]["name"], "anonymous");
     assert_eq!(limits["items"][0]["source"], "config");
     let metrics = server.text("/metrics").await;
     let counted = "stanchion_limiter_decisions_total{limit=\"anonymous\",outcome=\"allowed\"} 1";
-    assert!(metrics.contains(counted), "{metrics}");
+    assert_contains(&metrics, counted);
     server.stop().await;
 }
 
@@ -188,7 +179,7 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
         server.stop().await;
     }
     let checked = succeed(process().arg("--check")).await;
-    assert!(checked.contains("first token takes 86400.0 s"), "{checked}");
+    assert_contains(&checked, "first token takes 86400.0 s");
 }
 
 #[tokio::test]
@@ -219,10 +210,7 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
     let directory = TempDir::new().expect("a directory");
     let process = || serve(directory.path()).env("STANCHION_LIMITER__BACKEND", "memory");
     let first = Server::start(process()).await;
-    let create = "key create --name t --scopes limits:admin,limits:check --json";
-    let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
-    let made: Value = serde_json::from_str(&made).expect("JSON");
-    let key = made["key"].as_str().expect("a key");
+    let key = &new_key(stanchion(directory.path()), "limits:admin,limits:check").await;
     let put = async |tokens: u64| {
         let body = json!({"rate": {"tokens": tokens, "period_seconds": 86_400}, "burst": 5});
         assert!(status(first.with(key, Method::PUT, "/v1/limits/mails").json(&body)).await < 300);
@@ -258,16 +246,12 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     };
     let first = Server::start(process()).await;
     let second = Server::start(process()).await;
-    let create = "key create --name t --scopes limits:check --json";
-    let made = succeed(stanchion(directory.path()).args(create.split(' '))).await;
-    let made: Value = serde_json::from_str(&made).expect("JSON");
-    let key = made["key"].as_str().expect("a key");
+    let key = &new_key(stanchion(directory.path()), "limits:check").await;
     redis.kill9();
     let check = async |server: &Server, cost: u64| {
         let request = server.with(key, Method::POST, "/v1/limits/check");
         let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
-        let response = request.send().await.expect("a response");
-        response.json::<Value>().await.expect("JSON")
+        request.read_json().await
     };
     for server in [&first, &second] {
         // The whole limit would refill six tokens in 6 ms.

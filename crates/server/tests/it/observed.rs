@@ -1,10 +1,11 @@
 //! Logs and metrics of a running server.
 
 use serde_json::Value;
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{TempDir, assert_contains};
 
 use crate::process::DEADLINE;
-use crate::server::{Server, serve};
+use crate::server::{Fetch as _, Server, serve};
+use crate::work::metrics_at;
 
 /// Trace id of the client.
 pub(crate) const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -15,7 +16,7 @@ pub(crate) const PARENT: &str = "00f067aa0ba902b7";
 pub(crate) async fn request_in_trace(server: &Server, path: &str) {
     let request = server.anonymous(reqwest::Method::GET, path);
     let request = request.header("traceparent", format!("00-{TRACE}-{PARENT}-01"));
-    let response = request.send().await.expect("a response");
+    let response = request.fetch().await;
     assert!(response.status().is_success());
 }
 
@@ -47,13 +48,8 @@ async fn metrics_can_have_a_separate_listener() {
     assert_eq!(server.status("/metrics").await, 404);
     let line = server.running.wait_for_line("  metrics ", DEADLINE).await;
     let url = line.split_whitespace().last().expect("a URL");
-    let exposition = reqwest::get(url)
-        .await
-        .expect("a result")
-        .text()
-        .await
-        .expect("a body");
-    assert!(exposition.contains("stanchion_build_info"), "{exposition}");
+    let exposition = metrics_at(url).await;
+    assert_contains(&exposition, "stanchion_build_info");
     let ready = reqwest::get(url.replace("/metrics", "/readyz")).await;
     assert_eq!(ready.expect("a response").status(), 200);
     server.stop().await;

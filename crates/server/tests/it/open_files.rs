@@ -4,14 +4,14 @@ use std::path::Path;
 
 use stanchion_testkit::{Process, TempDir};
 
-use crate::process::{DEADLINE, configured};
+use crate::process::{Arguments as _, DEADLINE, configured};
 use crate::server::Server;
 
 /// Starts a server after this `ulimit` command.
 async fn start(directory: &Path, ulimit: &str) -> Server {
     let script = format!(r#"{ulimit} && exec "$0" "$@""#);
     let process = Process::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_stanchion")]);
-    let process = configured(process, directory).args(["serve", "--listen", "127.0.0.1:0"]);
+    let process = configured(process, directory).serving();
     Server::start(process).await
 }
 

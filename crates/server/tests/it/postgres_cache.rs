@@ -6,15 +6,17 @@ use reqwest::Method;
 use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, eventually, free_port,
+    Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
+    free_port,
 };
 
-use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::process::{
+    Arguments as _, DEADLINE, directory_with_database, fail, new_key, stanchion, succeed,
+};
+use crate::server::{Fetch as _, Server, serve};
 
 async fn cache_status(server: &Server, path: &str) -> String {
-    let response = server.anonymous(Method::GET, path).send().await;
-    let response = response.expect("a response");
+    let response = server.anonymous(Method::GET, path).fetch().await;
     let status = response.headers()["cache-status"].to_str();
     status.expect("a string").to_owned()
 }
@@ -47,7 +49,7 @@ async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers
     let url = format!("{}/metrics", server.base);
     let stats = || stanchion(directory.path()).args(["cache", "stats", "--url", &url]);
     let table = succeed(stats()).await;
-    assert!(table.contains("products   1 entries"), "{table}");
+    assert_contains(&table, "products   1 entries");
     let json = succeed(stats().arg("--json")).await;
     let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
     assert!(
@@ -59,14 +61,13 @@ async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers
 
 /// Changes a product and reads it. Returns whether the first read found it in the cache.
 async fn first_read_is_hit(server: &Server, path: &str, name: &str) -> bool {
-    let change = server.with(&server.key, Method::PATCH, path);
+    let change = server.request(Method::PATCH, path);
     let change = change.header("if-match", "*").json(&json!({"name": name}));
-    let changed = change.send().await.expect("a response");
+    let changed = change.fetch().await;
     assert_eq!(changed.status(), 200);
     // The server can load the product meanwhile.
     assert_eq!(server.status("/healthz").await, 200);
-    let read = server.anonymous(Method::GET, path).send().await;
-    let read = read.expect("a response");
+    let read = server.anonymous(Method::GET, path).fetch().await;
     let is_hit = read.headers()["cache-status"] == "stanchion; hit";
     let product: serde_json::Value = read.json().await.expect("JSON");
     assert_eq!(product["name"], name);
@@ -116,7 +117,7 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
     let mut other = other.expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.products");
     lock.execute(&mut other).await.expect("a lock");
-    let server = Server::start(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
+    let server = Server::start(process().serving()).await;
     assert_eq!(server.status("/readyz").await, 200);
     other.close().await.expect("the lock is free");
     server.stop().await;
@@ -127,9 +128,7 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
 async fn a_cached_product_that_differs_from_the_database_is_reported() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let process = serve(directory.path())
-        .env("STANCHION_DATABASE__URL", database.url())
-        .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    let process = serve(directory.path()).migrating(database.url());
     let server = Server::with_key(process).await;
     let path = new_product(&server).await;
     let is_cached = || async { cache_status(&server, &path).await == "stanchion; fwd=miss" };
@@ -155,10 +154,7 @@ async fn a_cache_that_is_larger_than_the_memory_is_rejected() {
     let bytes = (1_u64 << 40).to_string();
     let process = serve(directory.path()).env("STANCHION_CACHE__L1_BYTES", bytes);
     let complaint = fail(process).await;
-    assert!(
-        complaint.contains("`cache.l1_bytes` is 1099511627776"),
-        "{complaint}"
-    );
+    assert_contains(&complaint, "`cache.l1_bytes` is 1099511627776");
 }
 
 #[tokio::test]
@@ -170,8 +166,7 @@ async fn servers_share_products_through_redis() {
     let redis = Redis::start(RedisOptions::default()).await;
     let with = |process: Process, redis: String| {
         process
-            .env("STANCHION_DATABASE__URL", postgres.url())
-            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+            .migrating(postgres.url())
             .env("STANCHION_CACHE__REDIS_URLS", redis)
             .env("STANCHION_CACHE__REDIS_REPLY_MS", "1000")
     };
@@ -188,7 +183,7 @@ async fn servers_share_products_through_redis() {
     eventually("the servers share products", DEADLINE, is_shared).await;
     let metrics = second.text("/metrics").await;
     let hits = r#"stanchion_cache_redis_reads_total{cache="products",result="hit"}"#;
-    assert!(metrics.contains(hits), "{metrics}");
+    assert_contains(&metrics, hits);
 
     let check = |redis| {
         with(
@@ -197,13 +192,10 @@ async fn servers_share_products_through_redis() {
         )
     };
     let printed = succeed(check(redis.url())).await;
-    assert!(printed.contains("`maxmemory` is 0"), "{printed}");
+    assert_contains(&printed, "`maxmemory` is 0");
     let nowhere = format!("redis://127.0.0.1:{}", free_port());
     let printed = succeed(check(nowhere)).await;
-    assert!(
-        printed.contains("the Redis of the cache is unreachable"),
-        "{printed}"
-    );
+    assert_contains(&printed, "the Redis of the cache is unreachable");
     first.stop().await;
     second.stop().await;
 }

@@ -2,52 +2,41 @@
 
 use futures_util::future::join_all;
 use reqwest::Method;
-use serde_json::{Value, json};
-use stanchion_testkit::{PgBouncer, Postgres, TempDir};
+use serde_json::json;
+use stanchion_testkit::{PgBouncer, Postgres, TempDir, assert_contains};
 
 use crate::process::{new_key, stanchion, succeed};
-use crate::server::{Server, product, serve};
+use crate::server::{Fetch as _, Server, product, serve};
 
 const CLIENTS: usize = 32;
 /// Tokens of a limit that all clients check.
 const BURST: usize = 20;
 
-/// Sends a request and expects a success.
-async fn send(server: &Server, method: Method, path: &str, body: Value) -> Value {
-    let request = server.with(&server.key, method, path).json(&body);
-    let response = request.send().await.expect("a response");
-    let status = response.status();
-    let text = response.text().await.expect("a body");
-    assert!(status.is_success(), "{path}: {status} {text}");
-    serde_json::from_str(&text).unwrap_or_default()
-}
-
 /// Uses the catalog, stock, jobs and limits. Returns whether the limit allowed the check.
 async fn client(server: &Server, number: usize) -> bool {
     let sku = format!("POOL-{number}");
-    let created = send(server, Method::POST, "/v1/products", product(&sku)).await;
+    let created = server.post("/v1/products", product(&sku)).await;
     let path = format!("/v1/products/{}", created["id"].as_str().expect("an id"));
     assert_eq!(server.json(&path).await["sku"], sku.as_str());
 
     let lines = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 60});
-    let reserved = send(server, Method::POST, "/v1/reservations", lines).await;
+    let reserved = server.post("/v1/reservations", lines).await;
     let id = reserved["id"].as_str().expect("an id");
     let commit = format!("/v1/reservations/{id}/commit");
-    send(server, Method::POST, &commit, json!({})).await;
+    server.post(&commit, json!({})).await;
 
     let job = json!({"kind": "greet", "queue": "pool", "args": {}});
-    send(server, Method::POST, "/v1/jobs", job).await;
+    server.post("/v1/jobs", job).await;
     let claim = json!({"worker": sku, "wait_seconds": 20});
-    let claimed = send(server, Method::POST, "/v1/queues/pool/claim", claim).await;
+    let claimed = server.post("/v1/queues/pool/claim", claim).await;
     let job = &claimed["jobs"][0];
     let complete = format!("/v1/jobs/{}/complete", job["id"].as_str().expect("a job"));
     let fence = json!({"attempt": job["attempt"], "lease": job["lease"]});
-    send(server, Method::POST, &complete, fence).await;
+    server.post(&complete, fence).await;
 
     let check = json!({"limit": "pool", "key": "k"});
-    let checked = server.with(&server.key, Method::POST, "/v1/limits/check");
-    let checked = checked.json(&check).send().await.expect("a response");
-    let checked: Value = checked.json().await.expect("JSON");
+    let checked = server.request(Method::POST, "/v1/limits/check");
+    let checked = checked.json(&check).read_json().await;
     checked["allowed"] == true
 }
 
@@ -74,21 +63,19 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let key = new_key(on(stanchion(directory.path())), scopes).await;
     let mut server = Server::start(on(serve(directory.path()))).await;
     server.key = key;
-    send(&server, Method::POST, "/v1/products", product("HOT")).await;
+    server.post("/v1/products", product("HOT")).await;
     let adjust = json!({"delta": CLIENTS + 7});
-    send(&server, Method::POST, "/v1/stock/HOT/adjustments", adjust).await;
+    server.post("/v1/stock/HOT/adjustments", adjust).await;
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 86_400}, "burst": BURST});
-    send(&server, Method::PUT, "/v1/limits/pool", limit).await;
+    server.put("/v1/limits/pool", limit).await;
 
     let allowed = join_all((0..CLIENTS).map(|number| client(&server, number))).await;
     let count = allowed.into_iter().filter(|allowed| *allowed).count();
     assert_eq!(count, BURST);
-    let stock = server.with(&server.key, Method::GET, "/v1/stock/HOT");
-    let stock = stock.send().await.expect("a response").text().await;
-    let stock: Value = serde_json::from_str(&stock.expect("a body")).expect("JSON");
+    let stock = server.get("/v1/stock/HOT").await;
     assert_eq!(stock["on_hand"], 7, "{stock}");
     server.stop().await;
     let said = succeed(on(stanchion(directory.path())).arg("audit")).await;
-    assert!(said.contains("the ledger is consistent"), "{said}");
+    assert_contains(&said, "the ledger is consistent");
     succeed(on(stanchion(directory.path())).args(["backup", "copy"])).await;
 }

@@ -1,5 +1,6 @@
 //! Runs the `stanchion` binary.
 
+use std::ffi::OsStr;
 use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -22,6 +23,25 @@ pub(crate) fn configured(process: Process, directory: &Path) -> Process {
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
         .env("STANCHION_LIMITER__ENABLED", "false")
         .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0")
+}
+
+/// Arguments and settings that many tests give to the binary.
+pub(crate) trait Arguments {
+    /// Runs a server on a free port.
+    fn serving(self) -> Self;
+    /// Uses the database at `url`, and creates its tables.
+    fn migrating(self, url: impl AsRef<OsStr>) -> Self;
+}
+
+impl Arguments for Process {
+    fn serving(self) -> Self {
+        self.args(["serve", "--listen", "127.0.0.1:0"])
+    }
+
+    fn migrating(self, url: impl AsRef<OsStr>) -> Self {
+        self.env("STANCHION_DATABASE__URL", url)
+            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+    }
 }
 
 /// Creates a directory with the empty database `shop.db`.
@@ -48,6 +68,19 @@ pub(crate) async fn succeed(process: Process) -> String {
         running.stderr()
     );
     running.stdout()
+}
+
+/// Imports products, also into a new database, and returns the summary.
+pub(crate) async fn import(process: Process, lines: &[u8]) -> String {
+    succeed(process.args(["import", "--create", "-"]).input(lines)).await
+}
+
+/// Stops a process with SIGTERM and expects exit code 0.
+pub(crate) async fn terminate(running: &Running) {
+    running.terminate();
+    let status = running.wait(DEADLINE).await;
+    let output = running.stdout() + &running.stderr();
+    assert_eq!(status.code(), Some(0), "{output}");
 }
 
 /// Creates an API key with these scopes.

@@ -4,10 +4,10 @@ use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir};
+use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains};
 
 use crate::permissions::with_permissions;
-use crate::process::{directory_with_database, fail, new_key, stanchion, succeed};
+use crate::process::{Arguments as _, directory_with_database, fail, new_key, stanchion, succeed};
 use crate::server::product;
 
 /// Creates a product and a key.
@@ -36,7 +36,7 @@ async fn assert_readable(process: impl Fn() -> Process, directory: &Path) {
     let restored = || stanchion(directory).env("STANCHION_MEDIA__STORE", &media);
     succeed(restored().args(["restore", &backup])).await;
     let exported = succeed(restored().arg("export")).await;
-    assert!(exported.contains("\"TENT\""), "{exported}");
+    assert_contains(&exported, "\"TENT\"");
 }
 
 #[tokio::test]
@@ -52,7 +52,7 @@ async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
     assert_readable(process, other.path()).await;
     let check = fail(process().args(["serve", "--check"])).await;
     set_mode(0o755).expect("our own directory");
-    assert!(check.contains("the database is read-only"), "{check}");
+    assert_contains(&check, "the database is read-only");
 }
 
 #[tokio::test]
@@ -73,6 +73,6 @@ async fn a_standby_of_postgres_can_be_read() {
     assert_readable(process, other.path()).await;
     let migrating = process().env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     succeed(migrating.arg("export")).await;
-    let refused = fail(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
-    assert!(refused.contains("it is a standby"), "{refused}");
+    let refused = fail(process().serving()).await;
+    assert_contains(&refused, "it is a standby");
 }

@@ -1,7 +1,7 @@
 //! Secrets in the output of the server, and on the network.
 
 use stanchion::config;
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{TempDir, assert_contains};
 
 use crate::process::{fail, stanchion, succeed};
 use crate::server::{Server, serve};
@@ -88,21 +88,18 @@ async fn errors_logs_and_the_greeting_contain_no_password() {
             .env("STANCHION_AUTH__AUDIENCE", "shop")
     };
     let printed = succeed(with_tokens().arg("--check")).await;
-    assert!(
-        printed.contains("jwks = \"http://***@127.0.0.1:1/jwks\""),
-        "{printed}"
-    );
+    assert_contains(&printed, "jwks = \"http://***@127.0.0.1:1/jwks\"");
     assert!(!printed.contains(PASSWORD), "{printed}");
 
     let server = Server::start(with_tokens()).await;
     server.stop().await;
     let logged = server.running.stdout() + &server.running.stderr();
-    assert!(logged.contains("cannot read the JWKS"), "{logged}");
+    assert_contains(&logged, "cannot read the JWKS");
     assert!(!logged.contains(PASSWORD), "{logged}");
 
     let url = "postgres://u:hunter2x@127.0.0.1:1/d";
     let error = fail(serve(directory.path()).env("STANCHION_DATABASE__URL", url)).await;
-    assert!(error.contains("postgres://u:***@127.0.0.1:1/d"), "{error}");
+    assert_contains(&error, "postgres://u:***@127.0.0.1:1/d");
     assert!(!error.contains(PASSWORD), "{error}");
 }
 
@@ -115,9 +112,9 @@ async fn a_public_address_without_tls_causes_a_warning() {
     assert_eq!(server.status("/metrics").await, 401);
     server.stop().await;
     let logged = server.running.stdout() + &server.running.stderr();
-    assert!(logged.contains(warning), "{logged}");
+    assert_contains(&logged, warning);
     let printed = succeed(public().arg("--check")).await;
-    assert!(printed.contains(warning), "{printed}");
+    assert_contains(&printed, warning);
     let behind_a_proxy = public().env("STANCHION_SERVER__TRUSTED_PROXIES", "10.0.0.0/8");
     let printed = succeed(behind_a_proxy.arg("--check")).await;
     assert!(!printed.contains(warning), "{printed}");

@@ -8,7 +8,7 @@ use reqwest::Client;
 use stanchion_testkit::{TempDir, hold};
 use tokio::time::{Interval, MissedTickBehavior};
 
-use crate::process::DEADLINE;
+use crate::process::{DEADLINE, terminate};
 use crate::server::{Server, serve};
 
 /// Interval between two health checks of a server.
@@ -126,9 +126,7 @@ async fn a_rolling_restart_fails_no_request() {
         balancer.has_seen(&new).await;
         servers.push(new);
         let old = servers.remove(0);
-        old.running.terminate();
-        let status = old.running.wait(DEADLINE).await;
-        assert_eq!(status.code(), Some(0), "{}", old.running.stderr());
+        terminate(&old.running).await;
     }
     hold("requests after the last restart", CHECK).await;
     balancer.has_ended.store(true, Ordering::Relaxed);

@@ -2,7 +2,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::Method;
-use stanchion_testkit::{Postgres, Process, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, eventually};
 
 use crate::process::{fail, stanchion, succeed};
 use crate::server::{Server, serve, status};
@@ -22,16 +22,9 @@ async fn two_servers_on_postgres_reject_a_revoked_key() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let url = database.url().to_owned();
-    succeed(
-        stanchion(directory.path())
-            .arg("migrate")
-            .env("STANCHION_DATABASE__URL", &url),
-    )
-    .await;
-    reject_a_revoked_key(directory.path(), |process| {
-        process.env("STANCHION_DATABASE__URL", &url)
-    })
-    .await;
+    let on = |process: Process| process.env("STANCHION_DATABASE__URL", &url);
+    succeed(on(stanchion(directory.path())).arg("migrate")).await;
+    reject_a_revoked_key(directory.path(), on).await;
 }
 
 async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Process) -> Process) {
@@ -76,7 +69,7 @@ async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Process) -> Process)
             .await;
         }
         let complaint = fail(on(stanchion(directory)).args(["key", "revoke", id])).await;
-        assert!(complaint.contains("cannot revoke key"), "{complaint}");
+        assert_contains(&complaint, "cannot revoke key");
     }
     let listed = succeed(on(stanchion(directory)).args(["key", "list"])).await;
     assert_eq!(

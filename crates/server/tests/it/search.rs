@@ -26,9 +26,7 @@ async fn a_server_reindexes_all_products_for_another_language() {
         page["items"][0]["version"] == 1
     };
     eventually("the cached search has the last product", DEADLINE, is_found).await;
-    let is_finished = || async {
-        let metrics = server.text("/metrics").await;
-        metrics.contains("\nstanchion_search_outdated_products 0\n")
-    };
-    eventually("no product is outdated", DEADLINE, is_finished).await;
+    server
+        .wait_for_metric("\nstanchion_search_outdated_products 0\n")
+        .await;
 }

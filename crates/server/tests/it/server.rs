@@ -1,13 +1,14 @@
 //! A running server and its client.
 
 use std::path::Path;
+use std::sync::Mutex;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, Running};
+use stanchion_testkit::{Process, Running, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::process::{DEADLINE, new_key, stanchion};
+use crate::process::{Arguments as _, DEADLINE, new_key, stanchion};
 
 pub(crate) struct Server {
     pub(crate) running: Running,
@@ -19,7 +20,7 @@ pub(crate) struct Server {
 
 /// `serve` in `directory` on a free port.
 pub(crate) fn serve(directory: &Path) -> Process {
-    stanchion(directory).args(["serve", "--listen", "127.0.0.1:0"])
+    stanchion(directory).serving()
 }
 
 impl Server {
@@ -74,6 +75,95 @@ impl Server {
         self.anonymous(method, path).bearer_auth(key)
     }
 
+    /// A request with the key of the server.
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.with(&self.key, method, path)
+    }
+
+    /// Sends a request with the key of the server, and returns the status and the body. A `body` of `null` is not sent.
+    pub(crate) async fn call(&self, method: Method, path: &str, body: &Value) -> (u16, Value) {
+        let request = self.request(method.clone(), path);
+        let request = match method {
+            Method::PATCH => request
+                .header("content-type", "application/merge-patch+json")
+                .header("if-match", "*"),
+            Method::DELETE => request.header("if-match", "*"),
+            _ => request,
+        };
+        match body {
+            Value::Null => request.status_and_json().await,
+            _ => request.json(body).status_and_json().await,
+        }
+    }
+
+    /// Like [`Server::call`], and expects success.
+    pub(crate) async fn ok(&self, method: Method, path: &str, body: Value) -> Value {
+        let (status, body) = self.call(method, path, &body).await;
+        assert!((200..300).contains(&status), "{path}: {status} {body}");
+        body
+    }
+
+    pub(crate) async fn get(&self, path: &str) -> Value {
+        let (status, body) = self.call(Method::GET, path, &Value::Null).await;
+        assert_eq!(status, 200, "{path}: {body}");
+        body
+    }
+
+    pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
+        self.ok(Method::POST, path, body).await
+    }
+
+    pub(crate) async fn put(&self, path: &str, body: Value) -> Value {
+        self.ok(Method::PUT, path, body).await
+    }
+
+    pub(crate) async fn delete(&self, path: &str) {
+        let (status, body) = self.call(Method::DELETE, path, &Value::Null).await;
+        assert_eq!(status, 204, "{path}: {body}");
+    }
+
+    /// Repeats a GET until its body fulfills a condition, and returns that body.
+    pub(crate) async fn until(&self, path: &str, condition: impl Fn(&Value) -> bool) -> Value {
+        let found = Mutex::new(Value::Null);
+        eventually(path, DEADLINE, || async {
+            let body = self.get(path).await;
+            let is_done = condition(&body);
+            *found.lock().expect("a lock") = body;
+            is_done
+        })
+        .await;
+        found.into_inner().expect("a lock")
+    }
+
+    /// Waits until a job has this state, and returns it.
+    pub(crate) async fn job_in_state(&self, id: &str, state: &str) -> Value {
+        let path = format!("/v1/jobs/{id}");
+        self.until(&path, |job| job["state"] == state).await
+    }
+
+    /// Creates an active product and returns its id.
+    pub(crate) async fn product(&self, sku: &str) -> String {
+        let created = self.post("/v1/products", product(sku)).await;
+        created["id"].as_str().expect("an id").to_owned()
+    }
+
+    /// Changes the units on hand of a SKU.
+    pub(crate) async fn adjust(&self, sku: &str, delta: i64) {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        self.post(&path, json!({"delta": delta})).await;
+    }
+
+    pub(crate) async fn set_switch(&self, name: &str, enabled: bool) {
+        let path = format!("/v1/switches/{name}");
+        self.put(&path, json!({"enabled": enabled})).await;
+    }
+
+    /// Waits until the metrics contain `text`.
+    pub(crate) async fn wait_for_metric(&self, text: &str) {
+        let is_shown = || async { self.text("/metrics").await.contains(text) };
+        eventually(text, DEADLINE, is_shown).await;
+    }
+
     /// The status of a GET without a credential; 0 without a response.
     pub(crate) async fn status(&self, path: &str) -> u16 {
         status(self.anonymous(Method::GET, path)).await
@@ -81,11 +171,7 @@ impl Server {
 
     /// The body of a successful GET without a credential.
     pub(crate) async fn text(&self, path: &str) -> String {
-        let response = self
-            .anonymous(Method::GET, path)
-            .send()
-            .await
-            .expect("a result");
+        let response = self.anonymous(Method::GET, path).fetch().await;
         assert!(
             response.status().is_success(),
             "{path}: {}",
@@ -101,10 +187,8 @@ impl Server {
 
     /// Creates a product.
     pub(crate) async fn create(&self, key: &str, sku: &str) -> Response {
-        let request = self
-            .with(key, Method::POST, "/v1/products")
-            .json(&product(sku));
-        request.send().await.expect("a response")
+        let request = self.with(key, Method::POST, "/v1/products");
+        request.json(&product(sku)).fetch().await
     }
 
     /// Stops the server with SIGINT and expects exit code 0.
@@ -112,6 +196,35 @@ impl Server {
         self.running.interrupt();
         let status = self.running.wait(DEADLINE).await;
         assert_eq!(status.code(), Some(0), "{}", self.running.stderr());
+    }
+}
+
+/// Shortcuts for requests that must get a response.
+pub(crate) trait Fetch: Sized {
+    async fn fetch(self) -> Response;
+
+    async fn read_text(self) -> String {
+        self.fetch().await.text().await.expect("a body")
+    }
+
+    async fn read_json(self) -> Value {
+        self.fetch().await.json().await.expect("JSON")
+    }
+
+    /// Returns the status and the body. An empty body is `null`.
+    async fn status_and_json(self) -> (u16, Value) {
+        let response = self.fetch().await;
+        let status = response.status().as_u16();
+        match response.text().await.expect("a body").as_str() {
+            "" => (status, Value::Null),
+            text => (status, serde_json::from_str(text).expect(text)),
+        }
+    }
+}
+
+impl Fetch for RequestBuilder {
+    async fn fetch(self) -> Response {
+        self.send().await.expect("a response")
     }
 }
 

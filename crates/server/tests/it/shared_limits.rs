@@ -6,10 +6,12 @@ use std::time::Duration;
 use reqwest::{Client, Method};
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, TempDir, eventually, free_port};
+use stanchion_testkit::{
+    Postgres, Process, Redis, RedisOptions, TempDir, assert_contains, eventually, free_port,
+};
 
-use crate::process::{DEADLINE, fail, stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
+use crate::server::{Fetch as _, Server, serve};
 
 fn on_redis(process: Process, redis: &Redis) -> Process {
     process
@@ -25,17 +27,14 @@ async fn put_limit(server: &Server, name: &str, fallback: &str) {
         body["servers"] = json!(2);
     }
     let path = format!("/v1/limits/{name}");
-    let put = server.with(&server.key, Method::PUT, &path).json(&body);
-    assert!(status(put).await < 300);
+    server.put(&path, body).await;
 }
 
 /// Checks a limit. Returns the status and whether the check was allowed.
 async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool) {
     let asked = server.with(key, Method::POST, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": cost}));
-    let response = asked.send().await.expect("a response");
-    let status = response.status().as_u16();
-    let said: Value = response.json().await.expect("JSON");
+    let (status, said) = asked.status_and_json().await;
     (status, said["allowed"] == true)
 }
 
@@ -111,11 +110,7 @@ async fn two_servers_over_one_redis_share_a_limit() {
 async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let on_postgres = |process: Process, _| {
-        process
-            .env("STANCHION_DATABASE__URL", database.url())
-            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
-    };
+    let on_postgres = |process: Process, _| process.migrating(database.url());
     let (first, second) = two_servers(directory.path(), on_postgres).await;
     assert_shared(&first, &second).await;
     first.stop().await;
@@ -190,27 +185,16 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
 async fn a_check_reports_the_effect_of_a_redis_failover() {
     let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
-    let checked = on_redis(
-        stanchion(directory.path()).args(["serve", "--check"]),
-        &redis,
-    )
-    .env("STANCHION_LIMITER__LEASES", "false");
-    let printed = succeed(checked).await;
-    assert!(
-        printed.contains("# a failover of Redis admits nothing beyond"),
-        "{printed}"
-    );
+    let check = || on_redis(stanchion(directory.path()), &redis).args(["serve", "--check"]);
+    let printed = succeed(check().env("STANCHION_LIMITER__LEASES", "false")).await;
+    assert_contains(&printed, "# a failover of Redis admits nothing beyond");
     let _replica = Redis::start(RedisOptions {
         replica_of: Some(redis.port()),
         ..RedisOptions::default()
     })
     .await;
     redis.wait_for_replicas(1).await;
-    let checked = on_redis(
-        stanchion(directory.path()).args(["serve", "--check"]),
-        &redis,
-    );
-    let printed = succeed(checked).await;
+    let printed = succeed(check()).await;
     assert!(
         printed.contains("TWICE") && printed.contains("min-replicas-to-write"),
         "{printed}"
@@ -229,7 +213,7 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
     let url = format!("redis://:wrong@127.0.0.1:{}/", redis.port());
     let wrong = on_redis(serve(directory.path()), &redis).env("STANCHION_LIMITER__URLS", url);
     let complaint = fail(wrong).await;
-    assert!(complaint.contains("Redis refuses"), "{complaint}");
+    assert_contains(&complaint, "Redis refuses");
     assert!(!complaint.contains("wrong@"), "{complaint}");
 }
 
@@ -256,9 +240,8 @@ async fn the_service_for_envoy_listens_on_its_configured_address() {
         .header("content-type", "application/grpc")
         .header("te", "trailers")
         .body(vec![0_u8; 5])
-        .send()
-        .await
-        .expect("a result");
+        .fetch()
+        .await;
     assert_eq!(response.headers()["grpc-status"], "3");
     server.stop().await;
 }

@@ -3,9 +3,11 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
+use axum::Router;
+use axum::body::Bytes;
+use axum::routing::post;
 use stanchion_testkit::{TempDir, eventually};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 use crate::observed::{PARENT, TRACE, request_in_trace};
 use crate::process::DEADLINE;
@@ -14,60 +16,21 @@ use crate::server::{Server, serve};
 /// Requests that a collector received.
 pub(crate) type Received = Arc<Mutex<Vec<Vec<u8>>>>;
 
-/// Starts a fake OTLP collector, which stores all requests and returns 200.
+/// Starts a fake OTLP collector, which stores the bodies of all exports of spans and returns 200.
 pub(crate) async fn collector() -> (SocketAddr, Received) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
     let received = Received::default();
     let kept = Arc::clone(&received);
-    tokio::spawn(async move {
-        while let Ok((stream, _)) = listener.accept().await {
-            tokio::spawn(collect(stream, Arc::clone(&kept)));
-        }
-    });
+    let store = async move |body: Bytes| kept.lock().expect("no panic").push(body.to_vec());
+    let router = Router::new().route("/v1/traces", post(store));
+    tokio::spawn(axum::serve(listener, router).into_future());
     (address, received)
-}
-
-async fn collect(mut stream: TcpStream, received: Received) {
-    let (mut request, mut buffer) = (Vec::new(), [0; 4096]);
-    while let Ok(read @ 1..) = stream.read(&mut buffer).await {
-        request.extend_from_slice(&buffer[..read]);
-        if is_complete(&request) {
-            let whole = std::mem::take(&mut request);
-            received
-                .lock()
-                .expect("no test panicked with it")
-                .push(whole);
-            let _ = stream
-                .write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")
-                .await;
-        }
-    }
 }
 
 /// Bodies of the requests that a collector received.
 pub(crate) fn bodies(received: &Received) -> Vec<Vec<u8>> {
-    let received = received.lock().expect("no test panicked with it");
-    let body = |request: &Vec<u8>| {
-        let end = request.windows(4).position(|four| four == b"\r\n\r\n")?;
-        Some(request[end + 4..].to_vec())
-    };
-    received.iter().filter_map(body).collect()
-}
-
-/// Whether a request with a `content-length` is complete.
-fn is_complete(request: &[u8]) -> bool {
-    let Some(end) = request.windows(4).position(|four| four == b"\r\n\r\n") else {
-        return false;
-    };
-    let head = String::from_utf8_lossy(&request[..end]).to_ascii_lowercase();
-    let length = head
-        .lines()
-        .find_map(|line| line.strip_prefix("content-length:"));
-    let length: usize = length
-        .and_then(|text| text.trim().parse().ok())
-        .expect("a length");
-    request.len() >= end + 4 + length
+    received.lock().expect("no panic").clone()
 }
 
 #[tokio::test]
@@ -92,7 +55,6 @@ async fn exported_spans_continue_the_trace_of_the_client() {
         holds(b"shop-under-test")
     })
     .await;
-    assert!(holds(b"POST /v1/traces"));
     assert!(holds(b"/v1/categories"), "the span has the route");
     let trace: u128 = u128::from_str_radix(TRACE, 16).expect("hex");
     assert!(

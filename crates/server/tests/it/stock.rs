@@ -6,25 +6,20 @@ use reqwest::Method;
 use rusqlite::Connection;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Postgres, Process, TempDir, eventually};
+use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, fail, finish, new_key, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
+use crate::server::{Fetch as _, Server, serve};
 
 /// Time until an expired reservation is released, long enough for a busy machine.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn post(server: &Server, path: &str, body: Value) -> (u16, Value) {
-    let request = server.with(&server.key, Method::POST, path).json(&body);
-    let response = request.send().await.expect("a response");
-    let status = response.status().as_u16();
-    (status, response.json().await.expect("JSON"))
+    server.call(Method::POST, path, &body).await
 }
 
 async fn available(server: &Server, sku: &str) -> i64 {
-    let request = server.with(&server.key, Method::GET, &format!("/v1/stock/{sku}"));
-    let response = request.send().await.expect("a response");
-    let stock: Value = response.json().await.expect("JSON");
+    let stock = server.get(&format!("/v1/stock/{sku}")).await;
     stock["available"].as_i64().expect("a number")
 }
 
@@ -32,7 +27,7 @@ async fn available(server: &Server, sku: &str) -> i64 {
 async fn server_with_stock(directory: &TempDir) -> Server {
     let server = Server::with_key(serve(directory.path())).await;
     assert_eq!(server.create(&server.key, "A").await.status(), 201);
-    post(&server, "/v1/stock/A/adjustments", json!({"delta": 5})).await;
+    server.adjust("A", 5).await;
     server
 }
 
@@ -50,7 +45,7 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);
     let said = succeed(stanchion(directory.path()).arg("audit")).await;
-    assert!(said.contains("the ledger is consistent"), "{said}");
+    assert_contains(&said, "the ledger is consistent");
     server.stop().await;
 
     let database = Connection::open(directory.path().join("shop.db")).expect("the file");
@@ -62,10 +57,8 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let said = running.stdout();
     let first = said.lines().next().expect("a finding");
     let finding: Value = serde_json::from_str(first).expect("JSON");
-    assert_eq!(
-        (&finding["breach"], &finding["subject"]),
-        (&json!("on_hand"), &json!(sku))
-    );
+    assert_eq!(finding["breach"], "on_hand");
+    assert_eq!(finding["subject"], json!(sku));
     assert!(
         fail(stanchion(directory.path()).arg("audit"))
             .await
@@ -97,13 +90,6 @@ async fn an_expired_reservation_is_released_and_cannot_be_committed() {
     server.stop().await;
 }
 
-/// Sends a request and returns the status and the JSON of its response.
-async fn send(request: reqwest::RequestBuilder) -> (u16, Value) {
-    let response = request.send().await.expect("a response");
-    let status = response.status().as_u16();
-    (status, response.json().await.expect("JSON"))
-}
-
 #[tokio::test]
 async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     let directory = TempDir::new().expect("a directory");
@@ -116,23 +102,26 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
         let request = server.with(key, Method::POST, "/v1/reservations");
         request.header("idempotency-key", "cart-1").json(&line)
     };
-    let (status, made) = send(reserve(&till)).await;
+    let (status, made) = reserve(&till).status_and_json().await;
     assert_eq!(status, 201, "{made}");
-    let (_, again) = send(reserve(&till)).await;
+    let (_, again) = reserve(&till).status_and_json().await;
     assert_eq!(again["id"], made["id"]);
-    let (status, others) = send(reserve(&other)).await;
+    let (status, others) = reserve(&other).status_and_json().await;
     assert_eq!(status, 201, "{others}");
     assert_ne!(others["id"], made["id"], "another caller used the key");
 
     let path = format!("/v1/reservations/{}", made["id"].as_str().expect("an id"));
-    let (status, seen) = send(server.with(&reader, Method::GET, &path)).await;
+    let request = server.with(&reader, Method::GET, &path);
+    let (status, seen) = request.status_and_json().await;
     assert_eq!((status, &seen["id"]), (200, &made["id"]));
     let release = format!("{path}/release");
     for (key, expected) in [(&stranger, 403), (&reader, 403), (&other, 200)] {
-        let (status, said) = send(server.with(key, Method::POST, &release)).await;
+        let request = server.with(key, Method::POST, &release);
+        let (status, said) = request.status_and_json().await;
         assert_eq!(status, expected, "{said}");
     }
-    let (status, _) = send(server.with(&stranger, Method::GET, &path)).await;
+    let request = server.with(&stranger, Method::GET, &path);
+    let (status, _) = request.status_and_json().await;
     assert_eq!(status, 403);
     server.stop().await;
 }
@@ -141,7 +130,7 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
 async fn change_locked_stock(process: impl Fn() -> Process, lock: impl AsyncFnOnce()) -> Server {
     succeed(process().arg("migrate")).await;
     let serve = process()
-        .args(["serve", "--listen", "127.0.0.1:0"])
+        .serving()
         .env("STANCHION_STOCK__DEADLINE_MS", "300")
         // Without its own deadline, the change would wait for these timeouts.
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "3600000")

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::{TempDir, assert_contains, eventually};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
@@ -18,13 +18,9 @@ async fn unfinished_import(server: &Server) -> TcpStream {
     );
     stream.write_all(head.as_bytes()).await.expect("written");
     send_chunk(&mut stream, &product("SLOW-1").to_string()).await;
-    eventually("the import has begun", DEADLINE, || async {
-        server
-            .text("/metrics")
-            .await
-            .contains("stanchion_http_streams_in_flight 1")
-    })
-    .await;
+    server
+        .wait_for_metric("stanchion_http_streams_in_flight 1")
+        .await;
     stream
 }
 
@@ -53,10 +49,10 @@ async fn open_requests_finish_after_ctrl_c() {
         .await
         .expect("a result");
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
-    assert!(response.contains("\"created\":2"), "{response}");
+    assert_contains(&response, "\"created\":2");
     let status = server.running.wait(DEADLINE).await;
     assert_eq!(status.code(), Some(0));
-    assert!(server.running.stderr().contains("all requests finished"));
+    assert_contains(&server.running.stderr(), "all requests finished");
 }
 
 #[tokio::test]
@@ -68,11 +64,7 @@ async fn connections_are_closed_after_the_drain_timeout() {
     server.running.terminate();
     let status = server.running.wait(Duration::from_secs(20)).await;
     assert_eq!(status.code(), Some(0), "{}", server.running.stderr());
-    assert!(
-        server.running.stderr().contains("connections were closed"),
-        "{}",
-        server.running.stderr()
-    );
+    assert_contains(&server.running.stderr(), "connections were closed");
 }
 
 #[tokio::test]

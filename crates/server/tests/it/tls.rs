@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use reqwest::{Client, Response};
-use stanchion_testkit::{Certificate, Process, TempDir, eventually, free_port};
+use stanchion_testkit::{Certificate, Process, TempDir, assert_contains, eventually, free_port};
 
 use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
@@ -76,8 +76,5 @@ async fn the_health_check_uses_the_configuration() {
     assert_eq!(succeed(health()).await, "ok\n");
     server.stop().await;
     let complaint = fail(health()).await;
-    assert!(
-        complaint.contains("no response from https://"),
-        "{complaint}"
-    );
+    assert_contains(&complaint, "no response from https://");
 }

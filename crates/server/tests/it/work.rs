@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Process, Running, TempDir, eventually};
+use stanchion_testkit::{Process, Running, TempDir, assert_contains, eventually};
 
-use crate::process::{DEADLINE, directory_with_database, finish, stanchion, succeed};
+use crate::process::{DEADLINE, directory_with_database, finish, stanchion, succeed, terminate};
 
 pub(crate) fn work(directory: &Path) -> Process {
     stanchion(directory)
@@ -74,13 +74,8 @@ async fn a_worker_has_metrics_and_stops_gracefully() {
         shows("stanchion_build_info") && shows("process_resident_memory_bytes")
     })
     .await;
-    worker.terminate();
-    assert_eq!(worker.wait(DEADLINE).await.code(), Some(0));
-    assert!(
-        worker
-            .stderr()
-            .contains("all jobs finished or were released")
-    );
+    terminate(&worker).await;
+    assert_contains(&worker.stderr(), "all jobs finished or were released");
 }
 
 #[tokio::test]
@@ -130,8 +125,7 @@ async fn workers_read_the_configuration_of_their_supervisor() {
     let process = work(directory.path()).args(["--min", "1", "--max", "1"]);
     let supervisor = process.arg("--config").arg(&file).start();
     supervisor.wait_for_line("Stanchion worker", DEADLINE).await;
-    supervisor.terminate();
-    assert_eq!(supervisor.wait(DEADLINE).await.code(), Some(0));
+    terminate(&supervisor).await;
     for line in supervisor.stderr().lines() {
         serde_json::from_str::<serde_json::Value>(line).expect("every line is JSON");
     }
@@ -153,9 +147,6 @@ async fn contradictory_arguments_are_rejected() {
         assert!(!running.stderr().is_empty());
     }
     let help = succeed(stanchion(directory.path()).args(["work", "--help"])).await;
-    assert!(
-        help.contains("Example: stanchion work --min 1 --max 8"),
-        "{help}"
-    );
+    assert_contains(&help, "Example: stanchion work --min 1 --max 8");
     assert!(!help.contains("--supervisor"), "{help}");
 }

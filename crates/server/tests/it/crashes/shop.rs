@@ -7,11 +7,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::Process;
+use stanchion_testkit::{Process, assert_contains};
 use tokio::sync::{RwLock, mpsc};
 
 use crate::process::{DEADLINE, new_key};
-use crate::server::{Server, product};
+use crate::server::{Fetch as _, Server, product};
 
 const UNITS: i64 = 100_000;
 const CLIENTS: usize = 8;
@@ -45,8 +45,8 @@ impl Shop {
         let made = server.create(&shop.key, "HOT").await;
         assert_eq!(made.status(), 201, "{}", product("HOT"));
         let request = server.with(&shop.key, Method::POST, "/v1/stock/HOT/adjustments");
-        let received = request.json(&json!({"delta": UNITS})).send().await;
-        assert_eq!(received.expect("a response").status(), 200);
+        let received = request.json(&json!({"delta": UNITS})).fetch().await;
+        assert_eq!(received.status(), 200);
         drop(server);
         Arc::new(shop)
     }
@@ -175,7 +175,7 @@ fn the_check_finds_lost_duplicate_and_unrequested_reservations() {
         (&[("a1", "k1"), ("b1", "k3")], "no request"),
     ] {
         let said = check(wrong).expect_err(complaint);
-        assert!(said.contains(complaint), "{said}");
+        assert_contains(&said, complaint);
     }
 }
 

@@ -14,7 +14,7 @@ fn import(sku: &str, key: &str) -> Value {
 
 /// Enqueues a job and returns its path.
 async fn enqueue(shop: &Shop, job: Value) -> String {
-    let enqueued = shop.ok(Method::POST, "/v1/jobs", job).await;
+    let enqueued = shop.post("/v1/jobs", job).await;
     format!("/v1/jobs/{}", enqueued["id"].as_str().expect("an id"))
 }
 
@@ -52,8 +52,7 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     assert_eq!(images.as_array().map(Vec::len), Some(1));
     let image = images[0]["id"].as_str().expect("an id");
     hook.event("image.ready", image).await;
-    shop.ok(Method::DELETE, &format!("/v1/images/{image}"), Value::Null)
-        .await;
+    shop.delete(&format!("/v1/images/{image}")).await;
     hook.event("image.deleted", image).await;
 
     for (key, reason) in [
@@ -126,10 +125,6 @@ async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
             "{path}"
         );
     }
-    shop.ok(
-        Method::POST,
-        &format!("{dead}/retry"),
-        json!({"edit": edit}),
-    )
-    .await;
+    shop.post(&format!("{dead}/retry"), json!({"edit": edit}))
+        .await;
 }

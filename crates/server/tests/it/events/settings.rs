@@ -1,6 +1,6 @@
 //! Settings that cannot work.
 
-use stanchion_testkit::{TempDir, free_address};
+use stanchion_testkit::{TempDir, assert_contains, free_address};
 
 use super::shop::{SECRET, Webhook, configured};
 use crate::process::{fail, succeed};
@@ -69,10 +69,7 @@ async fn a_subscription_can_come_from_the_environment() {
         .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__URL", &hook.url)
         .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__SECRETS", SECRET);
     let shown = succeed(check.args(["serve", "--check"])).await;
-    assert!(
-        shown.contains("# subscriptions.my_shop: http://127.0.0.1:"),
-        "{shown}"
-    );
+    assert_contains(&shown, "# subscriptions.my_shop: http://127.0.0.1:");
     assert!(
         !shown.contains("secret-path") && !shown.contains(SECRET),
         "{shown}"

@@ -1,14 +1,14 @@
 //! A server with a configuration file, and a webhook endpoint that records its requests.
 
+use std::ops::Deref;
 use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode};
-use reqwest::Method;
-use serde_json::{Value, json};
+use serde_json::Value;
 use stanchion_testkit::{Database, Postgres, Process, TempDir, eventually};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::process::{DEADLINE, stanchion};
+use crate::process::{Arguments as _, DEADLINE, stanchion};
 use crate::server::Server;
 
 pub(crate) const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzISE=";
@@ -23,6 +23,14 @@ pub(crate) struct Shop {
         expect(dead_code, reason = "kept for its drop")
     )]
     pub(crate) database: Option<Database>,
+}
+
+impl Deref for Shop {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
 }
 
 /// Returns the binary with this configuration file.
@@ -50,10 +58,9 @@ impl Shop {
         std::fs::create_dir(directory.path().join("inbox")).expect("a directory");
         let url = database.as_ref().map_or("sqlite:shop.db", Database::url);
         let command = configured(&directory, config)
-            .env("STANCHION_DATABASE__URL", url)
-            .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+            .migrating(url)
             .envs(variables);
-        let server = Server::with_key(serving(command.without_args())).await;
+        let server = Server::with_key(command.without_args().serving()).await;
         Self {
             server,
             command,
@@ -68,7 +75,7 @@ impl Shop {
 
     /// Starts a further server with these settings. The key is the same.
     pub(crate) async fn serve(&self, command: Process) -> Server {
-        let mut server = Server::start(serving(command)).await;
+        let mut server = Server::start(command.serving()).await;
         server.key.clone_from(&self.server.key);
         server
     }
@@ -79,73 +86,6 @@ impl Shop {
         self.server.running.wait(DEADLINE).await;
         self.server = self.serve(self.command()).await;
     }
-
-    /// Sends a request with the admin key, and returns the status and the body. A `body` of `null` is not sent.
-    pub(crate) async fn call(&self, method: Method, path: &str, body: &Value) -> (u16, Value) {
-        let request = self.server.with(&self.server.key, method.clone(), path);
-        let request = match method {
-            Method::PATCH => request
-                .header("content-type", "application/merge-patch+json")
-                .header("if-match", "*"),
-            Method::DELETE => request.header("if-match", "*"),
-            _ => request,
-        };
-        let request = if body.is_null() {
-            request
-        } else {
-            request.json(body)
-        };
-        let response = request.send().await.expect("a response");
-        (
-            response.status().as_u16(),
-            response.json().await.unwrap_or_default(),
-        )
-    }
-
-    /// Like [`Shop::call`], and expects success.
-    pub(crate) async fn ok(&self, method: Method, path: &str, body: Value) -> Value {
-        let (status, body) = self.call(method, path, &body).await;
-        assert!((200..300).contains(&status), "{path}: {status} {body}");
-        body
-    }
-
-    pub(crate) async fn get(&self, path: &str) -> Value {
-        self.ok(Method::GET, path, Value::Null).await
-    }
-
-    /// Repeats a GET until its body fulfills a condition, and returns that body.
-    pub(crate) async fn until(&self, path: &str, condition: impl Fn(&Value) -> bool) -> Value {
-        let found = Mutex::new(Value::Null);
-        eventually(path, DEADLINE, || async {
-            let body = self.get(path).await;
-            let is_done = condition(&body);
-            *found.lock().expect("a lock") = body;
-            is_done
-        })
-        .await;
-        found.into_inner().expect("a lock")
-    }
-
-    /// Creates an active product and returns its id.
-    pub(crate) async fn product(&self, sku: &str) -> String {
-        let created = self
-            .ok(Method::POST, "/v1/products", crate::server::product(sku))
-            .await;
-        created["id"].as_str().expect("an id").to_owned()
-    }
-
-    pub(crate) async fn set_switch(&self, name: &str, enabled: bool) {
-        self.ok(
-            Method::PUT,
-            &format!("/v1/switches/{name}"),
-            json!({"enabled": enabled}),
-        )
-        .await;
-    }
-}
-
-fn serving(command: Process) -> Process {
-    command.args(["serve", "--listen", "127.0.0.1:0"])
 }
 
 /// A request to a webhook.

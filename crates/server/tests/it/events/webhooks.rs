@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{assert_contains, eventually, hold};
 
 use super::shop::{Shop, Webhook};
 use crate::process::{DEADLINE, finish, succeed};
@@ -56,10 +56,8 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     let shop = start(&(all.section("all", "*") + &stock.section("stock", "stock.*"))).await;
     let id = shop.product("A-1").await;
     let event = all.event("product.created", &id).await;
-    assert_eq!(
-        (&event["specversion"], &event["data"]),
-        (&json!("1.0"), &json!({"key": id, "version": 1}))
-    );
+    assert_eq!(event["specversion"], "1.0");
+    assert_eq!(event["data"], json!({"key": id, "version": 1}));
     let headers = &all.requests()[0].headers;
     assert_eq!(headers["content-type"], "application/cloudevents+json");
     assert_eq!(headers["webhook-id"], event["id"].as_str().expect("an id"));
@@ -68,12 +66,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
 
     let other = shop.product("B-2").await;
     rename(&shop, &other, "Lamp").await;
-    shop.ok(
-        Method::DELETE,
-        &format!("/v1/products/{other}"),
-        Value::Null,
-    )
-    .await;
+    shop.delete(&format!("/v1/products/{other}")).await;
     assert_eq!(
         all.event("product.deleted", &other).await["data"]["version"],
         3
@@ -91,24 +84,12 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
 }
 
 async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
-    shop.ok(
-        Method::POST,
-        "/v1/stock/A-1/adjustments",
-        json!({"delta": 5}),
-    )
-    .await;
-    shop.ok(
-        Method::PUT,
-        "/v1/stock/A-1/low-stock",
-        json!({"threshold": 2}),
-    )
-    .await;
+    shop.adjust("A-1", 5).await;
+    shop.put("/v1/stock/A-1/low-stock", json!({"threshold": 2}))
+        .await;
     let reserve = |quantity, ttl| json!({"lines": [{"sku": "A-1", "quantity": quantity}], "ttl_seconds": ttl});
-    shop.ok(Method::POST, "/v1/reservations", reserve(4, 600))
-        .await;
-    let short = shop
-        .ok(Method::POST, "/v1/reservations", reserve(1, 1))
-        .await;
+    shop.post("/v1/reservations", reserve(4, 600)).await;
+    let short = shop.post("/v1/reservations", reserve(1, 1)).await;
     all.event("reservation.expired", short["id"].as_str().expect("an id"))
         .await;
     let levels = || {
@@ -155,10 +136,8 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
         rename(&shop, &second, &format!("Desk {version}")).await;
     }
     let shown = subscription(&shop, |it| it["last_error"].to_string().contains("503")).await;
-    assert_eq!(
-        (&shown["connection"], &shown["backlog"]),
-        (&json!("failing"), &json!(20))
-    );
+    assert_eq!(shown["connection"], "failing");
+    assert_eq!(shown["backlog"], 20);
     assert!(shown["lag_seconds"].as_f64() > Some(0.2), "{shown}");
 
     shop.crash().await;
@@ -194,8 +173,7 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     let shop = start(&hook.section("shop", "*")).await;
     let id = shop.product("A-1").await;
     rename(&shop, &id, "Lamp").await;
-    shop.ok(Method::DELETE, &format!("/v1/products/{id}"), Value::Null)
-        .await;
+    shop.delete(&format!("/v1/products/{id}")).await;
     shop.product("B-2").await;
     hook.event("product.deleted", &id).await;
     subscription(&shop, |it| it["backlog"] == 0).await;
@@ -236,12 +214,7 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
         .map(|number| format!("{}\n", product(&format!("P-{number}"))))
         .collect();
     succeed(shop.command().args(["import", "-"]).input(lines.as_bytes())).await;
-    shop.ok(
-        Method::POST,
-        "/v1/stock/P-1/adjustments",
-        json!({"delta": 1}),
-    )
-    .await;
+    shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
     subscription(&shop, |it| it["backlog"] == 10_000).await;
     shop.server.running.interrupt();
@@ -256,17 +229,12 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
 
     shop.server = shop.serve(shop.command()).await;
     let skipped = shop
-        .ok(Method::POST, "/v1/subscriptions/hanging/skip", Value::Null)
+        .post("/v1/subscriptions/hanging/skip", Value::Null)
         .await;
     assert_eq!(skipped["backlog"], 1);
     let is_gap = |event: &Value| event["type"] == "feed.gap";
     hanging.respond(move |event| (is_gap(event) || event["type"] == "stock.out").then_some(204));
-    shop.ok(
-        Method::POST,
-        "/v1/stock/P-1/adjustments",
-        json!({"delta": -1}),
-    )
-    .await;
+    shop.adjust("P-1", -1).await;
     hanging.event("feed.gap", "feed").await;
     hanging.event("stock.out", "P-1").await;
     subscription(&shop, |it| it["backlog"] == 0).await;
@@ -309,11 +277,7 @@ async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&s
         .env("STANCHION_DATABASE__URL", "sqlite:copy.db")
         .env("STANCHION_MEDIA__STORE", "file:copy");
     let (_, restore) = finish(copy.without_args().args(["restore", "monday"])).await;
-    assert!(
-        restore.stderr().contains("run: stanchion events resume"),
-        "{}",
-        restore.stderr()
-    );
+    assert_contains(&restore.stderr(), "run: stanchion events resume");
     shop.server = shop.serve(copy.without_args()).await;
     shop.product("B-2").await;
     hold("a paused copy sends nothing", Duration::from_secs(1)).await;

@@ -1,24 +1,36 @@
 //! A server with its images in a directory, and a client with a key for all requests on images.
 
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use reqwest::header::{CONTENT_TYPE, ETAG, IF_NONE_MATCH, IF_RANGE, RANGE};
-use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion_jobs::Jobs;
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_media::demo::product_image;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Process, TempDir, eventually};
+use stanchion_testkit::{Process, TempDir};
 
 use super::samples::{exif, jpeg_with, scene};
-use crate::process::{DEADLINE, new_key, stanchion};
-use crate::server::{Server, serve};
+use crate::process::{new_key, stanchion};
+use crate::server::{Fetch as _, Server, serve};
 use crate::work::work;
+
+/// Media type of the bodies that [`form`] returns.
+pub(super) const FORM: &str = "multipart/form-data; boundary=border";
 
 pub(super) struct ImagesClient {
     pub(super) server: Server,
-    pub(super) key: String,
     directory: TempDir,
+}
+
+impl Deref for ImagesClient {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
 }
 
 impl ImagesClient {
@@ -29,14 +41,15 @@ impl ImagesClient {
     /// Starts the server and creates a key, both with a changed configuration.
     pub(super) async fn with(change: impl Fn(Process) -> Process) -> Self {
         let directory = TempDir::new().expect("a directory");
-        let server = Server::start(change(Self::process(directory.path()))).await;
+        let mut server = Server::start(change(Self::process(directory.path()))).await;
         let scopes = "catalog:read,catalog:write,jobs:admin,jobs:work";
-        let key = new_key(change(stanchion(directory.path())), scopes).await;
-        Self {
-            server,
-            key,
-            directory,
-        }
+        server.key = new_key(change(stanchion(directory.path())), scopes).await;
+        Self { server, directory }
+    }
+
+    /// Starts the server with one environment variable.
+    pub(super) async fn with_setting(name: &str, value: &str) -> Self {
+        Self::with(|process| process.env(name, value)).await
     }
 
     /// Stores the images of the server in a cloud.
@@ -45,9 +58,7 @@ impl ImagesClient {
         url: String,
         settings: Vec<(String, String)>,
     ) -> Process {
-        let process = process.env("STANCHION_MEDIA__STORE", url);
-        let with = |process: Process, (name, value): (String, String)| process.env(name, value);
-        settings.into_iter().fold(process, with)
+        process.env("STANCHION_MEDIA__STORE", url).envs(settings)
     }
 
     /// The server with short intervals, so that it soon deletes files and retries the jobs of dead workers.
@@ -88,21 +99,13 @@ impl ImagesClient {
 
     /// Starts the server again in the same directory.
     pub(super) async fn restart(&mut self) {
+        let key = self.key.clone();
         self.server = Server::start(Self::process(self.directory.path())).await;
-    }
-
-    pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.server.with(&self.key, method, path)
+        self.server.key = key;
     }
 
     pub(super) async fn send(&self, method: Method, path: &str) -> Response {
-        self.request(method, path).send().await.expect("a response")
-    }
-
-    pub(super) async fn get(&self, path: &str) -> Value {
-        let response = self.send(Method::GET, path).await;
-        assert_eq!(response.status(), StatusCode::OK, "{path}");
-        response.json().await.expect("JSON")
+        self.request(method, path).fetch().await
     }
 
     pub(super) async fn is_gone(&self, path: &str) {
@@ -113,33 +116,12 @@ impl ImagesClient {
         );
     }
 
-    /// Creates an active product and returns its id.
-    pub(super) async fn product(&self, sku: &str) -> String {
-        let product = json!({
-            "sku": sku, "name": "Lamp", "category": "lamps", "status": "active",
-            "price": {"amount": 100, "currency": "EUR"},
-        });
-        let request = self.request(Method::POST, "/v1/products").json(&product);
-        let response = request.send().await.expect("a response");
-        let made: Value = response.json().await.expect("JSON");
-        made["id"].as_str().expect("an id").to_owned()
-    }
-
-    pub(super) async fn delete_product(&self, id: &str) {
-        let request = self.request(Method::DELETE, &format!("/v1/products/{id}"));
-        let response = request.header("if-match", "*").send().await;
-        assert_eq!(
-            response.expect("a response").status(),
-            StatusCode::NO_CONTENT
-        );
-    }
-
     /// Sends an upload with these bytes as its body.
     pub(super) async fn send_image(&self, product: &str, bytes: Vec<u8>) -> Response {
         let path = format!("/v1/products/{product}/images");
         let request = self.request(Method::POST, &path).body(bytes);
         let request = request.header(CONTENT_TYPE, "application/octet-stream");
-        request.send().await.expect("a response")
+        request.fetch().await
     }
 
     pub(super) async fn upload(&self, product: &str, bytes: Vec<u8>) -> Value {
@@ -151,8 +133,8 @@ impl ImagesClient {
         let body = form(&[("title", b"A lamp"), ("file", &bytes), ("note", b"none")]);
         let path = format!("/v1/products/{product}/images");
         let request = self.request(Method::POST, &path).body(body);
-        let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
-        accepted(request.send().await.expect("a response")).await
+        let request = request.header(CONTENT_TYPE, FORM);
+        accepted(request.fetch().await).await
     }
 
     /// Opens the job queue directly, because the API keeps callers away from the jobs of images.
@@ -166,42 +148,26 @@ impl ImagesClient {
     /// Waits until an image has `count` renditions, and returns it.
     pub(super) async fn rendered(&self, image: &str, count: usize) -> Value {
         let path = format!("/v1/images/{image}");
-        eventually("the image is rendered", DEADLINE, || async {
-            let image = self.get(&path).await;
+        let is_rendered = |image: &Value| {
             assert_ne!(image["state"], "failed", "{image}");
-            image["renditions"]
-                .as_array()
-                .is_some_and(|all| all.len() >= count)
-        })
-        .await;
+            image["renditions"].as_array().map(Vec::len) >= Some(count)
+        };
+        self.until(&path, is_rendered).await;
         let image = self.get(&path).await;
         assert_eq!(image["state"], "ready");
         image
     }
 
-    /// Waits until a job has this state, and returns it.
-    pub(super) async fn job_is(&self, job: &str, state: &str) -> Value {
-        let path = format!("/v1/jobs/{job}");
-        eventually("the job has the expected state", DEADLINE, || async {
-            self.get(&path).await["state"] == state
-        })
-        .await;
-        self.get(&path).await
-    }
-
     pub(super) async fn image_is(&self, image: &str, state: &str) {
         let path = format!("/v1/images/{image}");
-        eventually("the image has the expected state", DEADLINE, || async {
-            self.get(&path).await["state"] == state
-        })
-        .await;
+        self.until(&path, |image| image["state"] == state).await;
     }
 
     /// Downloads a rendition without a key: completely, in part, and with a cached copy.
     pub(super) async fn assert_served(&self, rendition: &Value) {
         let url = rendition["url"].as_str().expect("a URL");
         let get = || self.server.anonymous(Method::GET, url);
-        let whole = get().send().await.expect("a response");
+        let whole = get().fetch().await;
         assert_eq!(whole.status(), StatusCode::OK, "{rendition}");
         let headers = whole.headers().clone();
         let kind = format!("image/{}", rendition["format"].as_str().expect("a format"));
@@ -218,34 +184,27 @@ impl ImagesClient {
         let part = get()
             .header(RANGE, "bytes=2-5")
             .header(IF_RANGE, &tag)
-            .send()
+            .fetch()
             .await;
-        let part = part.expect("a response");
         assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
         let range = format!("bytes 2-5/{}", bytes.len());
         assert_eq!(part.headers()["content-range"], range.as_str());
         assert_eq!(part.bytes().await.expect("bytes"), bytes[2..6]);
         let beyond = get()
             .header(RANGE, format!("bytes={}-", bytes.len()))
-            .send()
+            .fetch()
             .await;
-        let beyond = beyond.expect("a response");
         assert_eq!(beyond.status(), StatusCode::RANGE_NOT_SATISFIABLE);
         let size = format!("bytes */{}", bytes.len());
         assert_eq!(beyond.headers()["content-range"], size.as_str());
-        let known = get()
-            .header(IF_NONE_MATCH, &tag)
-            .send()
-            .await
-            .expect("a result");
+        let known = get().header(IF_NONE_MATCH, &tag).fetch().await;
         assert_eq!(known.status(), StatusCode::NOT_MODIFIED);
         let head = self
             .server
             .anonymous(Method::HEAD, url)
             .header(RANGE, "bytes=2-5")
-            .send()
-            .await
-            .expect("a result");
+            .fetch()
+            .await;
         assert_eq!(head.status(), StatusCode::OK);
         assert_eq!(
             head.headers()["content-length"],
@@ -276,6 +235,16 @@ async fn accepted(response: Response) -> Value {
     let body: Value = response.json().await.expect("JSON");
     assert_eq!(status, StatusCode::ACCEPTED, "{body}");
     body
+}
+
+/// Returns a generated JPEG image.
+pub(super) fn lamp(seed: u64) -> Vec<u8> {
+    product_image(seed, "lamps").expect("an image")
+}
+
+/// Returns the id of the image in the response to an upload.
+pub(super) fn image_id(accepted: &Value) -> &str {
+    accepted["image_id"].as_str().expect("an id")
 }
 
 /// Returns a form with these parts.

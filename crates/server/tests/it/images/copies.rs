@@ -2,20 +2,19 @@
 
 use std::time::Duration;
 
-use stanchion_media::demo::product_image;
-use stanchion_testkit::{eventually, hold};
+use stanchion_testkit::{assert_contains, eventually, hold};
 
-use super::client::ImagesClient;
+use super::client::{ImagesClient, image_id, lamp};
 use crate::process::{DEADLINE, fail, succeed};
-use crate::server::Server;
+use crate::server::{Fetch as _, Server};
 
 #[tokio::test]
 async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let bytes = product_image(1, "lamps").expect("an image");
+    let bytes = lamp(1);
     let taken = client.upload(&product, bytes).await;
-    let image = taken["image_id"].as_str().expect("an id");
+    let image = image_id(&taken);
     let ready = client.rendered(image, 6).await;
     let stored = client.stored().len();
 
@@ -26,21 +25,20 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
         .running
         .wait_for_line("unused images are not deleted", DEADLINE)
         .await;
-    assert!(line.contains("stanchion media adopt"), "{line}");
+    assert_contains(&line, "stanchion media adopt");
     let path = format!("/v1/products/{product}");
     let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
-    let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(deleted.expect("a response").status(), 204);
+    assert_eq!(delete.header("if-match", "*").fetch().await.status(), 204);
     let adopt = || client.with_database("sqlite:copy.db", &["media", "adopt"]);
     let refusal = fail(adopt()).await;
-    assert!(refusal.contains("--force"), "{refusal}");
+    assert_contains(&refusal, "--force");
     // The server deletes its own unused images within 1.1 s.
     hold("the copy could delete files", Duration::from_secs(3)).await;
     assert_eq!(client.stored().len(), stored);
     client.assert_served(&ready["renditions"][0]).await;
 
     let printed = succeed(adopt().arg("--force")).await;
-    assert!(printed.contains("the previous owner was"), "{printed}");
+    assert_contains(&printed, "the previous owner was");
     eventually("the files are deleted", DEADLINE, || async {
         client.stored().is_empty()
     })
@@ -49,19 +47,18 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
 
 #[tokio::test]
 async fn a_server_that_deletes_no_images_owns_its_store_too() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__COLLECT", "false")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__COLLECT", "false").await;
     let other = |arguments| client.with_database("sqlite:other.db", arguments);
     succeed(other(&["migrate"])).await;
     let refusal = fail(other(&["media", "adopt"])).await;
-    assert!(refusal.contains("--force"), "{refusal}");
+    assert_contains(&refusal, "--force");
 }
 
 #[tokio::test]
 async fn a_process_with_another_image_store_does_not_start() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let bytes = product_image(1, "lamps").expect("an image");
+    let bytes = lamp(1);
     client.upload(&product, bytes).await;
     let elsewhere = |arguments: &[&str]| {
         let process = client.with_database("sqlite:shop.db", arguments);

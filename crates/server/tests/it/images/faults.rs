@@ -3,15 +3,14 @@
 use std::fs;
 
 use jpeg_encoder::{ColorType, Encoder};
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_jobs::backend::{Claim, Holder, Quota};
 use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
-use stanchion_media::demo::product_image;
 use stanchion_shop::images::{QUEUE, RenderImage};
 use stanchion_testkit::{Process, S3, eventually};
 
-use super::client::ImagesClient;
+use super::client::{ImagesClient, image_id, lamp};
 use crate::process::{DEADLINE, succeed};
 
 /// Returns an image that takes some seconds to render.
@@ -64,7 +63,7 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
     let mut client = ImagesClient::open().await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, bytes).await;
-    let image = taken["image_id"].as_str().expect("an id");
+    let image = image_id(&taken);
     let child = renderer(client.server.running.pid()).await;
     let limits = || fs::read_to_string(format!("/proc/{child}/limits")).expect("limits");
     eventually("the process has set its limits", DEADLINE, || async {
@@ -107,7 +106,7 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, bytes).await;
-    let image = taken["image_id"].as_str().expect("an id");
+    let image = image_id(&taken);
     let server = client.server.running.pid();
     let first = renderer(server).await;
     kill(first).await;
@@ -116,34 +115,25 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
     })
     .await;
     kill(renderers(server)[0]).await;
-    let dead = client.job_is(image, "dead").await;
+    let dead = client.job_in_state(image, "dead").await;
     assert_eq!(dead["reason"], "poison", "{dead}");
     assert_eq!(dead["attempts"][0]["reason"], "crash", "{dead}");
     client.image_is(image, "failed").await;
-    let good = client
-        .upload(&product, product_image(6, "lamps").expect("an image"))
-        .await;
-    client
-        .rendered(good["image_id"].as_str().expect("an id"), 3)
-        .await;
+    let good = client.upload(&product, lamp(6)).await;
+    client.rendered(image_id(&good), 3).await;
     // The image is valid, so it is rendered when its job is requeued.
-    let requeue = client.request(Method::POST, "/v1/dead-letters/replay");
-    let requeue = requeue.json(&json!({"filter": {"queue": "renditions", "reason": "poison"}}));
-    let requeued = requeue.send().await.expect("a response");
-    assert!(requeued.status().is_success(), "{}", requeued.status());
+    let poison = json!({"filter": {"queue": "renditions", "reason": "poison"}});
+    client.post("/v1/dead-letters/replay", poison).await;
     client.image_is(image, "ready").await;
     client.rendered(image, 6).await;
 }
 
 #[tokio::test]
 async fn an_image_fails_if_its_job_is_completed_without_rendering() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
+    let client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
     let product = client.product("A-1").await;
-    let taken = client
-        .upload(&product, product_image(7, "lamps").expect("an image"))
-        .await;
-    let image = taken["image_id"].as_str().expect("an id");
+    let taken = client.upload(&product, lamp(7)).await;
+    let image = image_id(&taken);
     let jobs = client.jobs().await;
     let holder = Holder {
         worker: "other".parse().expect("a name"),
@@ -183,9 +173,7 @@ async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
     let client = ImagesClient::with(in_cloud).await;
     let product = client.product("A-1").await;
     drop(cloud);
-    let rejected = client
-        .send_image(&product, product_image(8, "lamps").expect("an image"))
-        .await;
+    let rejected = client.send_image(&product, lamp(8)).await;
     assert_eq!(rejected.status(), StatusCode::SERVICE_UNAVAILABLE);
     let problem: Value = rejected.json().await.expect("JSON");
     assert_eq!(problem["type"], "/problems/unavailable", "{problem}");
@@ -211,7 +199,7 @@ async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
     let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
     let mut waiting = Vec::new();
     for (product, seed) in [(&kept, 9), (&deleted, 10)] {
-        let bytes = product_image(seed, "lamps").expect("an image");
+        let bytes = lamp(seed);
         let taken = client.upload(product, bytes).await;
         let job = taken["job_id"].as_str().expect("an id");
         waiting.push(client.get(&format!("/v1/jobs/{job}")).await);
@@ -220,7 +208,7 @@ async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
     let mut narrow = forged.clone();
     narrow["task"]["recipe"]["widths"] = json!([1]);
     forged["task"]["original"] = gone["task"]["original"].clone();
-    client.delete_product(&deleted).await;
+    client.delete(&format!("/v1/products/{deleted}")).await;
     eventually("its original is deleted", DEADLINE, || async {
         client.stored().len() == 1
     })
@@ -231,10 +219,10 @@ async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
         enqueue(&client, &gone).await,
     );
     client.restart().await;
-    client.job_is(&gone, "completed").await;
-    let dead = client.job_is(&forged, "dead").await;
+    client.job_in_state(&gone, "completed").await;
+    let dead = client.job_in_state(&forged, "dead").await;
     assert_eq!(dead["reason"], "permanent", "{dead}");
-    client.job_is(&narrow, "completed").await;
+    client.job_in_state(&narrow, "completed").await;
     let image = waiting[0]["args"]["image"].as_str().expect("an id");
     client.rendered(image, 6).await;
 }

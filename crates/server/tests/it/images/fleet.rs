@@ -1,25 +1,23 @@
 //! Autoscaling of the worker processes for images.
 
 use serde_json::json;
-use stanchion_media::demo::product_image;
 use stanchion_testkit::eventually;
 
-use super::client::ImagesClient;
-use crate::process::DEADLINE;
+use super::client::{ImagesClient, image_id, lamp};
+use crate::process::{DEADLINE, terminate};
 use crate::work::metrics_at;
 
 const IMAGES: u64 = 24;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
+    let client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
     let product = client.product("A-1").await;
     let mut images = Vec::new();
     for seed in 0..IMAGES {
-        let bytes = product_image(seed, "lamps").expect("an image");
+        let bytes = lamp(seed);
         let taken = client.upload(&product, bytes).await;
-        images.push(taken["image_id"].as_str().expect("an id").to_owned());
+        images.push(image_id(&taken).to_owned());
     }
     let supervisor = client
         .work()
@@ -53,6 +51,5 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
         let ended = [&job["state"], &job["attempt"], &job["lost_leases"]];
         assert_eq!(ended, [&json!("completed"), &json!(1), &json!(0)], "{job}");
     }
-    supervisor.terminate();
-    assert_eq!(supervisor.wait(DEADLINE).await.code(), Some(0));
+    terminate(&supervisor).await;
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use jpeg_encoder::ColorType;
 use serde_json::{Value, json};
 use stanchion_media::{Extent, Pipeline};
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::{Process, TempDir, assert_contains};
 
 use super::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, scene,
@@ -18,6 +18,12 @@ use crate::process::DEADLINE;
 /// Signal for a process that exceeds its limit of CPU time.
 const SIGXCPU: i32 = 24;
 
+fn renderer(directory: &TempDir, request: &Value) -> Process {
+    let process = Process::new(env!("CARGO_BIN_EXE_stanchion")).arg("render");
+    let process = process.cwd(directory.path());
+    process.input(request.to_string().as_bytes())
+}
+
 /// Renders an image and returns the response of the process; `None` if it crashed.
 async fn render(image: &[u8], encoding: &str) -> Option<Value> {
     let directory = TempDir::new().expect("a directory");
@@ -25,13 +31,10 @@ async fn render(image: &[u8], encoding: &str) -> Option<Value> {
     let request = json!({
         "pipeline": {}, "encoding": encoding, "cpu_seconds": 60, "parent": std::process::id(),
     });
-    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
-        .arg("render")
-        .cwd(directory.path())
+    let running = renderer(&directory, &request)
         // These variables are set by a worker, too.
         .env("MIMALLOC_ARENA_RESERVE", "32MiB")
         .env("MIMALLOC_PURGE_DELAY", "0")
-        .input(request.to_string().as_bytes())
         .start();
     let status = running.wait(DEADLINE).await;
     if !status.success() {
@@ -114,17 +117,9 @@ async fn a_damaged_image_does_not_crash_the_process() {
 async fn a_process_without_its_worker_renders_nothing() {
     let request = json!({"pipeline": {}, "encoding": "jpeg", "cpu_seconds": 60, "parent": 1});
     let directory = TempDir::new().expect("a directory");
-    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
-        .arg("render")
-        .cwd(directory.path())
-        .input(request.to_string().as_bytes())
-        .start();
+    let running = renderer(&directory, &request).start();
     assert_eq!(running.wait(DEADLINE).await.code(), Some(1));
-    assert!(
-        running.stderr().contains("cannot limit the resources"),
-        "{}",
-        running.stderr()
-    );
+    assert_contains(&running.stderr(), "cannot limit the resources");
 }
 
 #[tokio::test]
@@ -136,11 +131,7 @@ async fn a_process_ends_when_it_exceeds_its_cpu_time() {
     });
     let directory = TempDir::new().expect("a directory");
     fs::write(directory.path().join("original"), png(3_000, 2_400)).expect("written");
-    let running = Process::new(env!("CARGO_BIN_EXE_stanchion"))
-        .arg("render")
-        .cwd(directory.path())
-        .input(request.to_string().as_bytes())
-        .start();
+    let running = renderer(&directory, &request).start();
     let status = running.wait(DEADLINE).await;
     assert_eq!(
         status.signal(),

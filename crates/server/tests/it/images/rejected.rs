@@ -3,10 +3,10 @@
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use stanchion_media::demo::product_image;
 
-use super::client::{ImagesClient, form};
+use super::client::{FORM, ImagesClient, form, image_id, lamp};
 use super::samples::{png_by_hand, zlib};
+use crate::server::Fetch as _;
 
 /// Returns a PNG with fewer rows than its header declares.
 fn png_with_missing_rows() -> Vec<u8> {
@@ -16,10 +16,9 @@ fn png_with_missing_rows() -> Vec<u8> {
 
 #[tokio::test]
 async fn an_invalid_image_is_rejected_with_its_problem() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_BYTES", "200000").await;
     let product = client.product("A-1").await;
-    let whole = product_image(1, "lamps").expect("an image");
+    let whole = lamp(1);
     let mut bomb = whole.clone();
     let frame = bomb
         .windows(2)
@@ -62,10 +61,9 @@ async fn assert_no_images(client: &ImagesClient, product: &str) {
 
 #[tokio::test]
 async fn a_request_without_an_image_is_rejected() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_BYTES", "200000")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_BYTES", "200000").await;
     let product = client.product("A-1").await;
-    let whole = product_image(1, "lamps").expect("an image");
+    let whole = lamp(1);
     let unknown = "0190a5c1-0000-7000-8000-000000000000";
     let response = client.send_image(unknown, whole.clone()).await;
     assert_eq!(response.status(), StatusCode::NOT_FOUND);
@@ -74,40 +72,20 @@ async fn a_request_without_an_image_is_rejected() {
     for (kind, body, status) in [
         ("application/json", whole.clone(), 415),
         ("multipart/form-data", form(&[("file", &whole)]), 400),
-        (
-            "multipart/form-data; boundary=border",
-            form(&[("image", &whole)]),
-            400,
-        ),
-        (
-            "multipart/form-data; boundary=border",
-            b"--border\r\n".to_vec(),
-            400,
-        ),
+        (FORM, form(&[("image", &whole)]), 400),
+        (FORM, b"--border\r\n".to_vec(), 400),
         // The form is rejected because the image does not start early enough, not because the form is too large.
-        ("multipart/form-data; boundary=border", filler.clone(), 400),
+        (FORM, filler.clone(), 400),
+        (FORM, [b"--border\r\nx: ", &filler[..]].concat(), 400),
         (
-            "multipart/form-data; boundary=border",
-            [b"--border\r\nx: ", &filler[..]].concat(),
-            400,
-        ),
-        (
-            "multipart/form-data; boundary=border",
+            FORM,
             form(&[("title", &filler[..190_000]), ("file", &whole)]),
             400,
         ),
-        (
-            "multipart/form-data; boundary=border",
-            form(&[("file", &whole.repeat(20))]),
-            413,
-        ),
+        (FORM, form(&[("file", &whole.repeat(20))]), 413),
     ] {
         let request = client.request(Method::POST, &path).body(body);
-        let response = request
-            .header(CONTENT_TYPE, kind)
-            .send()
-            .await
-            .expect("a result");
+        let response = request.header(CONTENT_TYPE, kind).fetch().await;
         assert_eq!(response.status().as_u16(), status, "{kind}");
     }
     assert_no_images(&client, &product).await;
@@ -115,14 +93,11 @@ async fn a_request_without_an_image_is_rejected() {
 
 #[tokio::test]
 async fn the_number_of_images_of_a_product_is_limited() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "1")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_PER_PRODUCT", "1").await;
     let product = client.product("A-1").await;
-    let first = product_image(1, "lamps").expect("an image");
+    let first = lamp(1);
     let taken = client.upload(&product, first.clone()).await;
-    let more = client
-        .send_image(&product, product_image(2, "lamps").expect("an image"))
-        .await;
+    let more = client.send_image(&product, lamp(2)).await;
     assert_eq!(more.status(), StatusCode::CONFLICT);
     let problem: Value = more.json().await.expect("JSON");
     assert_eq!(problem["type"], "/problems/too-many-images");
@@ -137,12 +112,8 @@ async fn the_number_of_images_of_a_product_is_limited() {
 async fn only_renditions_can_be_downloaded() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let taken = client
-        .upload(&product, product_image(4, "lamps").expect("an image"))
-        .await;
-    let ready = client
-        .rendered(taken["image_id"].as_str().expect("an id"), 3)
-        .await;
+    let taken = client.upload(&product, lamp(4)).await;
+    let ready = client.rendered(image_id(&taken), 3).await;
     let original = client.stored().into_iter();
     let names = original.filter_map(|path| path.file_name()?.to_str().map(str::to_owned));
     let original = names
@@ -167,17 +138,14 @@ async fn only_renditions_can_be_downloaded() {
 
 #[tokio::test]
 async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__DECODE_UPLOADS", "false")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__DECODE_UPLOADS", "false").await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, png_with_missing_rows()).await;
     let (image, job) = (taken["image_id"].as_str(), taken["job_id"].as_str());
     let (image, job) = (image.expect("an id"), job.expect("an id"));
-    let dead = client.job_is(job, "dead").await;
-    assert_eq!(
-        (&dead["reason"], &dead["attempt"]),
-        (&json!("permanent"), &json!(1))
-    );
+    let dead = client.job_in_state(job, "dead").await;
+    assert_eq!(dead["reason"], "permanent");
+    assert_eq!(dead["attempt"], 1);
     client.image_is(image, "failed").await;
     let failed = client.get(&format!("/v1/images/{image}")).await;
     assert!(
@@ -190,18 +158,14 @@ async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
     let path = format!("/v1/jobs/{job}/retry");
     let retried = client.send(Method::POST, &path).await;
     assert!(retried.status().is_success(), "{}", retried.status());
-    assert_eq!(client.job_is(job, "dead").await["attempt"], 2);
+    assert_eq!(client.job_in_state(job, "dead").await["attempt"], 2);
     assert_eq!(
         client.upload(&product, png_with_missing_rows()).await,
         taken
     );
-    assert_eq!(client.job_is(job, "dead").await["attempt"], 3);
+    assert_eq!(client.job_in_state(job, "dead").await["attempt"], 3);
     // Other images are not affected.
-    let good = client
-        .upload(&product, product_image(5, "lamps").expect("an image"))
-        .await;
-    client
-        .rendered(good["image_id"].as_str().expect("an id"), 6)
-        .await;
+    let good = client.upload(&product, lamp(5)).await;
+    client.rendered(image_id(&good), 6).await;
     client.assert_no_temporary_files();
 }

@@ -1,12 +1,12 @@
 //! The trace of an image.
 
 use prost::Message;
-use stanchion_media::demo::product_image;
 use stanchion_testkit::eventually;
 
-use super::client::ImagesClient;
+use super::client::{ImagesClient, image_id, lamp};
 use crate::observed::{PARENT, TRACE};
 use crate::process::DEADLINE;
+use crate::server::Fetch as _;
 use crate::spans::{bodies, collector};
 
 /// A request with spans. Only the needed fields of OTLP are declared.
@@ -50,17 +50,9 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
     let request = request
         .header("content-type", "image/jpeg")
         .header("traceparent", format!("00-{TRACE}-{PARENT}-01"))
-        .body(product_image(7, "lamps").expect("an image"));
-    let taken: serde_json::Value = request
-        .send()
-        .await
-        .expect("a result")
-        .json()
-        .await
-        .expect("JSON");
-    client
-        .rendered(taken["image_id"].as_str().expect("an id"), 6)
-        .await;
+        .body(lamp(7));
+    let taken: serde_json::Value = request.read_json().await;
+    client.rendered(image_id(&taken), 6).await;
     client.server.stop().await;
     let trace = u128::from_str_radix(TRACE, 16).expect("hex").to_be_bytes();
     let names = || -> Vec<String> {

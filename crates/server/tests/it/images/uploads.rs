@@ -4,8 +4,9 @@ use reqwest::Method;
 use reqwest::header::CONTENT_TYPE;
 use serde_json::{Value, json};
 
-use super::client::{ImagesClient, form};
+use super::client::{FORM, ImagesClient, form, image_id};
 use super::samples::{exif, jpeg, jpeg_with, png, png_by_hand, scene, zlib};
+use crate::server::Fetch as _;
 
 #[tokio::test]
 async fn the_whole_file_decides_about_an_upload() {
@@ -25,7 +26,7 @@ async fn the_whole_file_decides_about_an_upload() {
         (turned, json!([1_000, 1_200])),
     ] {
         let taken = client.upload(&product, image).await;
-        let id = taken["image_id"].as_str().expect("an id");
+        let id = image_id(&taken);
         client.image_is(id, "ready").await;
         let image = client.get(&format!("/v1/images/{id}")).await;
         assert_eq!(json!([image["width"], image["height"]]), size);
@@ -34,8 +35,7 @@ async fn the_whole_file_decides_about_an_upload() {
 
 #[tokio::test]
 async fn a_form_creates_all_its_images_or_none() {
-    let client =
-        ImagesClient::with(|process| process.env("STANCHION_MEDIA__MAX_PER_PRODUCT", "3")).await;
+    let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_PER_PRODUCT", "3").await;
     let product = format!("/v1/products/{}", client.product("A-1").await);
     let send = async |files: &[&[u8]]| {
         let parts: Vec<_> = files
@@ -45,12 +45,8 @@ async fn a_form_creates_all_its_images_or_none() {
         let request = client
             .request(Method::POST, &format!("{product}/images"))
             .body(form(&parts));
-        let request = request.header(CONTENT_TYPE, "multipart/form-data; boundary=border");
-        let response = request.send().await.expect("a response");
-        (
-            response.status(),
-            response.json::<Value>().await.expect("JSON"),
-        )
+        let request = request.header(CONTENT_TYPE, FORM);
+        request.status_and_json().await
     };
     let fields = |list: &Value, name: &str| -> Value {
         list.as_array()
@@ -77,11 +73,10 @@ async fn a_form_creates_all_its_images_or_none() {
 
 #[tokio::test]
 async fn the_same_bytes_repair_an_image_whose_original_was_lost() {
-    let mut client =
-        ImagesClient::with(|process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false")).await;
+    let mut client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, jpeg(60, 40)).await;
-    let id = taken["image_id"].as_str().expect("an id");
+    let id = image_id(&taken);
     std::fs::remove_file(&client.stored()[0]).expect("deleted");
     client.upload(&product, jpeg(30, 20)).await;
     client.restart().await;

@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use reqwest::Method;
-use serde_json::Value;
 use stanchion_testkit::{Process, TempDir};
 
 use crate::process::{DEADLINE, new_key, stanchion, succeed};
@@ -15,13 +13,9 @@ async fn the_example_copies_all_products_and_follows_their_changes() {
     let directory = TempDir::new().expect("a directory");
     succeed(stanchion(directory.path()).arg("migrate")).await;
     let key = new_key(stanchion(directory.path()), "catalog:write,changes:read").await;
-    let server = Server::start(serve(directory.path())).await;
-    let first: Value = server
-        .create(&key, "FIRST")
-        .await
-        .json()
-        .await
-        .expect("JSON");
+    let mut server = Server::start(serve(directory.path())).await;
+    server.key.clone_from(&key);
+    let first = server.product("FIRST").await;
     let example = "../../docs/examples/changes/mirror.py";
     let mirror = Process::new("python")
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(example))
@@ -31,10 +25,7 @@ async fn the_example_copies_all_products_and_follows_their_changes() {
     mirror.wait_for_line("copied 1 products", DEADLINE).await;
     assert_eq!(server.create(&key, "SECOND").await.status(), 201);
     mirror.wait_for_line("updated SECOND", DEADLINE).await;
-    let first = format!("/v1/products/{}", first["id"].as_str().expect("an id"));
-    let delete = server.with(&key, Method::DELETE, &first);
-    let deleted = delete.header("if-match", "*").send().await;
-    assert_eq!(deleted.expect("a response").status(), 204);
+    server.delete(&format!("/v1/products/{first}")).await;
     mirror.wait_for_line("removed FIRST", DEADLINE).await;
     server.stop().await;
 }

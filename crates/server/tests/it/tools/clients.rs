@@ -1,10 +1,11 @@
 //! Clients that are generated from the OpenAPI document without options, and the examples of `docs/clients.md`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use stanchion_testkit::{Process, TempDir};
 
+use crate::alerts::in_repository;
 use crate::process::{directory_with_database, new_key, stanchion};
 use crate::server::{Server, serve};
 
@@ -29,9 +30,7 @@ fn installed(variable: &str) -> PathBuf {
 }
 
 fn example(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../docs/examples/clients")
-        .join(name)
+    in_repository("docs/examples/clients").join(name)
 }
 
 fn command(line: &str) -> Process {

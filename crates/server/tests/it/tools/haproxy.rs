@@ -10,7 +10,7 @@ use stanchion_testkit::{Certificate, Process, Running, eventually, free_port};
 use tokio_util::task::TaskTracker;
 
 use crate::alerts::read;
-use crate::process::{DEADLINE, directory_with_database, new_key, stanchion};
+use crate::process::{DEADLINE, directory_with_database, new_key, stanchion, terminate};
 use crate::server::{Server, product};
 
 const CLIENTS: usize = 4;
@@ -144,8 +144,7 @@ async fn a_rolling_restart_behind_haproxy_fails_no_request() {
         clients.spawn(Arc::clone(&load).run(client));
     }
     for (server, port) in servers.iter_mut().zip(ports) {
-        server.running.terminate();
-        assert!(server.running.wait(DEADLINE).await.success());
+        terminate(&server.running).await;
         *server = start_server(directory, port).await;
     }
     load.has_ended.store(true, Ordering::Relaxed);

@@ -1,24 +1,24 @@
 //! The examples of `docs/locking.md`, which change the same row as the service.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Direction, Postgres, Process, Proxy, TempDir, eventually};
+use stanchion_testkit::{
+    Direction, Postgres, Process, Proxy, TempDir, assert_contains, eventually,
+};
 
 use crate::alerts::{in_repository, read};
-use crate::process::{DEADLINE, new_key, stanchion, succeed};
-use crate::server::Server;
+use crate::process::{Arguments as _, DEADLINE, new_key, stanchion, succeed};
+use crate::server::{Fetch as _, Server};
 
 const TIMES: i64 = 40;
 const FIRST: i64 = 1_000;
 
 fn example(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../docs/examples/locking")
-        .join(path)
+    in_repository("docs/examples/locking").join(path)
 }
 
 /// Adjusts the stock by `delta`, [`TIMES`] times.
@@ -47,21 +47,10 @@ fn java(database: &str, mode: &str, delta: i64) -> Process {
 }
 
 fn common(mode: &str, delta: i64) -> Vec<String> {
-    let text = |text: &str| text.to_owned();
-    vec![
-        text("--sku"),
-        text("SHARED"),
-        text("--mode"),
-        text(mode),
-        text("--delta"),
-        delta.to_string(),
-        text("--times"),
-        TIMES.to_string(),
-        text("--deadline-ms"),
-        text("60000"),
-        text("--reason"),
-        text("test"),
-    ]
+    let line = format!(
+        "--sku SHARED --mode {mode} --delta {delta} --times {TIMES} --deadline-ms 60000 --reason test"
+    );
+    line.split(' ').map(str::to_owned).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -72,13 +61,13 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
     let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
     succeed(process().arg("migrate")).await;
     let key = new_key(process(), "catalog:write,stock:write").await;
-    let server = Server::start(process().args(["serve", "--listen", "127.0.0.1:0"])).await;
+    let server = Server::start(process().serving()).await;
     assert_eq!(server.create(&key, "SHARED").await.status(), 201);
     let adjust = |delta: i64| {
         let request = server.with(&key, Method::POST, "/v1/stock/SHARED/adjustments");
         let request = request.json(&json!({"delta": delta, "reason": "test"}));
         async move {
-            let response = request.send().await.expect("a response");
+            let response = request.fetch().await;
             assert_eq!(response.status(), 200);
         }
     };
@@ -112,7 +101,7 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
         (1 + 5 * TIMES).to_string()
     );
     let said = succeed(process().arg("audit")).await;
-    assert!(said.contains("the ledger is consistent"), "{said}");
+    assert_contains(&said, "the ledger is consistent");
     server.stop().await;
 }
 
@@ -197,13 +186,7 @@ async fn both_examples_end_at_their_deadline_on_a_silent_network() {
         .await;
         proxy.drop_bytes(Direction::ToClient);
         let status = running.wait(Duration::from_secs(20)).await.code();
-        assert!(
-            running
-                .stderr()
-                .contains("deadline passed without a response"),
-            "{}",
-            running.stderr()
-        );
+        assert_contains(&running.stderr(), "deadline passed without a response");
         let summary: Value = serde_json::from_str(&running.stdout()).expect("JSON");
         let unreported = stored().await - summary["applied"].as_i64().expect("a number");
         assert!(

@@ -6,7 +6,8 @@ use std::process::Command;
 use reqwest::Method;
 use stanchion_testkit::{Process, TempDir};
 
-use crate::server::{Server, serve};
+use crate::process::Arguments as _;
+use crate::server::{Fetch as _, Server, serve};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs git"]
@@ -22,18 +23,9 @@ async fn slow_the_server_of_the_previous_tag_runs_on_the_new_schema() {
     let new = Server::start(serve(&data)).await;
     new.running.terminate();
     new.running.wait(crate::process::DEADLINE).await;
-    let old = Server::start(
-        Process::new(binary)
-            .args(["serve", "--listen", "127.0.0.1:0"])
-            .cwd(&data),
-    )
-    .await;
+    let old = Server::start(Process::new(binary).serving().cwd(&data)).await;
     assert_eq!(old.status("/readyz").await, 200);
-    let list = old
-        .anonymous(Method::GET, "/v1/products")
-        .send()
-        .await
-        .expect("a result");
+    let list = old.anonymous(Method::GET, "/v1/products").fetch().await;
     assert!(list.status().is_success());
 }
 

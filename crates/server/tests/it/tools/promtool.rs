@@ -2,9 +2,10 @@
 
 use std::process::Command;
 
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{Process, TempDir};
 
 use crate::alerts::{Alert, FILES, alerts, in_repository, read};
+use crate::process::succeed;
 
 /// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and their output.
 fn test_rules(file: &str, rules: &str) -> (bool, String) {
@@ -23,20 +24,11 @@ fn test_rules(file: &str, rules: &str) -> (bool, String) {
     (run.status.success(), said)
 }
 
-#[test]
+#[tokio::test]
 #[ignore = "needs promtool"]
-fn prometheus_accepts_its_configuration() {
+async fn prometheus_accepts_its_configuration() {
     let path = in_repository("deploy/prometheus/prometheus.yml");
-    let run = Command::new("promtool")
-        .args(["check", "config"])
-        .arg(path)
-        .output();
-    let run = run.expect("promtool");
-    assert!(
-        run.status.success(),
-        "{}",
-        String::from_utf8_lossy(&run.stderr)
-    );
+    succeed(Process::new("promtool").args(["check", "config"]).arg(path)).await;
 }
 
 #[test]
@@ -61,9 +53,9 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
     }
 }
 
-#[test]
+#[tokio::test]
 #[ignore = "needs promtool"]
-fn the_queries_of_the_runbook_are_valid_and_documented() {
+async fn the_queries_of_the_runbook_are_valid_and_documented() {
     let (chapter, directory) = (
         read("docs/incidents.md"),
         TempDir::new().expect("a directory"),
@@ -78,14 +70,5 @@ fn the_queries_of_the_runbook_are_valid_and_documented() {
         serde_json::json!({"groups": [{"name": "runbook", "rules": rules.collect::<Vec<_>>()}]});
     let path = directory.path().join("rules.yml");
     std::fs::write(&path, file.to_string()).expect("written");
-    let run = Command::new("promtool")
-        .args(["check", "rules"])
-        .arg(path)
-        .output()
-        .expect("promtool");
-    assert!(
-        run.status.success(),
-        "{}",
-        String::from_utf8_lossy(&run.stderr)
-    );
+    succeed(Process::new("promtool").args(["check", "rules"]).arg(path)).await;
 }

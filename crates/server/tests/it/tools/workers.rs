@@ -1,10 +1,10 @@
 //! The example workers in `docs/examples/jobs`.
 
 use serde_json::json;
-use stanchion_testkit::Process;
+use stanchion_testkit::{Process, assert_contains};
 
 use crate::jobs::JobsClient;
-use crate::process::DEADLINE;
+use crate::process::{DEADLINE, terminate};
 
 async fn assert_processes_jobs(process: &str, file: &str) {
     let client = JobsClient::open().await;
@@ -13,12 +13,18 @@ async fn assert_processes_jobs(process: &str, file: &str) {
     let broken = client.enqueue("broken", json!({})).await;
     let strange = client.enqueue("strange", json!({})).await;
     let worker = client.worker(process, file).start();
-    client.becomes(&greeting, "completed").await;
-    assert_eq!(client.becomes(&flaky, "completed").await["failures"], 2);
-    assert_eq!(client.becomes(&broken, "dead").await["reason"], "permanent");
-    client.becomes(&strange, "parked").await;
+    client.job_in_state(&greeting, "completed").await;
+    assert_eq!(
+        client.job_in_state(&flaky, "completed").await["failures"],
+        2
+    );
+    assert_eq!(
+        client.job_in_state(&broken, "dead").await["reason"],
+        "permanent"
+    );
+    client.job_in_state(&strange, "parked").await;
     let said = worker.wait_for_line("greets Ann", DEADLINE).await;
-    assert!(said.contains(&greeting), "{said}");
+    assert_contains(&said, &greeting);
     for number in ["9007199254740993", "0.12345678901234567890123"] {
         client.enqueue_text(number).await;
         worker.wait_for_line(number, DEADLINE).await;
@@ -26,11 +32,9 @@ async fn assert_processes_jobs(process: &str, file: &str) {
 
     // A job that takes longer than its lease: the worker extends the lease and reports progress.
     let kept = client.enqueue("slow", json!({"seconds": 3})).await;
-    let kept = client.becomes(&kept, "completed").await;
-    assert_eq!(
-        (&kept["attempt"], &kept["lost_leases"]),
-        (&json!(1), &json!(0))
-    );
+    let kept = client.job_in_state(&kept, "completed").await;
+    assert_eq!(kept["attempt"], 1);
+    assert_eq!(kept["lost_leases"], 0);
     assert_eq!(kept["progress"]["message"], "working");
 
     // A worker that is paused for longer than its lease loses the job, and learns of it when it resumes.
@@ -39,35 +43,25 @@ async fn assert_processes_jobs(process: &str, file: &str) {
         .wait_for_line(&format!("begins {lost}"), DEADLINE)
         .await;
     worker.pause().await;
-    assert_eq!(client.becomes(&lost, "waiting").await["lost_leases"], 1);
+    assert_eq!(
+        client.job_in_state(&lost, "waiting").await["lost_leases"],
+        1
+    );
     worker.resume();
     let line = format!("slow {lost}: lease lost");
     worker.wait_for_line(&line, DEADLINE).await;
-    assert_eq!(client.becomes(&lost, "completed").await["attempt"], 2);
+    assert_eq!(client.job_in_state(&lost, "completed").await["attempt"], 2);
 
     // A worker that stops releases its jobs, which does not count as a failure.
     let released = client.enqueue("slow", json!({"seconds": 600})).await;
     worker
         .wait_for_line(&format!("begins {released}"), DEADLINE)
         .await;
-    worker.terminate();
-    let status = worker.wait(DEADLINE).await;
-    assert_eq!(
-        status.code(),
-        Some(0),
-        "{}{}",
-        worker.stdout(),
-        worker.stderr()
-    );
+    terminate(&worker).await;
     let released = client.job(&released).await;
-    assert_eq!(
-        (
-            &released["state"],
-            &released["failures"],
-            &released["lost_leases"]
-        ),
-        (&json!("waiting"), &json!(0), &json!(0))
-    );
+    assert_eq!(released["state"], "waiting");
+    assert_eq!(released["failures"], 0);
+    assert_eq!(released["lost_leases"], 0);
     client.server.stop().await;
 }
 
@@ -98,11 +92,9 @@ async fn assert_retries_rejected_completions(process: &str, file: &str) {
     // A worker can complete several jobs in one request, so each job starts after the previous one.
     for number in 1.. {
         let id = client.enqueue("greet", json!({"name": "Ann"})).await;
-        let done = client.becomes(&id, "completed").await;
-        assert_eq!(
-            (&done["attempt"], &done["lost_leases"]),
-            (&json!(1), &json!(0))
-        );
+        let done = client.job_in_state(&id, "completed").await;
+        assert_eq!(done["attempt"], 1);
+        assert_eq!(done["lost_leases"], 0);
         let shown = client.server.text("/metrics").await;
         let denied = shown.lines().find_map(|line| line.strip_prefix(label));
         if denied.is_some_and(|times| times != "0") {
@@ -110,9 +102,7 @@ async fn assert_retries_rejected_completions(process: &str, file: &str) {
         }
         assert!(number < 20, "no completion was rejected");
     }
-    worker.terminate();
-    let status = worker.wait(DEADLINE).await;
-    assert_eq!(status.code(), Some(0), "{}", worker.stderr());
+    terminate(&worker).await;
     client.server.stop().await;
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{Broker, hold};
 use tokio::time::timeout;
@@ -142,7 +141,7 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
         .env("STANCHION_SOURCES__MIXED__KINDS", "mail");
     shop.server = shop.serve(corrected).await;
     let id = find("body", &job("mail"))["id"].as_str().expect("an id");
-    shop.ok(Method::POST, &format!("/v1/jobs/{id}/retry"), Value::Null)
+    shop.post(&format!("/v1/jobs/{id}/retry"), Value::Null)
         .await;
     assert_eq!(shop.jobs("kind=mail", 1).await[0]["args"], 7);
 }

@@ -3,7 +3,6 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_brokers::{Endpoint, Event, Receiver, Settings};
 use stanchion_testkit::{Broker, Clock};
@@ -176,14 +175,14 @@ impl Shop {
         let mut numbers = Vec::new();
         loop {
             let claim = json!({"worker": "test", "max": 100, "lease_seconds": 600});
-            let claimed = self.ok(Method::POST, "/v1/queues/work/claim", claim).await;
+            let claimed = self.post("/v1/queues/work/claim", claim).await;
             let jobs = claimed["jobs"].as_array().expect("jobs");
             if jobs.is_empty() {
                 return numbers;
             }
             let fence = |job: &Value| json!({"id": job["id"], "attempt": 1, "lease": job["lease"]});
             let fences = json!({"jobs": Vec::from_iter(jobs.iter().map(fence))});
-            let results = self.ok(Method::POST, "/v1/jobs/complete", fences).await;
+            let results = self.post("/v1/jobs/complete", fences).await;
             assert!(!results.to_string().contains("problem"), "{results}");
             numbers.extend(jobs.iter().filter_map(|job| job["args"].as_u64()));
         }

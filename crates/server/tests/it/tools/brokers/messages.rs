@@ -3,7 +3,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, Process, S3, TempDir, free_port};
+use stanchion_testkit::{
+    Broker, BrokerKind, BrokerOptions, Process, S3, TempDir, assert_contains, free_port,
+};
 
 use super::node;
 use crate::alerts::{in_repository, read};
@@ -50,7 +52,7 @@ async fn slow_the_python_producer_creates_jobs_through_rabbitmq() {
             .input(json!({"order": order}).to_string().as_bytes())
     };
     produce(&shop, &["1", "1", "2"], |order| producer("orders", order)).await;
-    assert!(fail(producer("typo", "3")).await.contains("Unroutable"));
+    assert_contains(&fail(producer("typo", "3")).await, "Unroutable");
 }
 
 #[tokio::test]

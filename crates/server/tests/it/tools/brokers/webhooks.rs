@@ -11,7 +11,7 @@ use stanchion_testkit::{
 use super::node;
 use crate::events::shop::{SECRET, Shop, configured};
 use crate::process::{DEADLINE, succeed};
-use crate::server::{product, status};
+use crate::server::{Fetch as _, product, status};
 
 const NEW_SECRET: &str = "whsec_dGhlLXNlY3JldC1hZnRlci10aGUtcm90YXRpb24rLz8/Pw==";
 const WRONG_SECRET: &str = "whsec_YS1zZWNyZXQtdGhhdC1zaWducy1ub3RoaW5n";
@@ -81,8 +81,7 @@ impl Mirror {
             products.collect::<Result<_, _>>().expect("JSON")
         };
         let (server, path) = (&self.shop.server, "/v1/products/export?complete=true");
-        let export = server.with(&server.key, Method::GET, path).send().await;
-        let catalog = parse(&export.expect("a response").text().await.expect("a body"));
+        let catalog = parse(&server.request(Method::GET, path).read_text().await);
         eventually(when, DEADLINE, || async {
             let dump = Process::new("node").args(["-e", DUMP, &self.mongodb.url("shop")]);
             parse(&succeed(dump.cwd(self.shop.directory.path())).await) == catalog
@@ -106,7 +105,7 @@ impl Mirror {
         hold("the pause takes effect", Duration::from_secs(1)).await;
         changes.await;
         let skip = "/v1/subscriptions/mirror/skip";
-        self.shop.ok(Method::POST, skip, Value::Null).await;
+        self.shop.post(skip, Value::Null).await;
         self.shop.set_switch("subscription.mirror", true).await;
     }
 
