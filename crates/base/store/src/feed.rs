@@ -22,16 +22,14 @@ use std::borrow::Cow;
 
 use stanchion_kernel::{Timestamp, Uuid};
 
-use crate::{Backend, Store, StoreError};
-
 pub use append::{append, append_postgres, append_sqlite};
 pub use client::{ClientPage, ClientPosition};
 pub(crate) use hint::Hint;
 pub use hint::Listener;
 use position::Position;
-pub use position::Transactions;
+pub use position::{Start, Transactions};
 pub(crate) use tail::position_at;
-pub use tail::{Polled, Start, Tail};
+pub use tail::{Polled, Tail};
 
 /// Kind of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,12 +94,4 @@ enum Read {
     Missed,
     /// The instance with this id was replaced by an older copy and needs a new incarnation.
     Replaced(Uuid),
-}
-
-/// Reads up to `limit` entries after a position.
-async fn read(store: &Store, after: &Position, limit: usize) -> Result<Read, StoreError> {
-    match store.backend() {
-        Backend::Sqlite(sqlite) => poll_sqlite::poll(sqlite, after, limit).await,
-        Backend::Postgres(postgres) => poll_postgres::poll(postgres, after, limit).await,
-    }
 }

@@ -94,15 +94,6 @@ impl Store {
     }
 }
 
-/// Hashes the properties that identify the history of a database.
-pub(crate) fn incarnation(history: &[u8]) -> u64 {
-    let hash = blake3::hash(history);
-    hash.as_bytes()
-        .iter()
-        .take(8)
-        .fold(0, |folded, byte| folded << 8 | u64::from(*byte))
-}
-
 /// Also clears the feed, because entries from a dump have the transaction ids of another cluster.
 async fn renew_postgres(
     postgres: &Postgres,

@@ -6,6 +6,21 @@ mod apply_sqlite;
 use crate::store::{Backend, Store};
 use crate::{Postgres, StoreError, postgres};
 
+/// Schema of this crate: feed, idempotency keys, references to objects.
+pub const MIGRATIONS: Migrations = Migrations {
+    component: "store",
+    sqlite: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/sqlite/0001_init.sql"),
+    }],
+    postgres: &[Migration {
+        version: 1,
+        name: "init",
+        sql: include_str!("../migrations/postgres/0001_init.sql"),
+    }],
+};
+
 /// Schema of one crate. Each step only adds or only removes, because old servers run beside new ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrations {
@@ -51,6 +66,21 @@ struct Applied {
 }
 
 impl Store {
+    /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations are applied if `migrate` is set,
+    /// and are an error otherwise.
+    ///
+    /// # Errors
+    /// As for [`Store::migrate`] and [`Store::check_schema`].
+    pub async fn prepare(&self, tables: Migrations, migrate: bool) -> Result<(), StoreError> {
+        let schema = [MIGRATIONS, tables];
+        if migrate {
+            self.migrate(&schema).await?;
+        } else {
+            self.check_schema(&schema).await?;
+        }
+        self.ready().await
+    }
+
     /// Applies all missing steps in order and returns their number.
     ///
     /// Several processes can migrate at the same time. Unknown steps of a newer version are ignored, because each step is

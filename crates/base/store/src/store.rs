@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 use stanchion_kernel::{Clock, Entropy};
 
 use crate::feed::{Hint, Listener, Start, position_at};
-use crate::migrate::{Migration, Migrations};
 use crate::observe::Fault;
 use crate::{Instance, Postgres, Sqlite, StoreConfig, StoreError, Tx, TxKind};
 
@@ -37,21 +36,6 @@ const PING: &str = include_str!("ping.sql");
 const TOUCH_SQLITE: &str = include_str!("instance/touch_sqlite.sql");
 const TOUCH_POSTGRES: &str = include_str!("instance/touch_postgres.sql");
 const IS_WRITABLE: &str = include_str!("instance/is_writable_postgres.sql");
-
-/// Schema of this crate: feed, idempotency keys, references to objects.
-pub const MIGRATIONS: Migrations = Migrations {
-    component: "store",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
-};
 
 impl Store {
     /// Opens the database at `config.url`. Call [`Store::migrate`] or [`Store::check_schema`] next, then [`Store::ready`].
@@ -97,22 +81,7 @@ impl Store {
         Self::open(database.into(), Clock::system(), Entropy::system()).await
     }
 
-    /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations are applied if `migrate` is set,
-    /// and are an error otherwise.
-    ///
-    /// # Errors
-    /// As for [`Store::migrate`] and [`Store::check_schema`].
-    pub async fn prepare(&self, tables: Migrations, migrate: bool) -> Result<(), StoreError> {
-        let schema = [MIGRATIONS, tables];
-        if migrate {
-            self.migrate(&schema).await?;
-        } else {
-            self.check_schema(&schema).await?;
-        }
-        self.ready().await
-    }
-
-    /// Reads the identity of the database. Call it once before use, with the schema of [`MIGRATIONS`].
+    /// Reads the identity of the database. Call it once before use, with the schema of [`MIGRATIONS`](crate::MIGRATIONS).
     ///
     /// A read-only database is ready, too, if it has been used before. It has no [incarnation](Store::incarnation).
     ///

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
-use stanchion_kernel::Clock;
 use stanchion_kernel::settings::redact;
 
-use crate::{BrokerError, Receiver, Sender, SigningKey, webhook};
+use crate::{BrokerError, Receiver, Sender, Settings, webhook};
 
 /// A queue, exchange, topic or webhook. Its `Display` and `Debug` forms contain no secret.
 #[derive(Clone)]
@@ -23,19 +22,6 @@ enum Address {
     #[cfg(feature = "sqs")]
     Sqs(crate::sqs::Address),
     Webhook(url::Url),
-}
-
-/// Settings of a connection besides its URL.
-#[derive(Clone)]
-pub struct Settings {
-    /// Name of the source or subscription. The broker shows it, and the default consumer group of Kafka is `stanchion-NAME`.
-    pub name: String,
-    /// Environment variables. SQS takes its credentials from those that start with `AWS_`.
-    pub variables: Vec<(String, String)>,
-    /// Keys that sign webhooks.
-    pub signing_keys: Vec<SigningKey>,
-    /// Clock for timestamps and signatures.
-    pub clock: Clock,
 }
 
 impl Endpoint {

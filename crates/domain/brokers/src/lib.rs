@@ -6,10 +6,11 @@ mod endpoint;
 #[cfg(feature = "kafka")]
 mod kafka;
 mod model;
+mod settings;
 #[cfg(feature = "sqs")]
 mod sqs;
 mod webhook;
 
-pub use endpoint::{Endpoint, Settings};
+pub use endpoint::Endpoint;
 pub use model::{BrokerError, CONTENT_TYPE, Event, MAX_BATCH, Message, Receiver, Sender};
-pub use webhook::SigningKey;
+pub use settings::{Settings, SigningKey};

@@ -4,47 +4,18 @@ use std::error::Error;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use futures_util::future::join_all;
 use reqwest::{Client, Response, header, redirect};
-use ring::hmac;
 use stanchion_kernel::Clock;
 use url::Url;
 
-use crate::{BrokerError, CONTENT_TYPE, Event, Sender, Settings};
+use crate::{BrokerError, CONTENT_TYPE, Event, Sender, Settings, SigningKey};
 
 /// Number of concurrent requests to one endpoint.
 const CONCURRENCY: usize = 8;
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Size up to which a response is read, so that its connection can be used again.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
-
-/// A key that signs webhooks with HMAC-SHA256.
-#[derive(Clone, Debug)]
-pub struct SigningKey(hmac::Key);
-
-impl SigningKey {
-    /// Reads a secret: `whsec_` and 24 to 64 bytes in Base64.
-    ///
-    /// # Errors
-    /// [`BrokerError::Config`].
-    pub fn parse(secret: &str) -> Result<Self, BrokerError> {
-        let encoded = secret.strip_prefix("whsec_");
-        let bytes = encoded.and_then(|encoded| BASE64_STANDARD.decode(encoded).ok());
-        match bytes.filter(|bytes| (24..=64).contains(&bytes.len())) {
-            Some(bytes) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &bytes))),
-            None => Err(BrokerError::Config(
-                "a secret is `whsec_` and 24 to 64 bytes in Base64; create one with `echo whsec_$(openssl rand -base64 32)`".to_owned(),
-            )),
-        }
-    }
-
-    fn sign(&self, content: &str) -> String {
-        let signature = hmac::sign(&self.0, content.as_bytes());
-        format!("v1,{}", BASE64_STANDARD.encode(signature))
-    }
-}
 
 pub(crate) fn parse(url: &str) -> Result<Url, BrokerError> {
     Url::parse(url).map_err(|error| BrokerError::Config(format!("the URL is invalid: {error}")))

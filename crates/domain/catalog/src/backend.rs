@@ -382,7 +382,7 @@ fn change(topic: &'static str, id: Uuid, version: i64, kind: Kind) -> Change {
 }
 
 fn renditions_json(renditions: &[Rendition]) -> Result<String, CatalogError> {
-    serde_json::to_string(renditions).map_err(|error| crate::row::corrupt(&error))
+    serde_json::to_string(renditions).map_err(|error| crate::error::corrupt(&error))
 }
 
 fn foreign_transaction() -> CatalogError {

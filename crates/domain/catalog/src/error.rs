@@ -67,3 +67,8 @@ impl From<JsonError> for CatalogError {
         }
     }
 }
+
+/// The error for a stored value that cannot be read.
+pub(crate) fn corrupt(reason: &dyn std::fmt::Display) -> CatalogError {
+    CatalogError::Store(StoreError::Corrupt(reason.to_string()))
+}

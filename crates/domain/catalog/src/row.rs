@@ -7,9 +7,9 @@ use rusqlite::types::FromSql;
 use serde::de::DeserializeOwned;
 use sqlx::{Decode, Postgres, Type};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
 
 use crate::CatalogError;
+use crate::error::corrupt;
 use crate::model::{AttributesJson, NewProduct, Price, PriceInput, Product, ProductInput};
 use crate::terms::{self, Language, Terms};
 
@@ -100,11 +100,6 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
 
 fn from_json<T: DeserializeOwned>(text: &str) -> Result<T, CatalogError> {
     serde_json::from_str(text).map_err(|error| corrupt(&error))
-}
-
-/// The error for a stored value that cannot be read.
-pub(crate) fn corrupt(reason: &dyn std::fmt::Display) -> CatalogError {
-    CatalogError::Store(StoreError::Corrupt(reason.to_string()))
 }
 
 impl Column {

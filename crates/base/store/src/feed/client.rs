@@ -1,7 +1,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::position::Position;
-use super::{Entry, Read, Start, position_at, read};
+use super::tail::read;
+use super::{Entry, Read, Start, position_at};
 use crate::{Cursors, Store, StoreError};
 
 /// Purpose of the key for cursors.

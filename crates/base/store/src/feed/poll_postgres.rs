@@ -2,9 +2,8 @@ use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
 
-use super::position::{Newest, Position, Reading, Seen, until};
-use super::{Change, Entry, Kind, Read, Start};
-use crate::instance::incarnation;
+use super::position::{Newest, Position, Reading, Seen, Start, incarnation, until};
+use super::{Change, Entry, Kind, Read};
 use crate::{Postgres, Store, StoreError};
 
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");

@@ -1,9 +1,8 @@
 use rusqlite::{Connection, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use super::position::{Newest, Position, Seen};
-use super::{Change, Entry, Kind, Read, Start};
-use crate::instance::incarnation;
+use super::position::{Newest, Position, Seen, Start, incarnation};
+use super::{Change, Entry, Kind, Read};
 use crate::{Sqlite, StoreError};
 
 const STATE: &str = include_str!("state_sqlite.sql");

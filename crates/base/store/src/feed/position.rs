@@ -1,5 +1,16 @@
 use serde::{Deserialize, Serialize};
 
+/// First entry that a consumer reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Start {
+    /// The next committed change.
+    Now,
+    /// The oldest entry in the feed.
+    Oldest,
+    /// PostgreSQL: about this number of entries, those of the newest transactions. SQLite: like `Now`.
+    Newest(usize),
+}
+
 /// Position of a consumer in the feed of one incarnation of the database.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq, Serialize)]
 pub(crate) struct Position {
@@ -72,6 +83,15 @@ pub(crate) fn until(snapshot: &str, last: u64) -> Option<String> {
     let running: Vec<&str> = running.split(',').filter(is_kept).collect();
     let end = last + 1;
     Some(format!("{}:{end}:{}", first.min(end), running.join(",")))
+}
+
+/// Hashes the properties that identify the history of a database.
+pub(super) fn incarnation(history: &[u8]) -> u64 {
+    let hash = blake3::hash(history);
+    hash.as_bytes()
+        .iter()
+        .take(8)
+        .fold(0, |folded, byte| folded << 8 | u64::from(*byte))
 }
 
 #[cfg(test)]

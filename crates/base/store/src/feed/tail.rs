@@ -3,24 +3,13 @@ use std::time::Duration;
 use metrics::{counter, gauge};
 use tokio::sync::watch;
 
-use super::position::{Position, Transactions};
-use super::{Entry, Read, poll_postgres, poll_sqlite, read};
+use super::position::{Position, Start, Transactions};
+use super::{Entry, Read, poll_postgres, poll_sqlite};
 use crate::StoreError;
 use crate::store::{Backend, Store};
 
 /// Default number of entries for one poll.
 const PAGE: usize = 2_000;
-
-/// First entry that a consumer reads.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Start {
-    /// The next committed change.
-    Now,
-    /// The oldest entry in the feed.
-    Oldest,
-    /// PostgreSQL: about this number of entries, those of the newest transactions. SQLite: like `Now`.
-    Newest(usize),
-}
 
 /// A consumer of the change feed with its position in memory.
 #[derive(Debug)]
@@ -194,5 +183,17 @@ impl Tail {
 
     fn set_lag(&self, lag: Duration) {
         gauge!("stanchion_feed_lag_seconds", "consumer" => self.name).set(lag.as_secs_f64());
+    }
+}
+
+/// Reads up to `limit` entries after a position.
+pub(super) async fn read(
+    store: &Store,
+    after: &Position,
+    limit: usize,
+) -> Result<Read, StoreError> {
+    match store.backend() {
+        Backend::Sqlite(sqlite) => poll_sqlite::poll(sqlite, after, limit).await,
+        Backend::Postgres(postgres) => poll_postgres::poll(postgres, after, limit).await,
     }
 }

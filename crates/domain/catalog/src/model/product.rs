@@ -6,7 +6,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
 use crate::CatalogError;
-use crate::row::corrupt;
+use crate::error::corrupt;
 
 use super::{Attributes, AttributesJson, Image, ProductInput};
 

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use super::{Boxed, Sharing, Subject, check, drain, slow};
+use super::subject::{Boxed, Sharing, Subject, check, drain, slow};
 use crate::{Check, Initial};
 
 pub(super) async fn a_bucket_gives_its_burst_and_no_more(subject: Subject) {

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Subject, check, drain, slow};
+use super::subject::{Subject, check, drain, slow};
 use crate::{Check, Limit, LimiterError, Rate};
 
 pub(super) async fn a_cost_of_zero_takes_nothing(subject: Subject) {

@@ -70,7 +70,7 @@ async fn settle(lender: &dyn Lender, limit: &Limit, settled: Settled) {
 
 /// Tokens in the bucket.
 async fn left(lender: &dyn Lender, limit: &Limit) -> u64 {
-    super::check(lender, limit, "k", 0).await.remaining
+    super::subject::check(lender, limit, "k", 0).await.remaining
 }
 
 async fn refund(lender: &dyn Lender, limit: &Limit, tokens: u64) {

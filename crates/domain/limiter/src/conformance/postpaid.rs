@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Subject, check, slow};
+use super::subject::{Subject, check, slow};
 use crate::backend::Backend;
 use crate::{Check, Decision, Limit, MAX_FILL};
 

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Subject, check};
+use super::subject::{Subject, check};
 use crate::{Check, Limit, LimitHistory, Rate};
 
 pub(super) async fn tokens_come_back_at_the_rate(subject: Subject) {

@@ -13,9 +13,10 @@ use crate::backend::{
     CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
 };
 use crate::cursor::Position;
+use crate::error::corrupt;
 use crate::model::{Category, Product, Revision, Status};
 use crate::query::CheckedQuery;
-use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
+use crate::row::{COLUMNS, Column, Prepared, read_product};
 
 pub(super) static PRODUCTS: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("products.sql")));

@@ -15,9 +15,10 @@ use crate::backend::{
     CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
 };
 use crate::cursor::Position;
+use crate::error::corrupt;
 use crate::model::{Category, Product, Revision, Status};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
-use crate::row::{COLUMNS, Column, Prepared, corrupt, read_product};
+use crate::row::{COLUMNS, Column, Prepared, read_product};
 use crate::terms::{category_tag, status_tag};
 
 static PRODUCT: LazyLock<Statement> =

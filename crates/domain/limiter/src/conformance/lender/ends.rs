@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use super::super::{LenderSubject, slow};
 use super::{left, lend, settle, settled};
+use crate::conformance::subject::{LenderSubject, slow};
 use crate::{Limit, Rate};
 
 pub(crate) async fn an_expired_lease_is_never_credited(subject: LenderSubject) {

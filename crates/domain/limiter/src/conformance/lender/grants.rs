@@ -1,10 +1,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, request, settled};
 use crate::LimiterError;
 use crate::backend::{Epoch, MAX_LEASES, MAX_LIFETIME, MAX_SETTLED};
+use crate::conformance::subject::{LenderSubject, check, slow};
 
 pub(crate) async fn lent_tokens_are_not_in_the_bucket(subject: LenderSubject) {
     let (lender, limit) = (&*subject.lender, slow("lent", 1000));

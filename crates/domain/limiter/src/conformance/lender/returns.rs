@@ -1,6 +1,6 @@
-use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, request, settle, settled};
 use crate::backend::{Epoch, LendResult};
+use crate::conformance::subject::{LenderSubject, check, slow};
 
 pub(crate) async fn a_settlement_counts_once(subject: LenderSubject) {
     let (lender, limit) = (&*subject.lender, slow("once", 1000));

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use super::super::{LenderSubject, check, slow};
 use super::{LONG, left, lend, refund};
+use crate::conformance::subject::{LenderSubject, check, slow};
 use crate::{Limit, Rate};
 
 pub(crate) async fn a_bucket_does_not_fill_in_place_of_lent_tokens(subject: LenderSubject) {

@@ -27,7 +27,7 @@ const SPREAD_KEYS: [&str; 4] = ["0", "1", "2", "3"];
 
 /// Connections to all nodes of a cluster. Cheap to clone; all clones share the connections.
 #[derive(Clone)]
-pub(in crate::backend::redis) struct Cluster {
+pub(crate) struct Cluster {
     clients: Arc<Clients>,
     connections: Arc<Mutex<Option<Connections>>>,
     /// Allows one replacement of the connections at a time.

@@ -20,7 +20,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 const IDLE: Duration = Duration::from_secs(1);
 
 /// A connection to the primary, which reconnects after failures.
-pub(in crate::backend::redis) struct Primary {
+pub(crate) struct Primary {
     connector: Connector,
     clock: Clock,
     connection: Option<MultiplexedConnection>,

@@ -1,0 +1,45 @@
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::hmac;
+use stanchion_kernel::Clock;
+
+use crate::BrokerError;
+
+/// Settings of a connection besides its URL.
+#[derive(Clone)]
+pub struct Settings {
+    /// Name of the source or subscription. The broker shows it, and the default consumer group of Kafka is `stanchion-NAME`.
+    pub name: String,
+    /// Environment variables. SQS takes its credentials from those that start with `AWS_`.
+    pub variables: Vec<(String, String)>,
+    /// Keys that sign webhooks.
+    pub signing_keys: Vec<SigningKey>,
+    /// Clock for timestamps and signatures.
+    pub clock: Clock,
+}
+
+/// A key that signs webhooks with HMAC-SHA256.
+#[derive(Clone, Debug)]
+pub struct SigningKey(hmac::Key);
+
+impl SigningKey {
+    /// Reads a secret: `whsec_` and 24 to 64 bytes in Base64.
+    ///
+    /// # Errors
+    /// [`BrokerError::Config`].
+    pub fn parse(secret: &str) -> Result<Self, BrokerError> {
+        let encoded = secret.strip_prefix("whsec_");
+        let bytes = encoded.and_then(|encoded| BASE64_STANDARD.decode(encoded).ok());
+        match bytes.filter(|bytes| (24..=64).contains(&bytes.len())) {
+            Some(bytes) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &bytes))),
+            None => Err(BrokerError::Config(
+                "a secret is `whsec_` and 24 to 64 bytes in Base64; create one with `echo whsec_$(openssl rand -base64 32)`".to_owned(),
+            )),
+        }
+    }
+
+    pub(crate) fn sign(&self, content: &str) -> String {
+        let signature = hmac::sign(&self.0, content.as_bytes());
+        format!("v1,{}", BASE64_STANDARD.encode(signature))
+    }
+}
