@@ -313,9 +313,6 @@ fn image_of(product: Product, id: Uuid) -> Result<Image, CatalogError> {
 }
 
 /// Applies an edit to `current`. Returns `None` if the edit has no effect.
-///
-/// The stored content hash cannot decide this. It may come from a server of an older release, which does not know the
-/// newest fields.
 pub(crate) fn edited(
     current: &Product,
     precondition: &Precondition,

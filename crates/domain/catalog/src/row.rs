@@ -10,7 +10,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::CatalogError;
 use crate::error::corrupt;
-use crate::model::{AttributesJson, NewProduct, Price, PriceInput, Product, ProductInput};
+use crate::model::{AttributesJson, NewProduct, Price, Product};
 use crate::terms::{self, Language, Terms};
 
 /// A product that is ready to be written. Everything that needs no database has been computed.
@@ -24,8 +24,7 @@ pub struct Prepared {
     pub product: NewProduct,
     /// Canonical JSON of the attributes.
     pub attributes: String,
-    /// Hash of all fields that the client set. Servers of older releases compare it to find changed products.
-    pub content_hash: [u8; 16],
+
     /// Key for sorting by name.
     pub name_key: String,
     /// Words and tags for the full-text index.
@@ -37,7 +36,6 @@ pub(crate) enum Column {
     Text(&'static str, fn(&Prepared) -> Option<&str>),
     Json(&'static str, fn(&Prepared) -> Option<&str>),
     Integer(&'static str, fn(&Prepared) -> Option<i64>),
-    Bytes(&'static str, fn(&Prepared) -> Option<&[u8]>),
 }
 
 /// All columns that clients set, and those that are derived from them.
@@ -53,7 +51,6 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Text("status", |new| Some(new.product.status.as_str())),
     Column::Text("barcode", |new| new.product.barcode.as_deref()),
     Column::Integer("weight_grams", |new| new.product.weight_grams),
-    Column::Bytes("content_hash", |new| Some(&new.content_hash)),
     Column::Integer("terms_version", |new| Some(new.terms.version)),
 ];
 
@@ -105,10 +102,7 @@ fn from_json<T: DeserializeOwned>(text: &str) -> Result<T, CatalogError> {
 impl Column {
     pub(crate) const fn name(&self) -> &'static str {
         match self {
-            Self::Text(name, _)
-            | Self::Json(name, _)
-            | Self::Integer(name, _)
-            | Self::Bytes(name, _) => name,
+            Self::Text(name, _) | Self::Json(name, _) | Self::Integer(name, _) => name,
         }
     }
 
@@ -129,7 +123,7 @@ impl Prepared {
         Self {
             id,
             version: 1,
-            content_hash: content_hash(&product, &attributes),
+
             attributes,
             name_key: terms::sort_key(&product.name),
             terms: Terms::of(&product, language),
@@ -156,65 +150,5 @@ impl Prepared {
             version: current.version + 1,
             ..Self::new(current.id, product, language)
         }
-    }
-}
-
-/// Hash of all fields.
-///
-/// Stored hashes outlive an upgrade. An optional field therefore counts only if it is set, with its name. Otherwise an
-/// import on a server of an older release would write every product again.
-fn content_hash(product: &ProductInput, attributes_json: &str) -> [u8; 16] {
-    // There is no `..` here, so that the compiler reports a new field that is missing from the hash.
-    let ProductInput {
-        sku,
-        name,
-        description,
-        category,
-        price: PriceInput { amount, currency },
-        attributes: _,
-        status,
-        barcode,
-        weight_grams,
-    } = product;
-    let mut hasher = blake3::Hasher::new();
-    // The length in front of each value keeps different products from giving the same bytes.
-    let mut add = |value: &[u8]| {
-        hasher.update(&value.len().to_le_bytes());
-        hasher.update(value);
-    };
-    add(sku.as_bytes());
-    add(name.as_bytes());
-    add(description.as_bytes());
-    add(category.as_bytes());
-    add(&amount.to_le_bytes());
-    add(currency.as_bytes());
-    add(status.as_str().as_bytes());
-    add(attributes_json.as_bytes());
-    if let Some(barcode) = barcode {
-        add(b"barcode");
-        add(barcode.as_bytes());
-    }
-    if let Some(grams) = weight_grams {
-        add(b"weight_grams");
-        add(&grams.to_le_bytes());
-    }
-    let mut hash = [0; 16];
-    hasher.finalize_xof().fill(&mut hash);
-    hash
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// If this fails, an import on a server of an older release writes every product again.
-    #[test]
-    fn the_hash_of_a_product_without_new_fields_stays_the_same() {
-        let input = r#"{"sku": "TENT-1", "name": "Tent", "description": "For two", "category": "camping",
-            "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"colour": "moss"}, "status": "active"}"#;
-        let input: ProductInput = serde_json::from_str(input).unwrap();
-        let prepared = Prepared::new(Uuid::nil(), input.check().unwrap(), Language::English);
-        let hash = u128::from_be_bytes(prepared.content_hash);
-        assert_eq!(format!("{hash:032x}"), "535a17c5d8587b63d7b2220358da4eb9");
     }
 }

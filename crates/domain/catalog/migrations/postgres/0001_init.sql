@@ -15,7 +15,6 @@ CREATE TABLE stanchion_catalog.products (
     attributes jsonb NOT NULL CHECK (jsonb_typeof(attributes) = 'object'),
     status text NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     version bigint NOT NULL CHECK (version >= 1),
-    content_hash bytea NOT NULL CHECK (length(content_hash) = 16),
     -- Words and tags made by the server; no dictionary of PostgreSQL changes them.
     terms tsvector NOT NULL,
     created_at timestamptz NOT NULL,

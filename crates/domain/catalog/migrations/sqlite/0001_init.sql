@@ -17,7 +17,6 @@ CREATE TABLE stanchion_catalog_products (
     attributes TEXT NOT NULL CHECK (json_type(attributes) = 'object'),
     status TEXT NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     version INTEGER NOT NULL CHECK (version >= 1),
-    content_hash BLOB NOT NULL CHECK (length(content_hash) = 16),
     created_at_us INTEGER NOT NULL,
     updated_at_us INTEGER NOT NULL CHECK (updated_at_us >= created_at_us),
     deleted_at_us INTEGER,

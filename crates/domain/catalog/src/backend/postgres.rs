@@ -156,7 +156,6 @@ fn statement(name: &'static str, template: &str) -> Statement {
         let element = match column {
             Column::Text(..) | Column::Json(..) => "text",
             Column::Integer(..) => "bigint",
-            Column::Bytes(..) => "bytea",
         };
         format!("${}::{element}[]", index + 1 + FIRST_PARAMETERS)
     });

@@ -60,8 +60,8 @@ fn valid(product: &Value) -> NewProduct {
     input.check().expect("a valid product")
 }
 
-/// Changes each field alone by `PATCH`, `PUT` and import. The test fails if a field is missing from the content hash, from
-/// the columns or from the reading of rows.
+/// Changes each field alone by `PATCH`, `PUT` and import. The test fails if a field is missing from the columns or from
+/// the reading of rows.
 pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Subject) {
     let catalog = &subject.catalog;
     let products = [0, 1, 2].map(|n| serde_json::to_value(input(n)).expect("JSON"));

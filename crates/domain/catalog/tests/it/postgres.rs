@@ -52,24 +52,6 @@ async fn a_role_that_does_not_own_the_tables_can_import() {
     import_1000_products(&writer.catalog).await;
 }
 
-/// A server of an older release changes a row without the newest columns. Its content hash then does not cover them.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL"]
-async fn an_edit_compares_the_stored_fields_and_not_the_content_hash() {
-    let (subject, database) = databases::postgres().await;
-    let tent = r#"{"sku": "TENT-1", "name": "Tent", "category": "camping", "price": {"amount": 1, "currency": "EUR"}}"#;
-    let tent: ProductInput = serde_json::from_str(tent).unwrap();
-    let tent = subject.catalog.create(None, tent.check().unwrap());
-    let id = tent.await.unwrap().id;
-    let change = "UPDATE stanchion_catalog.products SET description = 'Old'";
-    database.psql(change).await;
-    let edit = Edit::Patch(serde_json::json!({"description": null}));
-    let update = subject
-        .catalog
-        .update(None, id, &Precondition::Exists, edit);
-    assert_eq!(update.await.unwrap().description, "");
-}
-
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_page_does_not_wait_for_the_rows_after_it() {

@@ -252,8 +252,8 @@ pub struct RunningAttempt {
     pub created_at: Timestamp,
     /// Start of the attempt; `None` if it has not started.
     pub started_at: Option<Timestamp>,
-    /// Duration of the lease; `None` if an older server granted it.
-    pub lease: Option<Duration>,
+    /// Duration of the lease.
+    pub lease: Duration,
 }
 
 /// Limits for the rescue of jobs, in addition to the policy of each job.

@@ -16,7 +16,7 @@ pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
     assert!(running.leased_until > Some(claimed.claimed_at));
     let found = subject.backend.running(vec![claimed.fence]).await;
     let expected = RunningAttempt {
-        lease: Some(LONG),
+        lease: LONG,
         fence: claimed.fence,
         queue: claimed.queue,
         priority: claimed.priority,

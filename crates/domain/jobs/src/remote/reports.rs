@@ -152,7 +152,7 @@ async fn renew_all(
     let mut by_lease: BTreeMap<Duration, (Vec<usize>, Vec<Heartbeat>)> = BTreeMap::new();
     for (at, (heartbeat, lease)) in heartbeats.into_iter().enumerate() {
         if !has_timed_out(heartbeat.fence) {
-            let own = running.get(&heartbeat.fence).and_then(|one| one.lease);
+            let own = running.get(&heartbeat.fence).map(|one| one.lease);
             let lease = lease.or(own).unwrap_or(default_lease);
             let (places, heartbeats) = by_lease.entry(lease).or_default();
             places.push(at);

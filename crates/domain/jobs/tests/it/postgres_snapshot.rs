@@ -31,9 +31,9 @@ FROM generate_series(1, 300000);
 const RUNNING: &str = "
 INSERT INTO stanchion_jobs.jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
-    backoff_cap_us, jitter, lease, leased_until, created_at, run_at
+    backoff_cap_us, jitter, lease, lease_us, leased_until, created_at, run_at
 )
-SELECT gen_random_uuid(), 'default', 'k', 4, 'running', '1', sha256(''), 1, 1, 1, 1, 1, 'full', gen_random_uuid(),
+SELECT gen_random_uuid(), 'default', 'k', 4, 'running', '1', sha256(''), 1, 1, 1, 1, 1, 'full', gen_random_uuid(), 1,
     now() - (1 + random()) * interval '1 hour', now(), now()
 FROM generate_series(1, 300000);
 ";

@@ -10,7 +10,8 @@ CREATE TABLE stanchion_limiter.limits (
     version bigint NOT NULL CHECK (version >= 1),
     updated_at timestamptz NOT NULL,
     initial text NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
-    CHECK ((fallback = 'share') = (servers IS NOT NULL))
+    -- A share without a number is divided among the registered servers.
+    CHECK (fallback = 'share' OR servers IS NULL)
 );
 
 -- One row: the version of the last change of any limit. A limit that is made again never gets a version that it had.

@@ -10,7 +10,8 @@ CREATE TABLE stanchion_limiter_limits (
     version INTEGER NOT NULL CHECK (version >= 1),
     updated_at_us INTEGER NOT NULL,
     initial TEXT NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
-    CHECK ((fallback = 'share') = (servers IS NOT NULL))
+    -- A share without a number is divided among the registered servers.
+    CHECK (fallback = 'share' OR servers IS NULL)
 ) STRICT, WITHOUT ROWID;
 
 -- One row: the version of the last change of any limit. A limit that is made again never gets a version that it had.

@@ -168,7 +168,7 @@ const LEASE_BYTES: usize = 32;
 
 /// The form in which a store keeps it: little-endian numbers of 8 bytes, and 32 bytes for each lease.
 ///
-/// A debt is the identity of a first lease without tokens, so that older servers can read the bucket.
+/// A debt is the identity of a first lease without tokens, so that a bucket without debt needs no field for it.
 #[cfg(feature = "store")]
 impl LendingBucket {
     /// Content for a store.

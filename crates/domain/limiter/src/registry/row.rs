@@ -5,9 +5,6 @@ use stanchion_store::StoreError;
 
 use crate::{Fallback, Initial, Limit, Rate};
 
-/// Value of `servers` for the number of registered servers. Older servers require a number, and admit least with this one.
-const REGISTERED: NonZeroU16 = NonZeroU16::MAX;
-
 /// Columns of a limit in both databases.
 #[derive(Debug)]
 pub(super) struct LimitRow {
@@ -30,9 +27,7 @@ impl LimitRow {
         let (fallback, servers) = match limit.fallback() {
             Fallback::Deny => ("deny", None),
             Fallback::Allow => ("allow", None),
-            Fallback::Share { servers } => {
-                ("share", Some(servers.unwrap_or(REGISTERED).get().into()))
-            }
+            Fallback::Share { servers } => ("share", servers.map(|servers| servers.get().into())),
         };
         let initial = match limit.initial() {
             Initial::Auto => "auto",
@@ -66,9 +61,9 @@ impl LimitRow {
         let fallback = match (self.fallback.as_str(), self.servers) {
             ("deny", None) => Fallback::Deny,
             ("allow", None) => Fallback::Allow,
+            ("share", None) => Fallback::Share { servers: None },
             ("share", Some(servers)) => Fallback::Share {
-                servers: Some(NonZeroU16::new(u16::try_from(servers).ok()?)?)
-                    .filter(|servers| *servers != REGISTERED),
+                servers: Some(NonZeroU16::new(u16::try_from(servers).ok()?)?),
             },
             _ => return None,
         };

@@ -320,7 +320,6 @@ async fn write(
         write = match column {
             Column::Text(_, value) | Column::Json(_, value) => write.bind(of_each(batch, value)),
             Column::Integer(_, value) => write.bind(of_each(batch, value)),
-            Column::Bytes(_, value) => write.bind(of_each(batch, value)),
         };
     }
     let rows: Vec<(String, Uuid, i64)> = write.fetch_all(&mut *connection).await?;

@@ -317,7 +317,6 @@ fn write(connection: &Connection, now: Timestamp, new: &Indexed) -> Result<(), C
     let columns = COLUMNS.iter().map(|column| match column {
         Column::Text(_, value) | Column::Json(_, value) => ValueRef::from(value(&new.row)),
         Column::Integer(_, value) => value(&new.row).map_or(ValueRef::Null, ValueRef::Integer),
-        Column::Bytes(_, value) => ValueRef::from(value(&new.row)),
     });
     let parameters = [
         ValueRef::Blob(id.as_bytes()),

@@ -9,7 +9,7 @@ WITH holders AS MATERIALIZED (
         greatest((SELECT h.leases FROM holders AS h WHERE h.worker = j.worker), j.group_size) AS leases, j.worker
     FROM stanchion_jobs.jobs AS j
     WHERE j.state = 'running' AND j.leased_until > $1 AND j.leased_until <= statement_timestamp()
-        AND coalesce(j.lease_us, 0) <= $3 AND coalesce(j.queue = ANY ($4::text[]), true)
+        AND j.lease_us <= $3 AND coalesce(j.queue = ANY ($4::text[]), true)
     ORDER BY j.leased_until
     LIMIT $2
     FOR UPDATE OF j SKIP LOCKED

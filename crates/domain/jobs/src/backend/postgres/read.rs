@@ -158,9 +158,7 @@ pub(super) async fn running(
             published_at: columns.optional_time()?,
             created_at: columns.time()?,
             started_at: columns.optional_time()?,
-            lease: columns
-                .next::<Option<i64>>()?
-                .map(|us| Duration::from_micros(us.unsigned_abs())),
+            lease: Duration::from_micros(columns.next::<i64>()?.unsigned_abs()),
         })
     };
     rows.iter().map(running).collect()

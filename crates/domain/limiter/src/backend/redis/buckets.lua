@@ -415,7 +415,7 @@ for place in pairs(changed) do
     local bucket = loaded[place]
     local held = { epoch, bucket.per_token, bucket.per_micro, bucket.burst, bucket.units, bucket.at }
     if bucket.units < 0 then
-        -- A debt is the id of a lease without tokens, so that older servers can read the bucket.
+        -- A debt is the id of a lease without tokens, so that a bucket without debt needs no field for it.
         held[5], held[7], held[8], held[9] = 0, -bucket.units, 0, bucket.at
     end
     local ends = bucket.at + (bucket.burst * bucket.per_token - bucket.units) / bucket.per_micro
