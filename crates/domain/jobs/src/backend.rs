@@ -10,6 +10,7 @@ mod plans;
 mod postgres;
 mod queue;
 mod requeue;
+mod row;
 mod sqlite;
 
 use std::sync::Arc;
@@ -70,4 +71,9 @@ async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStor
     };
     let own = Store::open(config, store.clock().clone(), Entropy::system()).await?;
     Ok(open(&own))
+}
+
+/// Converts a duration to the microseconds that both databases store.
+fn micros(duration: Duration) -> i64 {
+    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }

@@ -6,7 +6,6 @@ mod prune;
 mod read;
 mod requeue;
 mod reschedule;
-mod row;
 mod scan_ranges;
 mod settle;
 #[cfg(test)]

@@ -3,7 +3,6 @@ mod enqueue;
 mod history;
 mod read;
 mod reschedule;
-mod row;
 mod settle;
 #[cfg(test)]
 mod tests;

@@ -7,13 +7,13 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use time::OffsetDateTime;
 
-use super::convert::{committed, level, micros};
-use super::row::{self, Columns};
+use super::convert::{committed, level};
 use super::scan_ranges::{End, Index, OVERLAP, Position, QueuePriority, SkippedRange};
 use crate::backend::ending::verdicts;
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict};
+use crate::backend::row::{self, Columns};
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
 use crate::error::corrupt;
-use crate::model::{Claimed, Fence, JobId, QueueName};
+use crate::model::{Claimed, Fence, JobId, LeaseId, QueueName};
 
 pub(super) const CLAIM: &str = include_str!("claim.sql");
 pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
@@ -82,7 +82,7 @@ impl Found {
             let Some(returned) = row.try_get("returned")? else {
                 break;
             };
-            let job = row::claimed(row, claim.holder.lease)?;
+            let job = read_claimed(row, claim.holder.lease)?;
             if returned {
                 found.returned.insert(job.fence.job);
             }
@@ -176,7 +176,7 @@ pub(super) async fn claim_suspected(
         .bind(holder.lease.0)
         .bind(micros(holder.lease_for));
     let row = committed(query.fetch_optional(connection).await)?;
-    row.map(|row| row::claimed(&row, holder.lease)).transpose()
+    row.map(|row| read_claimed(&row, holder.lease)).transpose()
 }
 
 pub(super) async fn start(
@@ -247,4 +247,31 @@ pub(super) fn columns(fences: impl Iterator<Item = Fence>) -> (Vec<Uuid>, Vec<i3
 
 fn number(count: u32) -> i32 {
     i32::try_from(count).unwrap_or(i32::MAX)
+}
+
+fn read_claimed(row: &PgRow, lease: LeaseId) -> Result<Claimed, StoreError> {
+    let mut columns = Columns::of(row);
+    let fence = Fence {
+        job: JobId(columns.id()?),
+        attempt: columns.count()?,
+        lease,
+    };
+    Ok(Claimed {
+        fence,
+        queue: columns.queue()?,
+        kind: columns.kind()?,
+        priority: columns.priority()?,
+        args: columns.args()?,
+        input: columns.input()?,
+        policy: columns.policy()?,
+        failures: columns.count()?,
+        lost_leases: columns.count()?,
+        crashes: columns.count()?,
+        traceparent: columns.traceparent()?,
+        published_at: columns.optional_time()?,
+        created_at: columns.time()?,
+        run_at: columns.time()?,
+        waiting_since: columns.time()?,
+        claimed_at: columns.time()?,
+    })
 }

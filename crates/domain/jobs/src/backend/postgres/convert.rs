@@ -1,7 +1,5 @@
 //! Conversions of parameters and errors that several statements share.
 
-use std::time::Duration;
-
 use stanchion_store::StoreError;
 
 use crate::model::Priority;
@@ -13,8 +11,4 @@ pub(super) fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreErr
 
 pub(super) fn level(priority: Priority) -> i16 {
     priority.level().into()
-}
-
-pub(super) fn micros(duration: Duration) -> i64 {
-    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }

@@ -4,10 +4,10 @@ use stanchion_store::StoreError;
 use time::OffsetDateTime;
 
 use super::claim::queue_columns;
-use super::row::Columns;
 use super::scan_ranges::{End, Index, Position, QueuePriority};
 use crate::backend::QueueDepth;
 use crate::backend::depth::{Count, merge};
+use crate::backend::row::Columns;
 
 pub(super) const DEPTH: &str = include_str!("depth.sql");
 

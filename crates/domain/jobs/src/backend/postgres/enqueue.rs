@@ -5,8 +5,7 @@ use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Statement, StoreError};
 
-use super::convert::micros;
-use crate::backend::jitter;
+use crate::backend::{jitter, micros};
 use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt};
 

@@ -3,8 +3,8 @@ use std::sync::LazyLock;
 use sqlx::PgConnection;
 use stanchion_store::{Statement, StoreError};
 
-use super::convert::{committed, micros};
-use crate::backend::Retention;
+use super::convert::committed;
+use crate::backend::{Retention, micros};
 use crate::error::corrupt;
 use crate::states::State;
 

@@ -1,15 +1,13 @@
 use std::sync::LazyLock;
-use std::time::Duration;
 
-use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Postgres};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
-use super::row::{self, Columns};
 use crate::backend::page::{Search, paged};
-use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput};
+use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput, row};
 use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Reason, Worker};
 use crate::states::State;
@@ -89,20 +87,7 @@ pub(super) async fn recent(
 ) -> Result<Vec<Sample>, StoreError> {
     let query = sqlx::query(RECENT).bind(i64::from(limit));
     let rows = query.fetch_all(connection).await?;
-    rows.iter().map(sample).collect()
-}
-
-fn sample(row: &PgRow) -> Result<Sample, StoreError> {
-    let mut columns = Columns::of(row);
-    Ok(Sample {
-        queue: columns.queue()?,
-        kind: columns.kind()?,
-        priority: columns.priority()?,
-        created_at: columns.time()?,
-        run_at: columns.time()?,
-        started_at: columns.optional_time()?,
-        finished_at: columns.time()?,
-    })
+    rows.iter().map(row::sample).collect()
 }
 
 pub(super) async fn throughput(
@@ -116,28 +101,14 @@ pub(super) async fn throughput(
         .bind(until.to_datetime())
         .bind(i64::from(count_to));
     let rows = query.fetch_all(connection).await?;
-    let throughput = |row| {
-        let mut columns = Columns::of(row);
-        Ok(Throughput {
-            queue: columns.queue()?,
-            served: columns.next::<i64>()?.unsigned_abs(),
-            ran: Duration::from_micros(u64::try_from(columns.next::<i64>()?).unwrap_or_default()),
-            cancelled: columns.next::<i64>()?.unsigned_abs(),
-        })
-    };
-    rows.iter().map(throughput).collect()
+    rows.iter().map(row::throughput).collect()
 }
 
 pub(super) async fn holders(
     connection: &mut PgConnection,
 ) -> Result<Vec<(Worker, u64)>, StoreError> {
     let rows = sqlx::query(HOLDERS).fetch_all(connection).await?;
-    let holder = |row| {
-        let mut columns = Columns::of(row);
-        let worker = Worker::new(columns.text()?).map_err(corrupt)?;
-        Ok((worker, columns.next::<i64>()?.unsigned_abs()))
-    };
-    rows.iter().map(holder).collect()
+    rows.iter().map(row::holder).collect()
 }
 
 pub(super) async fn running(
@@ -147,21 +118,7 @@ pub(super) async fn running(
     let (ids, attempts, leases) = columns(fences.iter().copied());
     let query = sqlx::query(RUNNING).bind(ids).bind(attempts).bind(leases);
     let rows = query.fetch_all(connection).await?;
-    let running = |row| {
-        let mut columns = Columns::of(row);
-        Ok(RunningAttempt {
-            fence: row::read_fence(&mut columns)?,
-            queue: columns.queue()?,
-            priority: columns.priority()?,
-            policy: columns.policy()?,
-            failures: columns.count()?,
-            published_at: columns.optional_time()?,
-            created_at: columns.time()?,
-            started_at: columns.optional_time()?,
-            lease: Duration::from_micros(columns.next::<i64>()?.unsigned_abs()),
-        })
-    };
-    rows.iter().map(running).collect()
+    rows.iter().map(row::running).collect()
 }
 
 pub(super) async fn now(connection: &mut PgConnection) -> Result<Timestamp, StoreError> {

@@ -1,17 +1,17 @@
 use std::sync::LazyLock;
 
-use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Postgres};
 use stanchion_kernel::Uuid;
 use stanchion_store::{Statement, StoreError};
 
-use super::row::Columns;
 use crate::backend::ending::kept_scope;
 use crate::backend::page::Search;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
+use crate::backend::row;
 use crate::backend::{Filter, Requeue, Requeued, Selection};
 use crate::error::corrupt;
-use crate::model::{JobId, Reason};
+use crate::model::Reason;
 use crate::states::State;
 
 pub(super) static DEAD: LazyLock<Statement> =
@@ -25,7 +25,7 @@ pub(super) async fn requeue(
 ) -> Result<Requeued, StoreError> {
     let rows = find(&requeue.selection, limit)?;
     let rows = rows.fetch_all(&mut *connection).await?;
-    let letters: Result<Vec<DeadLetter>, StoreError> = rows.iter().map(dead_letter).collect();
+    let letters: Result<Vec<DeadLetter>, StoreError> = rows.iter().map(row::dead_letter).collect();
     let (requeues, requeued) = plan(letters?, requeue)?;
     if !requeues.is_empty() {
         requeue_letters(connection, &requeues).await?;
@@ -59,18 +59,6 @@ fn find(
         };
     }
     Ok(query)
-}
-
-fn dead_letter(row: &PgRow) -> Result<DeadLetter, StoreError> {
-    let mut columns = Columns::of(row);
-    Ok(DeadLetter {
-        id: JobId(columns.next()?),
-        kind: columns.kind()?,
-        args: columns.args()?,
-        input: columns.input()?,
-        unique_key: columns.next()?,
-        owner: columns.next::<Option<Uuid>>()?.map(JobId),
-    })
 }
 
 async fn requeue_letters(

@@ -2,20 +2,19 @@ use std::collections::HashSet;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use sqlx::postgres::PgRow;
 use sqlx::{Connection as _, PgConnection, Row as _};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
 
 use super::claim::{columns, renew};
-use super::convert::{committed, micros};
-use super::row::{self, Columns};
+use super::convert::committed;
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict};
+use crate::backend::{
+    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, micros, row,
+};
 use crate::error::corrupt;
 use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
-use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::State;
 
 pub(super) static SETTLE: LazyLock<Statement> =
@@ -150,7 +149,7 @@ pub(super) async fn expired(
         .bind(micros(scope.uptime))
         .bind(queues);
     let rows = query.fetch_all(&mut *connection).await?;
-    let lost: Result<_, StoreError> = rows.iter().map(|row| lost_lease(row, rules)).collect();
+    let lost: Result<_, StoreError> = rows.iter().map(|row| row::lost_lease(row, rules)).collect();
     Ok((searched_at, lost?))
 }
 
@@ -165,29 +164,6 @@ pub(super) async fn prolong(
         .bind(micros(lease))
         .bind(i64::from(limit));
     Ok(committed(query.execute(connection).await)?.rows_affected())
-}
-
-fn lost_lease(row: &PgRow, rules: RescueRules) -> Result<(Ending, Rescued), StoreError> {
-    let mut columns = Columns::of(row);
-    let fence = row::read_fence(&mut columns)?;
-    let (queue, kind) = (columns.queue()?, columns.kind()?);
-    let policy = columns.policy()?;
-    let lost = LostLease {
-        policy: &policy,
-        lone_losses: columns.count()?,
-        had_started: columns.next()?,
-        cancel_requested: columns.next()?,
-        leases: columns.count()?,
-    };
-    let ending = Ending::of_lost_lease(fence, after_lost_lease(&lost, rules))?;
-    let rescued = Rescued {
-        fence,
-        queue,
-        kind,
-        state: ending.state,
-        reason: ending.reason.filter(|_| ending.state.is_final()),
-    };
-    Ok((ending, rescued))
 }
 
 pub(super) async fn unpark(

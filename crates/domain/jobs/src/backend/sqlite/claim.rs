@@ -4,8 +4,8 @@ use rusqlite::{Connection, OptionalExtension as _, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
-use super::row::{Columns, micros};
-use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict};
+use crate::backend::row::Columns;
+use crate::backend::{Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
 use crate::error::corrupt;
 use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
 

@@ -2,8 +2,7 @@ use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
-use super::row::micros;
-use crate::backend::jitter;
+use crate::backend::{jitter, micros};
 use crate::model::{Enqueued, JobId, NewJob, RunAt, Traceparent};
 
 const INSERT: &str = include_str!("insert.sql");

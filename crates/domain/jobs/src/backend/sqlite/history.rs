@@ -1,18 +1,17 @@
 use std::sync::LazyLock;
 
-use rusqlite::{Connection, Row, ToSql};
-use stanchion_kernel::{Timestamp, Uuid};
+use rusqlite::{Connection, ToSql};
+use stanchion_kernel::Timestamp;
 use stanchion_store::{Statement, StoreError};
 
 use super::claim::FREE_KEY;
 use super::read::bind;
-use super::row::{Columns, micros};
 use crate::backend::ending::kept_scope;
 use crate::backend::page::Search;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
-use crate::backend::{Requeue, Requeued, Retention, Selection};
+use crate::backend::row;
+use crate::backend::{Requeue, Requeued, Retention, Selection, micros};
 use crate::error::corrupt;
-use crate::model::JobId;
 use crate::states::State;
 
 pub(super) static DEAD: LazyLock<Statement> =
@@ -60,7 +59,7 @@ fn dead_letters(connection: &Connection, search: &Search) -> Result<Vec<DeadLett
     let mut rows = statement.raw_query();
     let mut letters = Vec::new();
     while let Some(row) = rows.next()? {
-        letters.push(dead_letter(row)?);
+        letters.push(row::dead_letter(row)?);
     }
     Ok(letters)
 }
@@ -116,20 +115,6 @@ fn prune_state(
         }
     }
     Ok(u64::try_from(found.len()).unwrap_or(u64::MAX))
-}
-
-fn dead_letter(row: &Row<'_>) -> Result<DeadLetter, StoreError> {
-    let mut columns = Columns::of(row);
-    Ok(DeadLetter {
-        id: JobId(columns.id()?),
-        kind: columns.kind()?,
-        args: columns.args()?,
-        input: columns.input()?,
-        unique_key: columns.next()?,
-        owner: columns
-            .next::<Option<[u8; 16]>>()?
-            .map(|owner| JobId(Uuid::from_bytes(owner))),
-    })
 }
 
 fn requeue_letter(

@@ -1,14 +1,13 @@
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use rusqlite::{Connection, ToSql, named_params};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
-use super::row::{self, Columns};
 use crate::backend::depth::{Count, merge};
 use crate::backend::page::{Search, paged};
+use crate::backend::row::{self, Columns};
 use crate::backend::{Filter, Page, QueueDepth, RunningAttempt, Sample, Throughput};
 use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
@@ -111,21 +110,9 @@ pub(super) fn depth(
 
 pub(super) fn recent(connection: &Connection, limit: u32) -> Result<Vec<Sample>, StoreError> {
     let mut recent = connection.prepare_cached(RECENT)?;
-    let mut rows = recent.query([limit])?;
-    let mut samples = Vec::new();
-    while let Some(row) = rows.next()? {
-        let mut columns = Columns::of(row);
-        samples.push(Sample {
-            queue: columns.queue()?,
-            kind: columns.kind()?,
-            priority: columns.priority()?,
-            created_at: columns.time()?,
-            run_at: columns.time()?,
-            started_at: columns.optional_time()?,
-            finished_at: columns.time()?,
-        });
-    }
-    Ok(samples)
+    recent
+        .query_and_then([limit], |row| row::sample(row))?
+        .collect()
 }
 
 pub(super) fn throughput(
@@ -135,34 +122,21 @@ pub(super) fn throughput(
     count_to: u32,
 ) -> Result<Vec<Throughput>, StoreError> {
     let mut throughput = connection.prepare_cached(THROUGHPUT)?;
-    let mut rows = throughput.query(named_params! {
+    let parameters = named_params! {
         ":since": since.as_micros(),
         ":until": until.as_micros(),
         ":count_to": count_to,
-    })?;
-    let mut all = Vec::new();
-    while let Some(row) = rows.next()? {
-        let mut columns = Columns::of(row);
-        all.push(Throughput {
-            queue: columns.queue()?,
-            served: columns.next::<i64>()?.unsigned_abs(),
-            ran: Duration::from_micros(u64::try_from(columns.next::<i64>()?).unwrap_or_default()),
-            cancelled: columns.next::<i64>()?.unsigned_abs(),
-        });
-    }
-    Ok(all)
+    };
+    throughput
+        .query_and_then(parameters, |row| row::throughput(row))?
+        .collect()
 }
 
 pub(super) fn holders(connection: &Connection) -> Result<Vec<(Worker, u64)>, StoreError> {
     let mut holders = connection.prepare_cached(HOLDERS)?;
-    let mut rows = holders.query([])?;
-    let mut all = Vec::new();
-    while let Some(row) = rows.next()? {
-        let mut columns = Columns::of(row);
-        let worker = Worker::new(columns.text()?).map_err(corrupt)?;
-        all.push((worker, columns.next::<i64>()?.unsigned_abs()));
-    }
-    Ok(all)
+    holders
+        .query_and_then([], |row| row::holder(row))?
+        .collect()
 }
 
 pub(super) fn running(
@@ -174,18 +148,7 @@ pub(super) fn running(
     for fence in fences {
         let mut rows = running.query(columns(fence))?;
         if let Some(row) = rows.next()? {
-            let mut columns = Columns::of(row);
-            found.push(RunningAttempt {
-                fence: *fence,
-                queue: columns.queue()?,
-                priority: columns.priority()?,
-                policy: columns.policy()?,
-                failures: columns.count()?,
-                published_at: columns.optional_time()?,
-                created_at: columns.time()?,
-                started_at: columns.optional_time()?,
-                lease: Duration::from_micros(columns.next::<i64>()?.unsigned_abs()),
-            });
+            found.push(row::running(row)?);
         }
     }
     Ok(found)

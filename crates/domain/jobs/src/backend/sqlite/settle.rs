@@ -6,12 +6,13 @@ use stanchion_store::StoreError;
 use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 
 use super::claim::{FREE_KEY, columns, renew};
-use super::row::{Columns, micros, state};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::{Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict};
+use crate::backend::row::{self, state};
+use crate::backend::{
+    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict, micros,
+};
 use crate::error::corrupt;
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
-use crate::rescue::{LostLease, after_lost_lease};
 use crate::states::{Event, State};
 
 pub(super) const VALID: &str = include_str!("valid.sql");
@@ -212,7 +213,7 @@ pub(super) fn rescue(
     let queues = queues.transpose().map_err(corrupt)?;
     let mut rows = expired.query((now.as_micros(), limit, micros(scope.uptime), queues))?;
     while let Some(row) = rows.next()? {
-        lost.push(lost_lease(row, rules)?);
+        lost.push(row::lost_lease(row, rules)?);
     }
     if !lost.is_empty() {
         let mut record = connection.prepare_cached(RECORD_GROUPS)?;
@@ -248,29 +249,6 @@ pub(super) fn prolong(
     let mut prolong = connection.prepare_cached(PROLONG)?;
     let prolonged = prolong.execute((now.as_micros(), until.as_micros(), limit))?;
     Ok(u64::try_from(prolonged).unwrap_or(u64::MAX))
-}
-
-fn lost_lease(row: &Row<'_>, rules: RescueRules) -> Result<(Ending, Rescued), StoreError> {
-    let mut columns = Columns::of(row);
-    let fence = columns.fence()?;
-    let (queue, kind) = (columns.queue()?, columns.kind()?);
-    let policy = columns.policy()?;
-    let lost = LostLease {
-        policy: &policy,
-        lone_losses: columns.count()?,
-        had_started: columns.next()?,
-        cancel_requested: columns.next()?,
-        leases: columns.count()?,
-    };
-    let ending = Ending::of_lost_lease(fence, after_lost_lease(&lost, rules))?;
-    let rescued = Rescued {
-        fence,
-        queue,
-        kind,
-        state: ending.state,
-        reason: ending.reason.filter(|_| ending.state.is_final()),
-    };
-    Ok((ending, rescued))
 }
 
 pub(super) fn unpark(
