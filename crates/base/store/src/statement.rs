@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
 
 /// A statement in a `.sql` file with optional lines, so that one text serves several similar queries.
@@ -9,7 +9,7 @@ use std::sync::{PoisonError, RwLock};
 pub struct Statement {
     name: &'static str,
     template: &'static str,
-    rendered: RwLock<HashMap<Vec<&'static str>, Rendered>>,
+    rendered: RwLock<BTreeMap<Vec<&'static str>, Rendered>>,
 }
 
 /// A statement for one combination of features.
@@ -26,11 +26,11 @@ pub struct Rendered {
 impl Statement {
     /// Creates a statement from the text of its file.
     #[must_use]
-    pub fn new(name: &'static str, template: &'static str) -> Self {
+    pub const fn new(name: &'static str, template: &'static str) -> Self {
         Self {
             name,
             template,
-            rendered: RwLock::default(),
+            rendered: RwLock::new(BTreeMap::new()),
         }
     }
 

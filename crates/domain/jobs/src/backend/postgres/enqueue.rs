@@ -1,5 +1,4 @@
 use std::collections::{HashMap, HashSet};
-use std::sync::LazyLock;
 
 use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
@@ -9,8 +8,7 @@ use crate::backend::{jitter, micros};
 use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt};
 
-pub(super) static ENQUEUE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_enqueue", include_str!("enqueue.sql")));
+pub(super) static ENQUEUE: Statement = Statement::new("jobs_enqueue", include_str!("enqueue.sql"));
 pub(super) const OWNERS: &str = include_str!("owners.sql");
 
 /// Maximum number of attempts to get a unique key that its owner frees at the same time.

@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use sqlx::PgConnection;
 use stanchion_store::{Statement, StoreError};
 
@@ -8,8 +6,7 @@ use crate::backend::{Retention, micros};
 use crate::error::corrupt;
 use crate::states::State;
 
-pub(super) static PRUNE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_prune", include_str!("prune.sql")));
+pub(super) static PRUNE: Statement = Statement::new("jobs_prune", include_str!("prune.sql"));
 pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
 
 /// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.

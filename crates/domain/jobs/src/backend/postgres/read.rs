@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Postgres};
 use stanchion_kernel::Timestamp;
@@ -12,10 +10,9 @@ use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Reason, Worker};
 use crate::states::State;
 
-pub(super) static UNFINISHED: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_unfinished", include_str!("unfinished.sql")));
-pub(super) static ENDED: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_ended", include_str!("ended.sql")));
+pub(super) static UNFINISHED: Statement =
+    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
+pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const HOLDERS: &str = include_str!("holders.sql");

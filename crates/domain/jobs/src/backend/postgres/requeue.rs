@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Postgres};
 use stanchion_kernel::Uuid;
@@ -14,8 +12,7 @@ use crate::error::corrupt;
 use crate::model::Reason;
 use crate::states::State;
 
-pub(super) static DEAD: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_dead", include_str!("dead.sql")));
+pub(super) static DEAD: Statement = Statement::new("jobs_dead", include_str!("dead.sql"));
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
 
 pub(super) async fn requeue(

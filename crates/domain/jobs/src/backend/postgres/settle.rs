@@ -1,5 +1,4 @@
 use std::collections::HashSet;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use sqlx::{Connection as _, PgConnection, Row as _};
@@ -17,8 +16,7 @@ use crate::error::corrupt;
 use crate::model::{Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::states::State;
 
-pub(super) static SETTLE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_settle", include_str!("settle.sql")));
+pub(super) static SETTLE: Statement = Statement::new("jobs_settle", include_str!("settle.sql"));
 pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");

@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use rusqlite::{Connection, ToSql};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Statement, StoreError};
@@ -14,10 +12,8 @@ use crate::backend::{Requeue, Requeued, Retention, Selection, micros};
 use crate::error::corrupt;
 use crate::states::State;
 
-pub(super) static DEAD: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_dead", include_str!("dead.sql")));
-pub(super) static OLD: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_old", include_str!("old.sql")));
+pub(super) static DEAD: Statement = Statement::new("jobs_dead", include_str!("dead.sql"));
+pub(super) static OLD: Statement = Statement::new("jobs_old", include_str!("old.sql"));
 pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
 pub(super) const RETAKE_KEY: &str = include_str!("retake_key.sql");

@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use rusqlite::{Connection, ToSql, named_params};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Rendered, Statement, StoreError};
@@ -13,10 +11,9 @@ use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
 use crate::states::State;
 
-pub(super) static UNFINISHED: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_unfinished", include_str!("unfinished.sql")));
-pub(super) static ENDED: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("jobs_ended", include_str!("ended.sql")));
+pub(super) static UNFINISHED: Statement =
+    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
+pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) const DEPTH: &str = include_str!("depth.sql");
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");

@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use sqlx::postgres::PgRow;
 use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
@@ -12,8 +10,7 @@ use crate::command::Batch;
 use crate::decide::{Known, View};
 use crate::model::{HeldLine, Reservation, StockRow};
 
-pub(super) static ROWS: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("stock_rows", include_str!("rows.sql")));
+pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
 pub(super) const ROW: &str = include_str!("row.sql");
 pub(super) const RESERVATIONS: &str = include_str!("reservations.sql");
 pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");

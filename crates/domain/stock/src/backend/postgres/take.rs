@@ -1,4 +1,3 @@
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use sqlx::{PgConnection, Row as _};
@@ -11,8 +10,7 @@ use crate::backend::stored::Stored;
 use crate::command::{Action, Batch, Command};
 use crate::model::{Outcome, Reservation};
 
-pub(super) static TAKE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("stock_take", include_str!("take.sql")));
+pub(super) static TAKE: Statement = Statement::new("stock_take", include_str!("take.sql"));
 
 /// Reserves a single line. The statement is its own transaction, so a lost connection leaves the commit unknown.
 pub(super) async fn take(

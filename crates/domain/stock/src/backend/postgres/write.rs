@@ -1,5 +1,3 @@
-use std::sync::LazyLock;
-
 use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::Timestamp;
@@ -11,8 +9,7 @@ use crate::backend::{conflict, corrupt, known_key};
 use crate::decide::{Known, Plan};
 use crate::model::{Movement, Reservation, StockRow};
 
-pub(super) static WRITE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("stock_write", include_str!("write.sql")));
+pub(super) static WRITE: Statement = Statement::new("stock_write", include_str!("write.sql"));
 
 type Query = sqlx::query::Query<'static, sqlx::Postgres, PgArguments>;
 
