@@ -17,7 +17,9 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_store::Store;
 
-use crate::backend::{Claim, Holder, JobStore, Quota, RescueRules, Rescued, Verdict};
+use crate::backend::{
+    Claim, Heartbeat, Holder, JobStore, LeaseStatus, Quota, RescueRules, Rescued, Verdict,
+};
 use crate::model::{
     Args, Claimed, Fence, InputHash, JobId, JobRow, Kind, LeaseId, NewJob, Outcome, Priority,
     QueueName, Reason, Settlement, Worker,
@@ -172,20 +174,30 @@ impl Subject {
         assert_eq!(enqueued.len(), wanted);
     }
 
-    /// Enqueues one job of kind `work` and returns its id.
-    async fn enqueue_one(&self, args: &str) -> JobId {
-        let job = self.work(args);
+    async fn enqueue_job(&self, job: NewJob) -> JobId {
         let id = job.id;
         self.enqueue(vec![job]).await;
         id
     }
 
+    /// Enqueues one job of kind `work` and returns its id.
+    async fn enqueue_one(&self, args: &str) -> JobId {
+        self.enqueue_job(self.work(args)).await
+    }
+
+    /// Enqueues jobs with different inputs, one after the other.
+    async fn enqueue_many(&self, jobs: u32) -> Vec<JobId> {
+        let mut ids = Vec::new();
+        for n in 0..jobs {
+            ids.push(self.enqueue_one(&format!("job {n}")).await);
+        }
+        ids
+    }
+
     /// Enqueues a job that tolerates only one expired lease.
     async fn enqueue_fragile(&self, mut job: NewJob) -> JobId {
-        let id = job.id;
         job.policy.max_lost_leases = 1;
-        self.enqueue(vec![job]).await;
-        id
+        self.enqueue_job(job).await
     }
 
     fn holder(&self, lease_for: Duration) -> Holder {
@@ -242,6 +254,12 @@ impl Subject {
         claimed.expect("a result")
     }
 
+    /// Claims a suspected job that must exist.
+    async fn suspected(&self, lease_for: Duration) -> Claimed {
+        let claimed = self.claim_suspected(lease_for).await;
+        claimed.expect("a suspected job")
+    }
+
     /// Marks a claimed job as started.
     async fn start(&self, claimed: &Claimed) {
         let verdicts = self.backend.start(vec![claimed.fence]).await;
@@ -257,6 +275,45 @@ impl Subject {
     /// Settles a job with a valid fence.
     async fn end(&self, fence: Fence, outcome: Outcome) {
         assert_eq!(self.settle(fence, outcome).await, Verdict::Held);
+    }
+
+    /// Claims the next job and ends its attempt.
+    async fn attempt(&self, outcome: Outcome) -> Claimed {
+        let claimed = self.claim_one().await;
+        self.end(claimed.fence, outcome).await;
+        claimed
+    }
+
+    /// Claims the next job and waits until its lease has expired.
+    async fn claim_expired(&self) -> Claimed {
+        let claimed = self.claim_for(SHORT).await;
+        self.wait_for_expiry(&claimed).await;
+        claimed
+    }
+
+    /// Simulates the death of a process: the leases expire and are rescued.
+    async fn crash(&self, claimed: &[Claimed]) {
+        for one in claimed {
+            self.wait_for_expiry(one).await;
+        }
+        assert_eq!(self.rescue().await.len(), claimed.len());
+    }
+
+    /// Lets a process die on the next job.
+    async fn crash_next(&self) {
+        self.crash(&[self.claim_for(SHORT).await]).await;
+    }
+
+    async fn renew(&self, fence: Fence, lease: Duration) -> LeaseStatus {
+        let progress = None;
+        let renew = self
+            .backend
+            .renew(vec![Heartbeat { fence, progress }], lease);
+        renew.await.expect("a result")[0]
+    }
+
+    async fn now(&self) -> Timestamp {
+        self.backend.now().await.expect("a clock")
     }
 
     async fn rescue(&self) -> Vec<Rescued> {
@@ -282,7 +339,7 @@ impl Subject {
     /// Waits until the database's clock is past a time.
     async fn wait_past(&self, at: Timestamp) {
         for _ in 0..1_000_000 {
-            if self.backend.now().await.expect("a clock") > at {
+            if self.now().await > at {
                 return;
             }
             tokio::task::yield_now().await;
@@ -292,12 +349,13 @@ impl Subject {
 
     /// Enqueues a job, makes it a dead letter and returns its id.
     async fn dead_letter(&self, job: NewJob, reason: Reason) -> JobId {
-        let id = job.id;
-        self.enqueue(vec![job]).await;
-        let claimed = self.claim_one().await;
-        assert_eq!(claimed.fence.job, id);
-        self.end(claimed.fence, dead(reason)).await;
+        let id = self.enqueue_job(job).await;
+        assert_eq!(self.attempt(dead(reason)).await.fence.job, id);
         id
+    }
+
+    async fn dead_work(&self, args: &str, reason: Reason) -> JobId {
+        self.dead_letter(self.work(args), reason).await
     }
 }
 
@@ -330,4 +388,9 @@ fn dead(reason: Reason) -> Outcome {
 
 fn ids(claimed: &[Claimed]) -> Vec<JobId> {
     claimed.iter().map(|one| one.fence.job).collect()
+}
+
+#[track_caller]
+fn assert_ended(job: &JobRow, state: State, reason: Reason) {
+    assert_eq!((job.state, job.reason), (state, Some(reason)));
 }

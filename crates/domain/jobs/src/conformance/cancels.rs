@@ -1,22 +1,17 @@
 use std::time::Duration;
 
 use super::enqueues::unique;
-use super::{LONG, SHORT, Subject, dead, retry};
+use super::{LONG, SHORT, Subject, assert_ended, dead, retry};
 use crate::backend::{Cancelled, Heartbeat, LeaseStatus};
 use crate::model::{Enqueued, Outcome, Progress, Reason};
 use crate::states::State;
 
 pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
-    let job = unique(&subject, "a");
-    let id = job.id;
-    subject.enqueue(vec![job]).await;
+    let id = subject.enqueue_job(unique(&subject, "a")).await;
     let cancelled = subject.other.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Now);
     let job = subject.job(id).await;
-    assert_eq!(
-        (job.state, job.reason),
-        (State::Cancelled, Some(Reason::Cancelled))
-    );
+    assert_ended(&job, State::Cancelled, Reason::Cancelled);
     assert!(subject.claim(9, LONG).await.is_empty());
     let again = subject.backend.cancel(id).await.expect("a result");
     assert_eq!(again, Cancelled::Ended(State::Cancelled));
@@ -32,18 +27,16 @@ pub(super) async fn a_waiting_job_is_cancelled_at_once(subject: Subject) {
 pub(super) async fn the_holder_of_a_job_is_notified_of_its_cancellation(subject: Subject) {
     let id = subject.enqueue_one("a").await;
     let claimed = subject.claim_one().await;
-    let heartbeat = Heartbeat {
-        fence: claimed.fence,
-        progress: None,
-    };
-    let statuses = subject.backend.renew(vec![heartbeat.clone()], LONG).await;
-    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
+
+    assert_eq!(subject.renew(claimed.fence, LONG).await, LeaseStatus::Held);
     let cancelled = subject.other.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Requested);
     let job = subject.job(id).await;
     assert_eq!((job.state, job.cancel_requested), (State::Running, true));
-    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("a result"), [LeaseStatus::CancelRequested]);
+    assert_eq!(
+        subject.renew(claimed.fence, LONG).await,
+        LeaseStatus::CancelRequested
+    );
     subject.end(claimed.fence, Outcome::Cancelled).await;
     assert_eq!(subject.state(id).await, State::Cancelled);
 }
@@ -78,9 +71,7 @@ pub(super) async fn a_job_that_fails_after_its_cancellation_is_cancelled(subject
         (State::Dead, Some(Reason::Error)),
     ];
     for (outcome, end) in outcomes.into_iter().zip(ends) {
-        let job = unique(&subject, "a");
-        let id = job.id;
-        subject.enqueue(vec![job]).await;
+        let id = subject.enqueue_job(unique(&subject, "a")).await;
         let claimed = subject.claim_one().await;
         assert_eq!(claimed.fence.job, id, "the unique key is free again");
         subject.backend.cancel(id).await.expect("a result");

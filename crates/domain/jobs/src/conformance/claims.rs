@@ -35,10 +35,7 @@ pub(super) async fn every_job_is_claimed_once_by_two_servers(subject: Subject) {
 }
 
 pub(super) async fn jobs_are_claimed_in_the_order_in_which_they_are_due(subject: Subject) {
-    let mut expected = Vec::new();
-    for n in 0..10 {
-        expected.push(subject.enqueue_one(&format!("job {n}")).await);
-    }
+    let expected = subject.enqueue_many(10).await;
     let mut claimed = Vec::new();
     for _ in 0..4 {
         claimed.extend(ids(&subject.claim(3, LONG).await));
@@ -117,14 +114,14 @@ pub(super) async fn quotas_are_filled_in_order_up_to_the_limit(subject: Subject)
 }
 
 pub(super) async fn a_delayed_job_is_claimed_when_it_is_due(subject: Subject) {
-    let past = NewJob {
-        run_at: RunAt::At(stanchion_kernel::Timestamp::from_micros(1)),
-        ..subject.work("past")
-    };
-    let at_once = past.id;
-    subject.enqueue(vec![past]).await;
+    let at_once = subject
+        .enqueue_job(NewJob {
+            run_at: RunAt::At(stanchion_kernel::Timestamp::from_micros(1)),
+            ..subject.work("past")
+        })
+        .await;
     assert_eq!(subject.claim_one().await.fence.job, at_once);
-    let now = subject.backend.now().await.expect("a clock");
+    let now = subject.now().await;
     let delay = Duration::from_millis(60);
     let delayed = NewJob {
         run_at: RunAt::After(delay),

@@ -9,7 +9,7 @@ use crate::model::{Args, InputHash, JobId, MAX_ARGS_BYTES, NewJob, Outcome, Reas
 use crate::states::State;
 
 impl Subject {
-    async fn requeue(&self, selection: Selection, limit: u32) -> Requeued {
+    pub(super) async fn requeue(&self, selection: Selection, limit: u32) -> Requeued {
         let requeue = Requeue {
             selection,
             edit: None,
@@ -31,18 +31,11 @@ pub(super) async fn dead_letters_are_requeued_by_filter_within_a_limit(subject: 
     let mut errors = Vec::new();
     for n in 0..3 {
         let args = format!("error {n}");
-        errors.push(
-            subject
-                .dead_letter(subject.work(&args), Reason::Error)
-                .await,
-        );
+        errors.push(subject.dead_work(&args, Reason::Error).await);
     }
-    let panicked = subject
-        .dead_letter(subject.work("panic"), Reason::Panic)
-        .await;
+    let panicked = subject.dead_work("panic", Reason::Panic).await;
     let done = subject.enqueue_one("done").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Completed).await;
+    subject.attempt(Outcome::Completed).await;
     let first = subject.requeue(of_reason(Reason::Error), 2).await;
     assert_eq!(first.jobs, errors[..2]);
     let rest = subject.requeue(of_reason(Reason::Error), 2).await;
@@ -102,7 +95,7 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
 }
 
 pub(super) async fn a_dry_run_changes_nothing(subject: Subject) {
-    let id = subject.dead_letter(subject.work("a"), Reason::Error).await;
+    let id = subject.dead_work("a", Reason::Error).await;
     let before = subject.job(id).await;
     let requeue = Requeue {
         selection: Selection::Filter(Filter::default()),
@@ -128,8 +121,7 @@ pub(super) async fn a_dead_letter_with_a_taken_unique_key_is_skipped(subject: Su
     assert_eq!(requeued.left, [(second, SkipReason::Duplicate(first))]);
     let requeued = subject.requeue(all(), 9).await;
     assert_eq!(requeued.left, [(second, SkipReason::Duplicate(first))]);
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Completed).await;
+    subject.attempt(Outcome::Completed).await;
     assert_eq!(subject.requeue(all(), 9).await.jobs, [second]);
 }
 
@@ -138,10 +130,7 @@ pub(super) async fn requeued_poison_runs_alone(subject: Subject) {
     for _ in 0..2 {
         let claimed = match subject.claim(1, SHORT).await.pop() {
             Some(claimed) => claimed,
-            None => subject
-                .claim_suspected(SHORT)
-                .await
-                .expect("the suspected job"),
+            None => subject.suspected(SHORT).await,
         };
         subject.start(&claimed).await;
         subject.wait_for_expiry(&claimed).await;
@@ -151,10 +140,7 @@ pub(super) async fn requeued_poison_runs_alone(subject: Subject) {
     let requeued = subject.requeue(of_reason(Reason::Poison), 9).await;
     assert_eq!(requeued.jobs, [id]);
     assert!(subject.claim(9, LONG).await.is_empty());
-    let alone = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("a job that was set aside");
+    let alone = subject.suspected(LONG).await;
     assert_eq!((alone.fence.job, alone.crashes), (id, 1));
     subject.end(alone.fence, Outcome::Completed).await;
     // The job was completed, so the input is no longer suspected.
@@ -166,8 +152,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
     let mut done: Vec<JobId> = Vec::new();
     for n in 0..5 {
         done.push(subject.enqueue_one(&format!("done {n}")).await);
-        let claimed = subject.claim_one().await;
-        subject.end(claimed.fence, Outcome::Completed).await;
+        subject.attempt(Outcome::Completed).await;
     }
     let letter = subject
         .dead_letter(unique(&subject, "a"), Reason::Error)
@@ -181,8 +166,7 @@ pub(super) async fn old_history_is_deleted_in_limited_batches(subject: Subject) 
         dead: LONG,
     };
     assert_eq!(subject.backend.prune(young, 99).await.expect("a result"), 0);
-    let now = subject.backend.now().await.expect("a clock");
-    subject.wait_past(now).await;
+    subject.wait_past(subject.now().await).await;
     let old = Retention {
         suspected: LONG,
         done: Duration::ZERO,
@@ -211,17 +195,11 @@ pub(super) async fn only_dead_letters_appear_in_the_feed(subject: Subject) {
     let tail = subject.store.tail("conformance", Start::Now).await;
     let mut tail = tail.expect("a tail");
     subject.enqueue_one("done").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Completed).await;
-    let dead = subject
-        .dead_letter(subject.work("dead"), Reason::Error)
-        .await;
+    subject.attempt(Outcome::Completed).await;
+    let dead = subject.dead_work("dead", Reason::Error).await;
     let requeued = subject.requeue(of_reason(Reason::Error), 1).await;
     assert_eq!(requeued.jobs, [dead]);
-    let claimed = subject.claim_one().await;
-    subject
-        .end(claimed.fence, super::dead(Reason::Permanent))
-        .await;
+    subject.attempt(super::dead(Reason::Permanent)).await;
     let mut announced = Vec::new();
     for _ in 0..10 {
         let polled = tail.poll().await.expect("polled");

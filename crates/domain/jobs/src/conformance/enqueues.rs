@@ -78,9 +78,7 @@ pub(super) async fn a_unique_job_is_enqueued_once_by_two_servers(subject: Subjec
 pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: Subject) {
     for scope in UniqueScope::ALL {
         let args = format!("{scope:?}");
-        let one = scoped(&subject, &args, scope);
-        let id = one.id;
-        subject.enqueue(vec![one]).await;
+        let id = subject.enqueue_job(scoped(&subject, &args, scope)).await;
         let is_duplicate = async || {
             let another = scoped(&subject, &args, scope);
             let mut tx = subject.store.begin().await.expect("begun");
@@ -96,11 +94,10 @@ pub(super) async fn a_unique_key_prevents_duplicates_within_its_scope(subject: S
         let is_in_scope = scope > UniqueScope::Unfinished;
         assert_eq!(is_duplicate().await, is_in_scope, "{scope:?} dead");
         if scope == UniqueScope::Remembered {
-            let one = scoped(&subject, "another", scope);
-            let id = one.id;
-            subject.enqueue(vec![one]).await;
-            let claimed = subject.claim_one().await;
-            subject.end(claimed.fence, Outcome::Completed).await;
+            let id = subject
+                .enqueue_job(scoped(&subject, "another", scope))
+                .await;
+            subject.attempt(Outcome::Completed).await;
             let again = scoped(&subject, "another", scope);
             let again = subject.backend.enqueue(vec![again]).await;
             assert_eq!(again.expect("a result")[0].id(), id);

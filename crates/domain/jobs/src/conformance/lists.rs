@@ -49,12 +49,9 @@ pub(super) async fn filters_are_exact(subject: Subject) {
     };
     let (waiting, input) = (elsewhere.id, elsewhere.input);
     subject.enqueue(vec![elsewhere]).await;
-    let letter = subject
-        .dead_letter(subject.work("dead"), Reason::Panic)
-        .await;
+    let letter = subject.dead_work("dead", Reason::Panic).await;
     let done = subject.enqueue_one("done").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Completed).await;
+    subject.attempt(Outcome::Completed).await;
     let running = subject.enqueue_one("running").await;
     subject.claim_one().await;
     let in_queue = |name| Filter {
@@ -97,9 +94,7 @@ pub(super) async fn filters_are_exact(subject: Subject) {
 
 pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Subject) {
     assert_eq!(subject.backend.depth(100).await.expect("a result"), []);
-    for n in 0..6 {
-        subject.enqueue_one(&format!("main {n}")).await;
-    }
+    subject.enqueue_many(6).await;
     let urgent = |n: u32, run_at| NewJob {
         queue: queue("aside"),
         priority: priority(0),
@@ -112,8 +107,7 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
     let claimed = subject.claim(3, LONG).await;
     subject.end(claimed[0].fence, Outcome::Park).await;
     subject.end(claimed[1].fence, dead(Reason::Error)).await;
-    let now = subject.backend.now().await.expect("a clock");
-    subject.wait_past(now).await;
+    subject.wait_past(subject.now().await).await;
     let aged = |mut depth: Vec<QueueDepth>| {
         for one in &mut depth {
             assert_eq!(one.oldest_age > Duration::ZERO, one.backlog > 0, "{one:?}");
@@ -150,13 +144,10 @@ pub(super) async fn recent_jobs_have_their_times(subject: Subject) {
     let mut done = Vec::new();
     for n in 0..3 {
         subject.enqueue_one(&format!("job {n}")).await;
-        let claimed = subject.claim_one().await;
-        subject.end(claimed.fence, Outcome::Completed).await;
+        let claimed = subject.attempt(Outcome::Completed).await;
         done.push(claimed);
     }
-    subject
-        .dead_letter(subject.work("dead"), Reason::Error)
-        .await;
+    subject.dead_work("dead", Reason::Error).await;
     let recent = subject.backend.recent(2).await.expect("samples");
     let started: Vec<_> = recent.iter().map(|sample| sample.started_at).collect();
     let expected = [Some(done[2].claimed_at), Some(done[1].claimed_at)];
@@ -175,14 +166,13 @@ fn took(job: &JobRow) -> Option<Duration> {
 }
 
 pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
-    let now = async || subject.backend.now().await.expect("a clock");
     let throughput = async |since, until, count_to| {
         let throughput = subject.backend.throughput(since, until, count_to).await;
         throughput.expect("a result")
     };
     // Waits until the clock advances, so that the periods are distinct.
     let next_period = async || {
-        let at = now().await;
+        let at = subject.now().await;
         subject.wait_past(at).await;
         at
     };
@@ -200,16 +190,15 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     }
     // These jobs have not ended.
     subject.enqueue_one("retried").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, super::retry(LONG)).await;
+    subject.attempt(super::retry(LONG)).await;
     subject.enqueue_one("waiting").await;
     let between = next_period().await;
-    let aside = NewJob {
-        queue: queue("aside"),
-        ..subject.work("aside")
-    };
-    let aside_id = aside.id;
-    subject.enqueue(vec![aside]).await;
+    let aside_id = subject
+        .enqueue_job(NewJob {
+            queue: queue("aside"),
+            ..subject.work("aside")
+        })
+        .await;
     subject.backend.cancel(aside_id).await.expect("a result");
     let after = next_period().await;
     let main = Throughput {
@@ -229,7 +218,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
     assert_eq!(throughput(before, between, 9).await, both[1..]);
     assert_eq!(throughput(between, after, 9).await, both[..1]);
     assert_eq!(throughput(before, after, 9).await, both);
-    assert_eq!(throughput(after, now().await, 9).await, []);
+    assert_eq!(throughput(after, subject.now().await, 9).await, []);
     let bounded = throughput(before, between, 1).await;
     assert_eq!((bounded[0].served, bounded[0].cancelled), (2, 1));
 }
@@ -237,9 +226,7 @@ pub(super) async fn ended_jobs_are_counted_once_by_queue(subject: Subject) {
 pub(super) async fn holders_are_listed_with_the_number_of_their_jobs(subject: Subject) {
     let holders = async || subject.other.holders().await.expect("a result");
     assert_eq!(holders().await, []);
-    for n in 0..4 {
-        subject.enqueue_one(&format!("job {n}")).await;
-    }
+    subject.enqueue_many(4).await;
     let claim = async |name: &str, jobs| {
         let request = subject.request(jobs, LONG);
         let holder = Holder {
@@ -305,14 +292,7 @@ pub(super) async fn a_wait_does_not_include_earlier_attempts(subject: Subject) {
         .await;
     subject.end(first.fence, Outcome::GiveBack).await;
     let age = subject.backend.depth(9).await.expect("a result")[0].oldest_age;
-    assert!(
-        age <= subject
-            .backend
-            .now()
-            .await
-            .expect("a clock")
-            .since(ran_until)
-    );
+    assert!(age <= subject.now().await.since(ran_until));
     let second = subject.claim_one().await;
     assert!(second.waiting_since >= ran_until);
     subject.end(second.fence, Outcome::Completed).await;

@@ -1,32 +1,21 @@
 use std::time::Duration;
 
-use super::{LONG, SHORT, Subject, dead, ids, queue};
+use super::{LONG, SHORT, Subject, assert_ended, dead, ids, queue};
 use crate::backend::Retention;
-use crate::model::{Claimed, NewJob, Outcome, Reason};
+use crate::model::{NewJob, Outcome, Reason};
 use crate::states::State;
 
 impl Subject {
     /// Enqueues a job and lets two processes die on it.
     async fn quarantine(&self, job: NewJob) {
         let id = self.enqueue_fragile(job).await;
-        self.crash(&[self.claim_for(SHORT).await]).await;
-        let alone = self
-            .claim_suspected(SHORT)
-            .await
-            .expect("the suspected job");
+        self.crash_next().await;
+        let alone = self.suspected(SHORT).await;
         self.start(&alone).await;
         self.crash(&[alone]).await;
         let letter = self.job(id).await;
         assert_eq!(letter.reason, Some(Reason::Poison));
         assert!(letter.message.expect("a message").contains("jobs requeue"));
-    }
-
-    /// Simulates the death of a process: the leases expire and are rescued.
-    async fn crash(&self, claimed: &[Claimed]) {
-        for one in claimed {
-            self.wait_for_expiry(one).await;
-        }
-        assert_eq!(self.rescue().await.len(), claimed.len());
     }
 }
 
@@ -47,15 +36,11 @@ pub(super) async fn only_inputs_of_started_jobs_are_suspected(subject: Subject) 
 
 pub(super) async fn a_suspected_input_runs_alone_and_is_cleared(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.crash(&[claimed]).await;
+    subject.crash_next().await;
     for _ in 0..100 {
         assert!(subject.claim(9, LONG).await.is_empty());
     }
-    let alone = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("the suspected job");
+    let alone = subject.suspected(LONG).await;
     assert_eq!((alone.fence.job, alone.crashes), (id, 1));
     assert!(subject.claim_suspected(LONG).await.is_none());
     // An error does not count as a crash, because the process is still running.
@@ -76,12 +61,8 @@ pub(super) async fn a_suspected_input_is_cleared_by_any_end_without_a_crash(subj
     };
     for outcome in [early, Outcome::Cancelled] {
         subject.enqueue_one("a").await;
-        let claimed = subject.claim_for(SHORT).await;
-        subject.crash(&[claimed]).await;
-        let alone = subject
-            .claim_suspected(LONG)
-            .await
-            .expect("the suspected job");
+        subject.crash_next().await;
+        let alone = subject.suspected(LONG).await;
         assert_eq!(alone.crashes, 1);
         subject.start(&alone).await;
         subject.end(alone.fence, outcome).await;
@@ -99,10 +80,7 @@ pub(super) async fn a_suspected_input_is_cleared_by_any_end_without_a_crash(subj
 
 pub(super) async fn lone_crashes_quarantine_an_input_and_no_other(subject: Subject) {
     let poison = subject.enqueue_one("poison").await;
-    let mut others = Vec::new();
-    for n in 0..3 {
-        others.push(subject.enqueue_one(&format!("other {n}")).await);
-    }
+    let others = subject.enqueue_many(3).await;
     // All jobs run in one process, which dies.
     let claimed = subject.claim(4, SHORT).await;
     assert_eq!(claimed.len(), 4);
@@ -120,49 +98,33 @@ pub(super) async fn lone_crashes_quarantine_an_input_and_no_other(subject: Subje
     }
     assert_eq!(done, others);
     let letter = subject.job(poison).await;
-    assert_eq!(
-        (letter.state, letter.reason),
-        (State::Dead, Some(Reason::Poison))
-    );
+    assert_ended(&letter, State::Dead, Reason::Poison);
     assert_eq!(letter.failures, 0, "poison does not count as a failure");
     // New jobs with the same input are suspected, too.
     let again = subject.enqueue_one("poison").await;
     assert!(subject.claim(9, LONG).await.is_empty());
-    let known = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("a job that was set aside");
+    let known = subject.suspected(LONG).await;
     assert_eq!((known.fence.job, known.crashes), (again, 6));
     subject.end(known.fence, dead(Reason::Poison)).await;
     let still = subject.enqueue_one("poison").await;
     assert!(subject.claim(9, LONG).await.is_empty());
-    let known = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("a job that was set aside");
+    let known = subject.suspected(LONG).await;
     assert_eq!((known.fence.job, known.crashes), (still, 6));
 }
 
 pub(super) async fn a_suspected_job_that_never_started_is_not_quarantined(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.crash(&[claimed]).await;
+    subject.crash_next().await;
     // The worker dies before it starts the job.
     for _ in 0..4 {
-        let alone = subject
-            .claim_suspected(SHORT)
-            .await
-            .expect("the suspected job");
+        let alone = subject.suspected(SHORT).await;
         assert_eq!(alone.crashes, 1);
         assert_eq!(subject.job(id).await.started_at, None);
         subject.crash(&[alone]).await;
         let job = subject.job(id).await;
         assert_eq!((job.state, job.alone), (State::Waiting, true));
     }
-    let alone = subject
-        .claim_suspected(SHORT)
-        .await
-        .expect("the suspected job");
+    let alone = subject.suspected(SHORT).await;
     subject.start(&alone).await;
     assert!(subject.job(id).await.started_at.is_some());
     subject.crash(&[alone]).await;
@@ -178,10 +140,7 @@ pub(super) async fn one_crash_of_two_jobs_with_the_same_input_counts_once(subjec
     assert_eq!(ids(&claimed), same);
     subject.crash(&claimed).await;
     for id in same {
-        let alone = subject
-            .claim_suspected(LONG)
-            .await
-            .expect("the suspected job");
+        let alone = subject.suspected(LONG).await;
         assert_eq!((alone.fence.job, alone.crashes), (id, 1));
     }
 }
@@ -197,16 +156,10 @@ pub(super) async fn a_reported_crash_makes_the_input_suspected(subject: Subject)
     subject.end(claimed.fence, crashed(Reason::Crash)).await;
     let job = subject.job(id).await;
     assert_eq!((job.failures, job.alone), (1, true));
-    let alone = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("the suspected job");
+    let alone = subject.suspected(LONG).await;
     assert_eq!(alone.crashes, 1);
     subject.end(alone.fence, crashed(Reason::OutOfMemory)).await;
-    let alone = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("the suspected job");
+    let alone = subject.suspected(LONG).await;
     assert_eq!((alone.crashes, alone.failures), (2, 2));
     let reasons: Vec<Reason> = subject
         .job(id)
@@ -220,22 +173,15 @@ pub(super) async fn a_reported_crash_makes_the_input_suspected(subject: Subject)
 
 pub(super) async fn poison_is_a_crash_only_if_the_attempt_had_started(subject: Subject) {
     subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.crash(&[claimed]).await;
-    let alone = subject
-        .claim_suspected(LONG)
-        .await
-        .expect("the suspected job");
+    subject.crash_next().await;
+    let alone = subject.suspected(LONG).await;
     assert_eq!(alone.crashes, 1);
     subject.start(&alone).await;
     subject.end(alone.fence, dead(Reason::Poison)).await;
     for _ in 0..2 {
         let again = subject.enqueue_one("a").await;
         assert!(subject.claim(9, LONG).await.is_empty());
-        let known = subject
-            .claim_suspected(LONG)
-            .await
-            .expect("a job that was set aside");
+        let known = subject.suspected(LONG).await;
         assert_eq!((known.fence.job, known.crashes), (again, 2));
         subject.end(known.fence, dead(Reason::Poison)).await;
     }
@@ -270,18 +216,14 @@ pub(super) async fn due_jobs_with_suspected_inputs_are_reported(subject: Subject
     };
     subject.enqueue_one("a").await;
     assert!(!has_suspected().await);
-    let claimed = subject.claim_for(SHORT).await;
-    subject.crash(&[claimed]).await;
+    subject.crash_next().await;
     assert!(has_suspected().await);
     let elsewhere = subject
         .backend
         .has_suspected(vec![queue("other")], LONG)
         .await;
     assert!(!elsewhere.expect("a result"));
-    subject
-        .claim_suspected(LONG)
-        .await
-        .expect("the suspected job");
+    subject.suspected(LONG).await;
     assert!(!has_suspected().await);
 }
 

@@ -1,16 +1,14 @@
 use std::time::Duration;
 
+use super::{LONG, SHORT, Subject, assert_ended, ids, queue};
+use crate::backend::{LeaseStatus, RescueRules, RescueScope};
 use crate::error::JobsError;
-
-use super::{LONG, SHORT, Subject, ids, queue};
-use crate::backend::{Heartbeat, LeaseStatus, RescueRules, RescueScope};
 use crate::model::{NewJob, Outcome, Policy, Reason};
 use crate::states::State;
 
 pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    let claimed = subject.claim_expired().await;
     let (mine, others) = tokio::join!(
         subject.backend.rescue(RescueRules::default(), 10),
         subject.other.rescue(RescueRules::default(), 10)
@@ -37,12 +35,10 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
     );
     let claimed = subject.claim(2, Duration::from_millis(100)).await;
     assert_eq!(ids(&claimed), [kept, lost]);
-    let heartbeat = Heartbeat {
-        fence: claimed[0].fence,
-        progress: None,
-    };
-    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
+    assert_eq!(
+        subject.renew(claimed[0].fence, LONG).await,
+        LeaseStatus::Held
+    );
     subject.wait_for_expiry(&claimed[1]).await;
     let rescued = subject.other.rescue(RescueRules::default(), 10).await;
     let rescued = rescued.expect("a result");
@@ -50,25 +46,23 @@ pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
     assert_eq!(jobs, [lost]);
     // A short renewal does not shorten a lease.
     let until = subject.job(kept).await.leased_until;
-    let heartbeat = Heartbeat {
-        fence: claimed[0].fence,
-        progress: None,
-    };
-    let statuses = subject.backend.renew(vec![heartbeat], SHORT).await;
-    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
+    assert_eq!(
+        subject.renew(claimed[0].fence, SHORT).await,
+        LeaseStatus::Held
+    );
     assert_eq!(subject.job(kept).await.leased_until, until);
 }
 
 pub(super) async fn a_job_that_loses_too_many_leases_is_dead(subject: Subject) {
-    let job = NewJob {
-        policy: Policy {
-            max_lost_leases: 2,
-            ..Policy::default()
-        },
-        ..subject.work("a")
-    };
-    let id = job.id;
-    subject.enqueue(vec![job]).await;
+    let id = subject
+        .enqueue_job(NewJob {
+            policy: Policy {
+                max_lost_leases: 2,
+                ..Policy::default()
+            },
+            ..subject.work("a")
+        })
+        .await;
     for lost in 0..3 {
         // The job never started, so its input is not suspected.
         let mut request = subject.request(1, SHORT);
@@ -84,19 +78,14 @@ pub(super) async fn a_job_that_loses_too_many_leases_is_dead(subject: Subject) {
         subject.rescue().await;
     }
     let letter = subject.job(id).await;
-    assert_eq!(
-        (letter.state, letter.reason),
-        (State::Dead, Some(Reason::LostLease))
-    );
+    assert_ended(&letter, State::Dead, Reason::LostLease);
     assert_eq!((letter.lost_leases, letter.failures), (3, 0));
     assert_eq!(letter.attempts.len(), 3);
     assert!(letter.attempts.iter().all(|one| one.started_at.is_none()));
 }
 
 pub(super) async fn a_rescue_is_limited(subject: Subject) {
-    for n in 0..5 {
-        subject.enqueue_one(&format!("job {n}")).await;
-    }
+    subject.enqueue_many(5).await;
     let claimed = subject.claim(5, SHORT).await;
     subject.wait_for_expiry(&claimed[4]).await;
     let mut rescued = Vec::new();
@@ -109,15 +98,9 @@ pub(super) async fn a_rescue_is_limited(subject: Subject) {
 
 pub(super) async fn an_expired_lease_is_valid_until_it_is_rescued(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    let claimed = subject.claim_expired().await;
     assert!(subject.claim(9, LONG).await.is_empty());
-    let heartbeat = Heartbeat {
-        fence: claimed.fence,
-        progress: None,
-    };
-    let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-    assert_eq!(statuses.expect("a result"), [LeaseStatus::Held]);
+    assert_eq!(subject.renew(claimed.fence, LONG).await, LeaseStatus::Held);
     assert_eq!(subject.rescue().await, []);
     subject.end(claimed.fence, Outcome::Completed).await;
     assert_eq!(subject.state(id).await, State::Completed);
@@ -125,8 +108,7 @@ pub(super) async fn an_expired_lease_is_valid_until_it_is_rescued(subject: Subje
 
 pub(super) async fn a_prolonged_lease_is_not_rescued(subject: Subject) {
     subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    let claimed = subject.claim_expired().await;
     let prolonged = subject.other.prolong(LONG, 10).await;
     assert_eq!(prolonged.expect("a result"), 1);
     assert_eq!(subject.rescue().await, []);
@@ -137,8 +119,7 @@ pub(super) async fn a_prolonged_lease_is_not_rescued(subject: Subject) {
 
 pub(super) async fn a_slow_rescue_changes_nothing(subject: Subject) {
     subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    subject.claim_expired().await;
     let hasty = RescueRules {
         patience: Duration::ZERO,
         ..RescueRules::default()
@@ -150,8 +131,7 @@ pub(super) async fn a_slow_rescue_changes_nothing(subject: Subject) {
 
 pub(super) async fn a_rescue_ends_only_leases_in_its_scope(subject: Subject) {
     subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    subject.claim_expired().await;
     let rescue = async |name, uptime| {
         let scope = RescueScope {
             queues: Some(vec![queue(name)]),

@@ -48,7 +48,7 @@ pub(super) async fn a_tick_before_the_last_one_is_not_fired(subject: Subject) {
 }
 
 pub(super) async fn a_schedule_that_is_ahead_of_the_clock_starts_again(subject: Subject) {
-    let now = subject.backend.now().await.expect("a clock");
+    let now = subject.now().await;
     let fire = async |after| {
         let fired = subject
             .backend

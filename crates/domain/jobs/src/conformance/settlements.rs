@@ -1,9 +1,7 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead, kind, queue, retry};
-use crate::backend::{
-    Cancelled, Heartbeat, LeaseStatus, Requeue, RunningAttempt, Selection, Verdict,
-};
+use crate::backend::{Cancelled, LeaseStatus, RunningAttempt, Selection, Verdict};
 use crate::model::{Fence, LeaseId, MAX_ATTEMPTS_KEPT, NewJob, Outcome, Reason, Settlement};
 use crate::states::State;
 
@@ -37,11 +35,10 @@ pub(super) async fn a_completed_job_is_in_the_history(subject: Subject) {
 
 pub(super) async fn an_expired_fence_changes_nothing(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let expired = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&expired).await;
+    let expired = subject.claim_expired().await;
     assert_eq!(subject.rescue().await.len(), 1);
     // A started job runs alone after its lease has expired.
-    let held = subject.claim_suspected(LONG).await.expect("the job");
+    let held = subject.suspected(LONG).await;
     let before = subject.job(id).await;
     let outcomes = [
         Outcome::Completed,
@@ -71,12 +68,7 @@ pub(super) async fn an_expired_fence_changes_nothing(subject: Subject) {
             let verdict = subject.settle(fence, outcome.clone()).await;
             assert_eq!(verdict, Verdict::Lost, "{fence:?} {outcome:?}");
         }
-        let heartbeat = Heartbeat {
-            fence,
-            progress: None,
-        };
-        let statuses = subject.backend.renew(vec![heartbeat], LONG).await;
-        assert_eq!(statuses.expect("a result"), [LeaseStatus::Lost]);
+        assert_eq!(subject.renew(fence, LONG).await, LeaseStatus::Lost);
         let started = subject.backend.start(vec![fence]).await;
         assert_eq!(started.expect("a result"), [Verdict::Lost]);
         let running = subject.backend.running(vec![fence]).await;
@@ -98,16 +90,7 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
     assert_eq!(verdict, Verdict::Lost);
     let cancelled = subject.backend.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Ended(State::Completed));
-    let requeue = Requeue {
-        selection: Selection::Ids(vec![id]),
-        edit: None,
-        dry_run: false,
-    };
-    let requeued = subject
-        .backend
-        .requeue(requeue, 10)
-        .await
-        .expect("a result");
+    let requeued = subject.requeue(Selection::Ids(vec![id]), 10).await;
     assert_eq!(requeued.jobs, []);
     assert!(subject.claim(9, LONG).await.is_empty());
     assert!(subject.claim_suspected(LONG).await.is_none());
@@ -116,8 +99,7 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
 
 pub(super) async fn a_failed_job_is_counted_and_retried_later(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, retry(LONG)).await;
+    let claimed = subject.attempt(retry(LONG)).await;
     let job = subject.job(id).await;
     assert_eq!((job.state, job.failures), (State::Waiting, 1));
     assert!(job.run_at >= claimed.claimed_at.saturating_add(LONG));
@@ -152,16 +134,7 @@ pub(super) async fn attempt_numbers_only_increase(subject: Subject) {
         leases.insert(claimed.fence.lease);
         subject.end(claimed.fence, outcome).await;
     }
-    let requeue = Requeue {
-        selection: Selection::Ids(vec![id]),
-        edit: None,
-        dry_run: false,
-    };
-    subject
-        .backend
-        .requeue(requeue, 10)
-        .await
-        .expect("requeued");
+    subject.requeue(Selection::Ids(vec![id]), 10).await;
     attempts.push(subject.claim_one().await.fence.attempt);
     assert_eq!(attempts, [1, 2, 3, 4, 5]);
     assert_eq!(leases.len(), 4, "every claim has a lease of its own");
@@ -178,8 +151,7 @@ pub(super) async fn attempt_numbers_only_increase(subject: Subject) {
 pub(super) async fn a_snooze_and_a_shutdown_are_no_failures(subject: Subject) {
     let id = subject.enqueue_one("a").await;
     let before = subject.job(id).await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::GiveBack).await;
+    subject.attempt(Outcome::GiveBack).await;
     let job = subject.job(id).await;
     assert_eq!((job.state, job.failures), (State::Waiting, 0));
     assert_eq!(job.run_at, before.run_at, "the job keeps its position");
@@ -196,8 +168,7 @@ pub(super) async fn a_snooze_and_a_shutdown_are_no_failures(subject: Subject) {
 pub(super) async fn the_last_attempts_are_recorded(subject: Subject) {
     let id = subject.enqueue_one("a").await;
     for _ in 0..MAX_ATTEMPTS_KEPT + 3 {
-        let claimed = subject.claim_one().await;
-        subject.end(claimed.fence, Outcome::GiveBack).await;
+        subject.attempt(Outcome::GiveBack).await;
     }
     let attempts = subject.job(id).await.attempts;
     assert_eq!(attempts.len(), MAX_ATTEMPTS_KEPT);
@@ -255,8 +226,7 @@ pub(super) async fn each_settlement_of_a_batch_needs_a_valid_fence(subject: Subj
 
 pub(super) async fn a_parked_job_waits_for_a_worker_that_knows_its_kind(subject: Subject) {
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Park).await;
+    subject.attempt(Outcome::Park).await;
     let parked = subject.job(id).await;
     assert_eq!((parked.state, parked.failures), (State::Parked, 0));
     assert_eq!(parked.attempts[0].reason, Reason::UnknownKind);
@@ -273,14 +243,13 @@ pub(super) async fn a_parked_job_waits_for_a_worker_that_knows_its_kind(subject:
 
 pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subject) {
     let here = subject.enqueue_one("a").await;
-    let elsewhere = NewJob {
-        queue: queue("elsewhere"),
-        ..subject.work("b")
-    };
-    let there = elsewhere.id;
-    subject.enqueue(vec![elsewhere]).await;
-    let claimed = subject.claim_one().await;
-    subject.end(claimed.fence, Outcome::Park).await;
+    let there = subject
+        .enqueue_job(NewJob {
+            queue: queue("elsewhere"),
+            ..subject.work("b")
+        })
+        .await;
+    subject.attempt(Outcome::Park).await;
     let mut request = subject.request(1, LONG);
     request.quotas[0].queue = queue("elsewhere");
     let claimed = subject.backend.claim(request).await.expect("claimed");

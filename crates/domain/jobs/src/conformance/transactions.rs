@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{LONG, SHORT, Subject, dead};
+use super::{LONG, Subject, assert_ended, dead};
 use crate::backend::{RescueRules, Verdict};
 use crate::model::{Outcome, Reason, Settlement};
 use crate::states::State;
@@ -77,10 +77,7 @@ pub(super) async fn a_job_is_dead_only_if_its_transaction_commits(subject: Subje
     let settled = subject.backend.settle(letter()).await;
     assert_eq!(settled.expect("a result"), [Verdict::Held]);
     let letter = subject.job(id).await;
-    assert_eq!(
-        (letter.state, letter.reason),
-        (State::Dead, Some(Reason::Permanent))
-    );
+    assert_ended(&letter, State::Dead, Reason::Permanent);
 }
 
 pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
@@ -89,8 +86,7 @@ pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
         return;
     }
     let id = subject.enqueue_one("a").await;
-    let claimed = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&claimed).await;
+    let claimed = subject.claim_expired().await;
     let mut tx = subject.store.begin().await.expect("begun");
     let held = subject.backend.hold(&mut tx, claimed.fence).await;
     assert_eq!(held.expect("a result"), Verdict::Held);
@@ -121,10 +117,9 @@ pub(super) async fn a_held_job_is_not_rescued(subject: Subject) {
 
 pub(super) async fn an_expired_fence_cannot_be_held(subject: Subject) {
     subject.enqueue_one("a").await;
-    let expired = subject.claim_for(SHORT).await;
-    subject.wait_for_expiry(&expired).await;
+    let expired = subject.claim_expired().await;
     assert_eq!(subject.rescue().await.len(), 1);
-    let current = subject.claim_suspected(LONG).await.expect("the job");
+    let current = subject.suspected(LONG).await;
     let mut tx = subject.store.begin().await.expect("begun");
     let held = subject.backend.hold(&mut tx, expired.fence).await;
     assert_eq!(held.expect("a result"), Verdict::Lost);

@@ -2,26 +2,25 @@
 
 use std::time::Duration;
 
-use stanchion_jobs::backend::{Claim, Holder, Quota, RescueRules};
+use stanchion_jobs::backend::RescueRules;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Args, JobId, Kind, LeaseId, NewJob, Priority, QueueName, State, Worker};
-use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_jobs::{Args, JobId, Kind, NewJob, QueueName, State};
 use stanchion_store::TxKind;
 use stanchion_testkit::eventually;
 
 use crate::databases;
+use crate::worker::alone::{AT_ONCE, claim, holder};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Claims a job of each kind with leases that expire at once. `reject` makes the database reject the return of `bad` jobs, until its
 /// result is dropped.
 async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() -> G) {
-    let ids = Ids::new(Clock::system(), Entropy::system());
     let queue = QueueName::new("main").unwrap();
     let job = |kind| {
         let args = Args::of(&kind).unwrap();
         NewJob::new(
-            JobId(ids.next()),
+            JobId(subject.ids.next()),
             Kind::new(kind).unwrap(),
             queue.clone(),
             args,
@@ -29,22 +28,17 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
     };
     let jobs: Vec<NewJob> = ["bad", "good", "bad", "good"].map(job).into();
     subject.backend.enqueue(jobs.clone()).await.unwrap();
-    let claim = || Claim {
-        holder: Holder {
-            worker: Worker::new("tester").unwrap(),
-            lease: LeaseId(ids.next()),
-            lease_for: Duration::from_micros(1),
-        },
-        quotas: vec![Quota {
-            queue: queue.clone(),
-            priority: Priority::NORMAL,
-            jobs: 1,
-        }],
-        most: 1,
-        starts: true,
-    };
+
     for _ in &jobs {
-        let claims = || async { subject.backend.claim(claim()).await.unwrap().len() == 1 };
+        let claims = || async {
+            subject
+                .backend
+                .claim(claim(holder(&subject, AT_ONCE), 1))
+                .await
+                .unwrap()
+                .len()
+                == 1
+        };
         eventually("a job is claimed", PATIENCE, claims).await;
     }
     let _guard = reject().await;

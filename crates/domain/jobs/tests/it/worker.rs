@@ -1,6 +1,6 @@
 //! Promises of a worker, on both databases.
 
-mod alone;
+pub(crate) mod alone;
 mod attempts;
 pub(crate) mod bench;
 mod bisection;

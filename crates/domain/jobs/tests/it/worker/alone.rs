@@ -13,7 +13,7 @@ use super::bench::{
     Gate, LONG, Work, becomes, config, enqueue, handlers, queue, row, start, works,
 };
 
-pub(super) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
+pub(crate) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
     Holder {
         worker: Worker::new("claims").unwrap(),
         lease: LeaseId(subject.ids.next()),
@@ -22,7 +22,7 @@ pub(super) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
 }
 
 /// A claim of jobs of the queue `main` that count as started.
-pub(super) fn claim(holder: Holder, jobs: u32) -> Claim {
+pub(crate) fn claim(holder: Holder, jobs: u32) -> Claim {
     let quota = Quota {
         queue: queue("main"),
         priority: Priority::NORMAL,
@@ -36,7 +36,7 @@ pub(super) fn claim(holder: Holder, jobs: u32) -> Claim {
     }
 }
 
-pub(super) const AT_ONCE: Duration = Duration::from_micros(1);
+pub(crate) const AT_ONCE: Duration = Duration::from_micros(1);
 
 /// Claims and starts all waiting jobs, as a worker that then dies.
 pub(super) async fn crash(subject: &Subject, jobs: u32) {

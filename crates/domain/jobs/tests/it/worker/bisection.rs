@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Claimed, Failure, JobId, Policy, Priority, Reason, State, Worker};
+use stanchion_jobs::remote::{AttemptEnd, RemoteConfig, RemoteWorkers};
+use stanchion_jobs::{Claimed, Failure, JobId, Policy, Priority, Reason, State};
 use stanchion_kernel::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
 
 use super::alone::{AT_ONCE, crash, rescued};
 use super::bench::{LONG, Work, enqueue, enqueue_several, jobs, queue, row};
+use super::remote::request;
 
 fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
     let config = RemoteConfig {
@@ -23,24 +24,7 @@ fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
 }
 
 async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
-    claim_from(server, ("main", AT_ONCE), worker, most).await
-}
-
-async fn claim_from(
-    server: &RemoteWorkers,
-    (name, lease): (&str, Duration),
-    worker: &str,
-    most: u32,
-) -> Vec<Claimed> {
-    let request = ClaimRequest {
-        queue: queue(name),
-        worker: Worker::new(worker).unwrap(),
-        most,
-        lease: Some(lease),
-        wait: Duration::ZERO,
-        kinds: Vec::new(),
-    };
-    server.claim(request).await.unwrap()
+    server.claim(request(worker, most, AT_ONCE)).await.unwrap()
 }
 
 pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject: Subject) {
@@ -115,7 +99,11 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
     let others = [(); 3].map(|()| job.clone().with_id(JobId(subject.ids.next())));
     subject.backend.enqueue(others.into()).await.unwrap();
     let server = server(&subject, Duration::MAX);
-    let get = async |name, worker| claim_from(&server, (name, LONG), worker, 1).await;
+    let get = async |name, worker| {
+        let mut request = request(worker, 1, LONG);
+        request.queue = queue(name);
+        server.claim(request).await.unwrap()
+    };
     let (held, _) = (get("other", "a").await, get("other", "b").await);
     // The job of `b` has outlasted the lease that it asks for, so the suspect does not wait for it.
     assert_eq!(claim(&server, "b", 1).await[0].fence.job, ids[1]);
@@ -129,7 +117,8 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
 pub(super) async fn leases_that_expire_one_by_one_are_one_group(subject: Subject) {
     enqueue_several(&subject, 4).await;
     let server = server(&subject, Duration::MAX);
-    claim_from(&server, ("main", Duration::from_secs(2)), "dies", 1).await;
+    let longer = request("dies", 1, Duration::from_secs(2));
+    server.claim(longer).await.unwrap();
     claim(&server, "dies", 3).await;
     rescued(&subject, 3).await;
     rescued(&subject, 1).await;

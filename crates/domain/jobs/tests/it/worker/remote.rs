@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Fence, Handlers, JobsError, QueueName, State, Worker, WorkerConfig};
+use stanchion_jobs::{Fence, Handlers, JobsError, State, Worker, WorkerConfig};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::StoreError;
 use stanchion_testkit::hold;
@@ -32,14 +32,8 @@ async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) 
     let remote = RemoteWorkers::new(job_store, config, clock, entropy, CancellationToken::new());
     let mut fences = Vec::new();
     while fences.len() < JOBS {
-        let request = ClaimRequest {
-            queue: QueueName::new("main").unwrap(),
-            worker: Worker::new("remote").unwrap(),
-            most: 100,
-            lease: Some(LONG),
-            wait: Duration::from_secs(10),
-            kinds: Vec::new(),
-        };
+        let mut request = request("remote", 100, LONG);
+        request.wait = Duration::from_secs(10);
         let claimed = remote.claim(request).await.unwrap();
         fences.extend(claimed.into_iter().map(|job| job.fence));
     }
@@ -141,19 +135,24 @@ pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subjec
         Entropy::system(),
         stop,
     );
-    let request = ClaimRequest {
-        queue: QueueName::new("main").unwrap(),
-        worker: Worker::new("remote").unwrap(),
-        most: 1,
-        lease: Some(LONG),
-        wait: Duration::ZERO,
-        kinds: Vec::new(),
-    };
+    let request = request("remote", 1, LONG);
     for _ in 0..2 {
         let claimed = remote.claim(request.clone()).await.unwrap();
         let parked = remote.fail(claimed[0].fence, AttemptEnd::UnknownKind).await;
         assert_eq!(parked.unwrap().state, State::Parked);
         assert_eq!(remote.claim(request.clone()).await.unwrap(), []);
         hand.advance(RemoteConfig::default().patience);
+    }
+}
+
+/// A request for jobs of the queue `main` that does not wait.
+pub(super) fn request(worker: &str, most: u32, lease: Duration) -> ClaimRequest {
+    ClaimRequest {
+        queue: queue("main"),
+        worker: Worker::new(worker).unwrap(),
+        most,
+        lease: Some(lease),
+        wait: Duration::ZERO,
+        kinds: Vec::new(),
     }
 }
