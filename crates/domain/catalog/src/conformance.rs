@@ -9,11 +9,15 @@ mod searches;
 mod views;
 mod writes;
 
+use serde::de::DeserializeOwned;
+use stanchion_kernel::Uuid;
 use stanchion_store::Store;
+use stanchion_store::feed::{Start, Tail};
 
-use crate::Catalog;
-use crate::model::{NewProduct, Product, ProductInput, Status};
-use crate::query::ListQuery;
+use crate::backend::{Edit, Precondition};
+use crate::model::{NewProduct, Product, ProductInput, Revision, Status};
+use crate::query::{ListQuery, Page};
+use crate::{Catalog, CatalogError};
 
 /// The catalog under test and its store; both are empty.
 #[derive(Clone, Debug)]
@@ -124,9 +128,44 @@ fn product_with(sku: &str, name: &str, change: impl FnOnce(&mut ProductInput)) -
     input.check().expect("a valid product")
 }
 
+fn replacement(sku: &str, name: &str) -> Edit {
+    Edit::Replace(Box::new(product(sku, name)))
+}
+
+fn attributes<A: DeserializeOwned>(json: serde_json::Value) -> A {
+    serde_json::from_value(json).expect("valid attributes")
+}
+
 impl Subject {
     async fn create(&self, new: NewProduct) -> Product {
         self.catalog.create(None, new).await.expect("created")
+    }
+
+    async fn add(&self, sku: &str, name: &str) -> Product {
+        self.create(product(sku, name)).await
+    }
+
+    async fn read(&self, id: Uuid) -> Option<Product> {
+        self.catalog.product(id).await.expect("a result")
+    }
+
+    async fn edit(&self, id: Uuid, edit: Edit) -> Result<Product, CatalogError> {
+        let update = self.catalog.update(None, id, &Precondition::Exists, edit);
+        update.await
+    }
+
+    async fn delete(&self, id: Uuid) -> Revision {
+        let deleted = self.catalog.delete(None, id, &Precondition::Exists).await;
+        deleted.expect("deleted")
+    }
+
+    async fn page(&self, query: &ListQuery) -> Page {
+        self.catalog.list(query).await.expect("a page")
+    }
+
+    async fn tail(&self) -> Tail {
+        let tail = self.store.tail("conformance", Start::Now).await;
+        tail.expect("a tail")
     }
 
     /// Lists the SKUs of all pages of a query.
@@ -134,7 +173,7 @@ impl Subject {
         let mut query = query.clone();
         let mut skus = Vec::new();
         for _ in 0..1_000 {
-            let page = self.catalog.list(&query).await.expect("a page");
+            let page = self.page(&query).await;
             skus.extend(page.items.into_iter().map(|product| product.sku));
             match page.next_cursor {
                 Some(cursor) => query.cursor = Some(cursor),

@@ -1,9 +1,9 @@
 use serde_json::{Value, json};
 
-use super::Subject;
 use super::imports::import;
+use super::{Subject, attributes};
 use crate::backend::{Edit, Precondition};
-use crate::model::{AttributeValue, NewProduct, PriceInput, Product, ProductInput, Scalar, Status};
+use crate::model::{NewProduct, PriceInput, Product, ProductInput, Status};
 
 /// A product in which every field depends on `n`, from 0 to 2. Optional fields are not set for 0.
 fn input(n: usize) -> ProductInput {
@@ -16,12 +16,7 @@ fn input(n: usize) -> ProductInput {
             amount: [100, 200, 300][n],
             currency: ["EUR", "USD", "CHF"][n].to_owned(),
         },
-        attributes: [(
-            "color".to_owned(),
-            AttributeValue::One(Scalar::Text(format!("color {n}"))),
-        )]
-        .into_iter()
-        .collect(),
+        attributes: attributes(json!({"color": format!("color {n}")})),
         status: Status::ALL[n],
         barcode: [None, Some("4006381333931"), Some("96385074")][n].map(str::to_owned),
         weight_grams: [None, Some(1), Some(2_350)][n],

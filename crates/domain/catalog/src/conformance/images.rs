@@ -1,10 +1,10 @@
 use stanchion_kernel::Uuid;
-use stanchion_store::feed::{Kind, Start};
+use stanchion_store::feed::Kind;
 
-use super::{Subject, product};
+use super::Subject;
 use crate::CatalogError;
-use crate::backend::{IMAGE_TOPIC, Precondition};
-use crate::model::{ImageState, NewImage, Rendition};
+use crate::backend::IMAGE_TOPIC;
+use crate::model::{AddedImage, ImageState, NewImage, Rendition};
 
 fn image(n: u8, product_id: Uuid) -> NewImage {
     NewImage {
@@ -18,18 +18,16 @@ fn image(n: u8, product_id: Uuid) -> NewImage {
     }
 }
 
+async fn add(subject: &Subject, n: u8, product_id: Uuid) -> AddedImage {
+    let added = subject.catalog.add_image(None, image(n, product_id)).await;
+    added.expect("added")
+}
+
 pub(super) async fn images_are_part_of_their_product(subject: Subject) {
     let catalog = &subject.catalog;
-    let made = subject.create(product("A-1", "Thing")).await;
-    catalog
-        .add_image(None, image(1, made.id))
-        .await
-        .expect("added");
-    let two = catalog
-        .add_image(None, image(2, made.id))
-        .await
-        .expect("added")
-        .product;
+    let made = subject.add("A-1", "Thing").await;
+    add(&subject, 1, made.id).await;
+    let two = add(&subject, 2, made.id).await.product;
     assert_eq!(two.version, 3);
     assert_eq!(
         two.images
@@ -56,10 +54,7 @@ pub(super) async fn images_are_part_of_their_product(subject: Subject) {
         .expect("settled");
     assert_eq!(settled.images[0].state, ImageState::Ready);
     assert_eq!(settled.images[0].renditions, [rendition]);
-    assert_eq!(
-        catalog.list(&super::active()).await.expect("a page").items,
-        [settled]
-    );
+    assert_eq!(subject.page(&super::active()).await.items, [settled]);
     let mut tx = subject.store.begin().await.expect("begun");
     let left = catalog
         .remove_image(Some(&mut tx), Uuid::from_u128(1))
@@ -80,10 +75,9 @@ pub(super) async fn images_are_part_of_their_product(subject: Subject) {
 
 pub(super) async fn a_product_has_each_image_once(subject: Subject) {
     let catalog = &subject.catalog;
-    let made = subject.create(product("A-1", "Thing")).await;
-    let other = subject.create(product("A-2", "Other")).await;
-    let first = catalog.add_image(None, image(1, made.id)).await;
-    let first = first.expect("added");
+    let made = subject.add("A-1", "Thing").await;
+    let other = subject.add("A-2", "Other").await;
+    let first = add(&subject, 1, made.id).await;
     let again = NewImage {
         id: Uuid::from_u128(2),
         ..image(1, made.id)
@@ -102,10 +96,9 @@ pub(super) async fn a_product_has_each_image_once(subject: Subject) {
 
 pub(super) async fn pending_images_are_listed_until_they_are_ready(subject: Subject) {
     let catalog = &subject.catalog;
-    let made = subject.create(product("A-1", "Thing")).await;
+    let made = subject.add("A-1", "Thing").await;
     for n in [3, 1, 2] {
-        let added = catalog.add_image(None, image(n, made.id)).await;
-        added.expect("added");
+        add(&subject, n, made.id).await;
     }
     let id = Uuid::from_u128;
     let pending = |after, limit| catalog.pending_images(after, limit);
@@ -128,20 +121,15 @@ pub(super) async fn images_of_a_deleted_product_are_listed_until_they_are_remove
     subject: Subject,
 ) {
     let catalog = &subject.catalog;
-    let made = subject.create(product("A-1", "Thing")).await;
+    let made = subject.add("A-1", "Thing").await;
     for n in [1, 2] {
-        let added = catalog.add_image(None, image(n, made.id)).await;
-        added.expect("added");
+        add(&subject, n, made.id).await;
     }
     let id = Uuid::from_u128;
-    let orphaned = catalog.orphaned_images(None, 9).await.expect("a page");
-    assert!(orphaned.is_empty(), "{orphaned:?}");
-    let deleted = catalog.delete(None, made.id, &Precondition::Exists).await;
-    deleted.expect("deleted");
-    assert_eq!(
-        catalog.orphaned_images(None, 9).await.expect("a page"),
-        [id(1), id(2)]
-    );
+    let orphaned = async || catalog.orphaned_images(None, 9).await.expect("a page");
+    assert!(orphaned().await.is_empty());
+    subject.delete(made.id).await;
+    assert_eq!(orphaned().await, [id(1), id(2)]);
     let pending = catalog.pending_images(None, 9).await.expect("a page");
     assert!(pending.is_empty(), "{pending:?}");
     assert_eq!(catalog.product_of_image(id(1)).await.expect("read"), None);
@@ -153,27 +141,21 @@ pub(super) async fn images_of_a_deleted_product_are_listed_until_they_are_remove
     let forgotten = catalog.forget_image(&mut tx, id(1)).await;
     forgotten.expect("forgotten");
     tx.commit().await.expect("committed");
-    assert_eq!(
-        catalog.orphaned_images(None, 9).await.expect("a page"),
-        [id(2)]
-    );
+    assert_eq!(orphaned().await, [id(2)]);
 }
 
 pub(super) async fn every_change_of_an_image_appears_once_in_the_feed(subject: Subject) {
     let catalog = &subject.catalog;
-    let made = subject.create(product("A-1", "Thing")).await;
-    let tail = subject.store.tail("conformance", Start::Now).await;
-    let mut tail = tail.expect("a tail");
+    let made = subject.add("A-1", "Thing").await;
+    let mut tail = subject.tail().await;
     let id = Uuid::from_u128;
     for n in [1, 2] {
-        let added = catalog.add_image(None, image(n, made.id)).await;
-        added.expect("added");
+        add(&subject, n, made.id).await;
     }
     let settled = catalog.settle_image(None, id(1), ImageState::Ready, Vec::new());
     settled.await.expect("settled");
     catalog.remove_image(None, id(1)).await.expect("removed");
-    let deleted = catalog.delete(None, made.id, &Precondition::Exists).await;
-    deleted.expect("deleted");
+    subject.delete(made.id).await;
     let mut changes = Vec::new();
     for _ in 0..10 {
         let polled = tail.poll().await.expect("polled");

@@ -2,7 +2,7 @@ use futures_util::TryStreamExt as _;
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::{Subject, active, product, product_with};
+use super::{Subject, active, attributes, product, product_with};
 use crate::EarlierLine;
 use crate::backend::{Edit, Precondition};
 use crate::import::{ImportEvent, ImportOptions, ImportSummary, Reason};
@@ -39,6 +39,13 @@ async fn import_with(
     (summary.expect("imported"), bad)
 }
 
+fn replacing(replace: bool) -> ImportOptions {
+    ImportOptions {
+        replace,
+        ..ImportOptions::default()
+    }
+}
+
 async fn export(subject: &Subject) -> Vec<u8> {
     let chunks: Vec<_> = subject
         .catalog
@@ -64,16 +71,13 @@ fn lines(count: usize) -> String {
 pub(super) async fn a_repeated_import_changes_nothing(subject: Subject) {
     let (first, _) = import(&subject, lines(1_200)).await;
     assert_eq!((first.lines, first.created), (1_200, 1_200));
-    let before = subject.catalog.list(&active()).await.expect("a page");
+    let before = subject.page(&active()).await;
     let (second, _) = import(&subject, lines(1_200)).await;
     assert_eq!(
         (second.unchanged, second.created, second.updated),
         (1_200, 0, 0)
     );
-    assert_eq!(
-        subject.catalog.list(&active()).await.expect("a page"),
-        before
-    );
+    assert_eq!(subject.page(&active()).await, before);
     let (third, _) = import(&subject, line("S-00003", "Another")).await;
     assert_eq!((third.updated, third.lines), (1, 1));
 }
@@ -122,8 +126,7 @@ async fn tent(subject: &Subject) -> Product {
         input.description = "For two".to_owned();
         input.barcode = Some("4006381333931".to_owned());
         input.weight_grams = Some(2_350);
-        input.attributes =
-            serde_json::from_value(json!({"color": "moss", "poles": 3})).expect("valid attributes");
+        input.attributes = attributes(json!({"color": "moss", "poles": 3}));
     });
     subject.create(tent).await
 }
@@ -134,8 +137,7 @@ pub(super) async fn a_line_changes_only_its_fields(subject: Subject) {
     let (summary, bad) = import(&subject, line).await;
     assert_eq!((summary.updated, bad), (1, Vec::new()));
     expected.price.amount = 5;
-    expected.attributes =
-        serde_json::from_value(json!({"color": "moss", "size": "L"})).expect("valid attributes");
+    expected.attributes = attributes(json!({"color": "moss", "size": "L"}));
     assert_eq!(
         stored(&subject, "TENT")
             .await
@@ -163,12 +165,9 @@ pub(super) async fn a_line_with_a_new_sku_must_be_complete(subject: Subject) {
 
 pub(super) async fn a_replacing_import_resets_missing_fields(subject: Subject) {
     tent(&subject).await;
-    let replace = ImportOptions {
-        replace: true,
-        ..ImportOptions::default()
-    };
+
     let text = line("TENT", "Tent") + "\n{\"sku\":\"TENT-2\"}";
-    let (summary, bad) = import_with(&subject, text, replace).await;
+    let (summary, bad) = import_with(&subject, text, replacing(true)).await;
     assert_eq!((summary.updated, summary.failed), (1, 1), "{bad:?}");
     let stored = stored(&subject, "TENT").await;
     assert_eq!(stored.description, "");
@@ -236,11 +235,12 @@ pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
         (true, "\"A\"", ""),
         (false, "7", " /sku"),
     ] {
-        let options = ImportOptions {
-            replace,
-            ..ImportOptions::default()
-        };
-        let (_, bad) = import_with(&subject, format!("{{\"sku\":{sku},{fields}}}"), options).await;
+        let (_, bad) = import_with(
+            &subject,
+            format!("{{\"sku\":{sku},{fields}}}"),
+            replacing(replace),
+        )
+        .await;
         let [(1, Reason::Invalid(errors))] = &bad[..] else {
             panic!("{bad:?}")
         };
@@ -254,11 +254,7 @@ pub(super) async fn a_complete_product_can_be_imported(subject: Subject) {
     tent(&subject).await;
     let line = serde_json::to_string(&stored(&subject, "TENT").await).expect("JSON");
     for replace in [false, true] {
-        let options = ImportOptions {
-            replace,
-            ..ImportOptions::default()
-        };
-        let (summary, bad) = import_with(&subject, line.clone(), options).await;
+        let (summary, bad) = import_with(&subject, line.clone(), replacing(replace)).await;
         assert_eq!(summary.unchanged, 1, "{bad:?}");
     }
 }
@@ -287,15 +283,14 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     let (catalog, backend) = (&subject.catalog, subject.catalog.backend());
     let mut read = Vec::new();
     for sku in ["EDITED", "RENAMED", "DELETED", "SAME"] {
-        read.push(subject.create(product(sku, "Old")).await);
+        read.push(subject.add(sku, "Old").await);
     }
     for (at, patch) in [(0, json!({"name": "Edited"})), (1, json!({"sku": "OTHER"}))] {
         let edit = catalog.update(None, read[at].id, exists, Edit::Patch(patch));
         edit.await.expect("changed");
     }
-    let deleted = catalog.delete(None, read[2].id, exists).await;
-    deleted.expect("deleted");
-    subject.create(product("CREATED", "Edited")).await;
+    subject.delete(read[2].id).await;
+    subject.add("CREATED", "Edited").await;
 
     let next = |old: &Product| Prepared::next(old, product(&old.sku, "New"), catalog.language());
     let new = catalog.prepare(product("CREATED", "New"));
@@ -329,9 +324,7 @@ pub(super) async fn an_import_keeps_concurrent_edits(subject: Subject) {
         for n in 0..PRODUCTS {
             let id = stored(&subject, &format!("S-{n:05}")).await.id;
             let edit = Edit::Patch(json!({"description": format!("Text {n}")}));
-            let edit = subject
-                .catalog
-                .update(None, id, &Precondition::Exists, edit);
+            let edit = subject.edit(id, edit);
             edit.await.expect("changed");
         }
     };
@@ -356,11 +349,8 @@ pub(super) async fn export_import_export_is_byte_identical(subject: Subject) {
     assert_eq!((summary.created, bad), (1_101, Vec::new()));
     let first = export(&subject).await;
     assert_eq!(first.iter().filter(|byte| **byte == b'\n').count(), 1_101);
-    let replace = ImportOptions {
-        replace: true,
-        ..ImportOptions::default()
-    };
-    let (again, _) = import_with(&subject, first.clone(), replace).await;
+
+    let (again, _) = import_with(&subject, first.clone(), replacing(true)).await;
     assert_eq!(
         again.unchanged, 1_101,
         "the export contains the same products"

@@ -1,6 +1,7 @@
-use super::{Subject, active, product, product_with};
+use serde_json::json;
+
+use super::{Subject, active, attributes, product_with};
 use crate::CatalogError;
-use crate::backend::Precondition;
 use crate::model::{AttributeValue, Scalar, Status};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Sort};
 
@@ -40,9 +41,7 @@ pub(super) async fn pages_contain_every_product_once_in_order(subject: Subject) 
 
 pub(super) async fn equal_sort_keys_lose_no_product_between_pages(subject: Subject) {
     for n in 0..20 {
-        subject
-            .create(product(&format!("S-{n:02}"), "The same name"))
-            .await;
+        subject.add(&format!("S-{n:02}"), "The same name").await;
     }
     let mut expected: Vec<String> = (0..20).map(|n| format!("S-{n:02}")).collect();
     assert_eq!(subject.skus(&sorted(Sort::Name, 3)).await, expected);
@@ -56,9 +55,7 @@ pub(super) async fn equal_sort_keys_lose_no_product_between_pages(subject: Subje
 
 pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
     for n in 0..10 {
-        subject
-            .create(product(&format!("OLD-{n}"), &format!("name {n}")))
-            .await;
+        subject.add(&format!("OLD-{n}"), &format!("name {n}")).await;
     }
     for sort in [
         Sort::Name,
@@ -70,18 +67,12 @@ pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
         let mut query = sorted(sort, 3);
         let mut seen = Vec::new();
         for round in 0.. {
-            let page = subject.catalog.list(&query).await.expect("a page");
+            let page = subject.page(&query).await;
             seen.extend(page.items.into_iter().map(|product| product.sku));
             let between = format!("NEW-{sort:?}-{round}");
-            let made = subject
-                .create(product(&between, &format!("name {round}")))
-                .await;
+            let made = subject.add(&between, &format!("name {round}")).await;
             if round % 2 == 0 {
-                subject
-                    .catalog
-                    .delete(None, made.id, &Precondition::Exists)
-                    .await
-                    .expect("deleted");
+                subject.delete(made.id).await;
             }
             query.cursor = page.next_cursor;
             if query.cursor.is_none() {
@@ -97,23 +88,11 @@ pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
 }
 
 pub(super) async fn filters_are_exact(subject: Subject) {
-    let text = |text: &str| AttributeValue::One(Scalar::Text(text.to_owned()));
-    let values = [
-        text("red"),
-        text("red wine"),
-        text("Red"),
-        AttributeValue::One(Scalar::Integer(42)),
-        text("42"),
-        AttributeValue::Many(vec![
-            Scalar::Text("red".into()),
-            Scalar::Text("blue".into()),
-        ]),
-        AttributeValue::One(Scalar::Bool(true)),
-    ];
-    for (n, value) in values.into_iter().enumerate() {
+    let values = json!(["red", "red wine", "Red", 42, "42", ["red", "blue"], true]);
+    for (n, value) in values.as_array().expect("a list").iter().enumerate() {
         let new = product_with(&format!("S-{n}"), "Thing", |input| {
             input.category = if n % 2 == 0 { "even" } else { "odd one" }.to_owned();
-            input.attributes = [("color".to_owned(), value)].into_iter().collect();
+            input.attributes = attributes(json!({"color": value}));
         });
         subject.create(new).await;
     }
@@ -125,35 +104,25 @@ pub(super) async fn filters_are_exact(subject: Subject) {
             .collect(),
         ..sorted(sort, 2)
     };
-    for sort in [Sort::Name, Sort::Price] {
-        assert_eq!(
-            subject.skus(&by(None, Some("red"), sort)).await,
-            ["S-0", "S-5"]
-        );
-        assert_eq!(
-            subject.skus(&by(None, Some("42"), sort)).await,
-            ["S-3", "S-4"]
-        );
-        assert_eq!(subject.skus(&by(None, Some("true"), sort)).await, ["S-6"]);
-        assert_eq!(
-            subject.skus(&by(Some("odd one"), None, sort)).await,
-            ["S-1", "S-3", "S-5"]
-        );
-        assert_eq!(
-            subject.skus(&by(Some("odd one"), Some("red"), sort)).await,
-            ["S-5"]
-        );
-        assert!(subject.skus(&by(Some("odd"), None, sort)).await.is_empty());
-        assert!(subject.skus(&by(None, Some("r"), sort)).await.is_empty());
+    let cases: [(_, _, &[&str]); 8] = [
+        (None, Some("red"), &["S-0", "S-5"]),
+        (None, Some("42"), &["S-3", "S-4"]),
+        (None, Some("true"), &["S-6"]),
+        (None, Some("r"), &[]),
+        (Some("even"), None, &["S-0", "S-2", "S-4", "S-6"]),
+        (Some("odd one"), None, &["S-1", "S-3", "S-5"]),
+        (Some("odd one"), Some("red"), &["S-5"]),
+        (Some("odd"), None, &[]),
+    ];
+    for (category, color, expected) in cases {
+        for sort in [Sort::Name, Sort::Price, Sort::Newest] {
+            let mut skus = subject.skus(&by(category, color, sort)).await;
+            if sort == Sort::Newest {
+                skus.reverse();
+            }
+            assert_eq!(skus, expected, "{category:?} {color:?} {sort:?}");
+        }
     }
-    assert_eq!(
-        subject.skus(&by(None, Some("red"), Sort::Newest)).await,
-        ["S-5", "S-0"]
-    );
-    assert_eq!(
-        subject.skus(&by(Some("even"), None, Sort::Newest)).await,
-        ["S-6", "S-4", "S-2", "S-0"]
-    );
 }
 
 pub(super) async fn lists_contain_only_the_requested_statuses(subject: Subject) {
@@ -189,13 +158,9 @@ pub(super) async fn lists_contain_only_the_requested_statuses(subject: Subject) 
 
 pub(super) async fn a_cursor_of_another_query_is_rejected(subject: Subject) {
     for n in 0..3 {
-        subject.create(product(&format!("S-{n}"), "Thing")).await;
+        subject.add(&format!("S-{n}"), "Thing").await;
     }
-    let page = subject
-        .catalog
-        .list(&sorted(Sort::Name, 1))
-        .await
-        .expect("a page");
+    let page = subject.page(&sorted(Sort::Name, 1)).await;
     let cursor = page.next_cursor.expect("more");
     for query in [
         sorted(Sort::Price, 1),
@@ -227,16 +192,7 @@ pub(super) async fn a_cursor_of_another_query_is_rejected(subject: Subject) {
         limit: Some(2),
         ..sorted(Sort::Name, 1)
     };
-    assert_eq!(
-        subject
-            .catalog
-            .list(&query)
-            .await
-            .expect("another limit")
-            .items
-            .len(),
-        2
-    );
+    assert_eq!(subject.page(&query).await.items.len(), 2);
 }
 
 pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
@@ -264,7 +220,7 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
         };
         let mut skus = Vec::new();
         loop {
-            let page = subject.catalog.list(&query).await.expect("a page");
+            let page = subject.page(&query).await;
             let bytes = serde_json::to_vec(&page.items).expect("JSON").len();
             assert!(bytes < MAX_PAGE_BYTES + 300_000, "{bytes} bytes, {sort:?}");
             assert!(!page.items.is_empty(), "no page is empty, {sort:?}");

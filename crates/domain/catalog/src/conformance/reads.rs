@@ -1,15 +1,15 @@
 use futures_util::future::join_all;
 use stanchion_kernel::Uuid;
 
-use super::{Subject, product, product_with};
-use crate::backend::{Edit, Precondition};
+use super::{Subject, product_with};
+use crate::backend::Edit;
 use crate::model::Status;
 
 /// Some callers are aborted. The others must still get their results.
 pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
     let mut ids = Vec::new();
     for n in 0..20 {
-        let made = subject.create(product(&format!("S-{n}"), "Thing")).await;
+        let made = subject.add(&format!("S-{n}"), "Thing").await;
         ids.push(made.id);
     }
     ids.push(Uuid::nil());
@@ -31,7 +31,7 @@ pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
 }
 
 pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subject) {
-    let made = subject.create(product("S-1", "Thing")).await;
+    let made = subject.add("S-1", "Thing").await;
     let crowd: Vec<_> = (0..4)
         .map(|_| {
             let (catalog, id) = (subject.catalog.clone(), made.id);
@@ -46,23 +46,20 @@ pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subjec
         .collect();
     for n in 0..50 {
         let name = serde_json::json!({ "name": format!("Thing {n}") });
-        let edit = subject
-            .catalog
-            .update(None, made.id, &Precondition::Exists, Edit::Patch(name));
+        let edit = subject.edit(made.id, Edit::Patch(name));
         let written = edit.await.expect("changed");
-        let read = subject.catalog.product(made.id).await.expect("a result");
+        let read = subject.read(made.id).await;
         assert_eq!(read.map(|product| product.version), Some(written.version));
     }
     crowd.iter().for_each(tokio::task::JoinHandle::abort);
 }
 
 pub(super) async fn statuses_are_read_by_sku(subject: Subject) {
-    subject.create(product("A", "Thing")).await;
+    subject.add("A", "Thing").await;
     let draft = |input: &mut crate::ProductInput| input.status = Status::Draft;
     subject.create(product_with("B", "Thing", draft)).await;
-    let gone = subject.create(product("C", "Thing")).await;
-    let delete = subject.catalog.delete(None, gone.id, &Precondition::Exists);
-    delete.await.expect("deleted");
+    let gone = subject.add("C", "Thing").await;
+    subject.delete(gone.id).await;
     let statuses = subject.catalog.statuses(&["B", "C", "A", "D"]).await;
     let expected = [Some(Status::Draft), None, Some(Status::Active), None];
     assert_eq!(statuses.expect("a result"), expected);

@@ -1,10 +1,9 @@
-use super::{Subject, active, product, product_with};
-use crate::backend::{Edit, Precondition};
+use super::{Subject, active, product_with, replacement};
 use crate::model::{AttributeValue, Scalar};
 use crate::query::{ListQuery, Sort};
 
 pub(super) async fn all_words_must_occur_as_prefixes(subject: Subject) {
-    subject.create(product("TENT-2", "Two-person tent")).await;
+    subject.add("TENT-2", "Two-person tent").await;
     subject
         .create(product_with("LAMP-9", "Camping lamp", |input| {
             input.description = "Für das Zelt, not for tents of three.".to_owned();
@@ -52,13 +51,9 @@ pub(super) async fn matches_in_the_name_come_first(subject: Subject) {
 }
 
 pub(super) async fn an_edit_updates_the_search_index(subject: Subject) {
-    let made = subject.create(product("S-1", "Kettle")).await;
-    let edit = Edit::Replace(Box::new(product("S-1", "Teapot")));
-    subject
-        .catalog
-        .update(None, made.id, &Precondition::Exists, edit)
-        .await
-        .expect("changed");
+    let made = subject.add("S-1", "Kettle").await;
+    let edit = replacement("S-1", "Teapot");
+    subject.edit(made.id, edit).await.expect("changed");
     assert!(subject.found("kettle").await.is_empty());
     assert_eq!(subject.found("teapot").await, ["S-1"]);
 }
@@ -141,7 +136,7 @@ pub(super) async fn other_spellings_and_forms_of_a_word_match(subject: Subject) 
     for (text, hits, misses) in SPELLINGS {
         let described = product_with("Y", "Item", |input| input.description = (*text).to_owned());
         let created = [
-            subject.create(product("X", &format!("Item {text}"))).await,
+            subject.add("X", &format!("Item {text}")).await,
             subject.create(described).await,
         ];
         for search in *hits {
@@ -151,14 +146,11 @@ pub(super) async fn other_spellings_and_forms_of_a_word_match(subject: Subject) 
             assert!(subject.found(search).await.is_empty(), "{search}");
         }
         for product in created {
-            let delete = subject
-                .catalog
-                .delete(None, product.id, &Precondition::Exists);
-            delete.await.expect("deleted");
+            subject.delete(product.id).await;
         }
     }
     // Only names have joined forms of words with a space between them.
-    subject.create(product("Z", "iPhone 15 Pro Max")).await;
+    subject.add("Z", "iPhone 15 Pro Max").await;
     assert_eq!(subject.found("iphone15promax").await, ["Z"]);
     assert!(subject.found("iphone15promini").await.is_empty());
 }
@@ -197,7 +189,7 @@ pub(super) async fn a_product_is_found_by_its_own_name(subject: Subject) {
         ("C", "☕"),
         ("D", "A's"),
     ] {
-        subject.create(product(sku, name)).await;
+        subject.add(sku, name).await;
         assert_eq!(subject.found(name).await, [sku]);
     }
     assert_eq!(subject.found(&long[5..].join(" ")).await, ["A"]);
@@ -224,7 +216,7 @@ pub(super) async fn the_whole_text_of_html_is_indexed_without_its_markup(subject
 
 pub(super) async fn a_sku_selects_one_product_in_any_list(subject: Subject) {
     for sku in ["A-1", "a-1", "A-10"] {
-        subject.create(product(sku, "Lamp")).await;
+        subject.add(sku, "Lamp").await;
     }
     for (_, sort) in Sort::ALL {
         for (sku, search, expected) in [

@@ -1,10 +1,9 @@
 use stanchion_kernel::Uuid;
-use stanchion_store::feed::Start;
 use tokio::task::JoinSet;
 
 use super::{Subject, active, product, product_with};
 use crate::CatalogError;
-use crate::backend::{Precondition, View};
+use crate::backend::View;
 use crate::model::{Product, Status};
 use crate::query::{ListQuery, Sort};
 
@@ -107,9 +106,8 @@ pub(super) async fn concurrent_views_sum_up(subject: Subject) {
 pub(super) async fn views_are_counted_for_visible_products_only(subject: Subject) {
     let draft = product_with("DRAFT", "Lamp", |input| input.status = Status::Draft);
     let draft = subject.create(draft).await.id;
-    let deleted = subject.create(product("DELETED", "Lamp")).await.id;
-    let delete = subject.catalog.delete(None, deleted, &Precondition::Exists);
-    delete.await.expect("deleted");
+    let deleted = subject.add("DELETED", "Lamp").await.id;
+    subject.delete(deleted).await;
     for (product, sees_everything) in [(Uuid::from_u128(7), true), (deleted, true), (draft, false)]
     {
         let refused = subject.view(product, sees_everything).await;
@@ -124,15 +122,14 @@ pub(super) async fn views_are_counted_for_visible_products_only(subject: Subject
 }
 
 pub(super) async fn views_expire(subject: Subject) {
-    let lamp = subject.create(product("LAMP", "Lamp")).await;
-    let tent = subject.create(product("TENT", "Tent")).await;
-    let gone = subject.create(product("GONE", "Gone")).await;
+    let lamp = subject.add("LAMP", "Lamp").await;
+    let tent = subject.add("TENT", "Tent").await;
+    let gone = subject.add("GONE", "Gone").await;
     for product in [&lamp, &tent, &gone] {
         subject.count(1, product, 2).await;
     }
     subject.count(LATER, &tent, 3).await;
-    let delete = subject.catalog.delete(None, gone.id, &Precondition::Exists);
-    delete.await.expect("deleted");
+    subject.delete(gone.id).await;
     let popularity = async |product: &Product| {
         let found = subject.catalog.product(product.id).await;
         found.expect("read").expect("a product").popularity
@@ -149,9 +146,8 @@ pub(super) async fn views_expire(subject: Subject) {
 }
 
 pub(super) async fn views_change_neither_versions_nor_the_feed(subject: Subject) {
-    let created = subject.create(product("LAMP", "Lamp")).await;
-    let tail = subject.store.tail("conformance", Start::Now).await;
-    let mut tail = tail.expect("a tail");
+    let created = subject.add("LAMP", "Lamp").await;
+    let mut tail = subject.tail().await;
     subject.view(created.id, false).await.expect("counted");
     let updated = subject.catalog.update_popularity().await;
     assert_eq!(updated.expect("updated"), 1);
@@ -161,7 +157,7 @@ pub(super) async fn views_change_neither_versions_nor_the_feed(subject: Subject)
     let json = |product: &Product| serde_json::to_string(product).expect("JSON");
     assert_eq!(json(&read), json(&created));
     // Announced after all earlier changes.
-    subject.create(product("TENT", "Tent")).await;
+    subject.add("TENT", "Tent").await;
     let mut announced = Vec::new();
     while announced.is_empty() {
         let polled = tail.poll().await.expect("polled");

@@ -1,42 +1,25 @@
 use serde_json::json;
 use stanchion_kernel::Uuid;
-use stanchion_store::feed::{Kind, Start};
+use stanchion_store::feed::Kind;
 
-use super::{Subject, product, product_with};
+use super::{Subject, attributes, product, product_with, replacement};
 use crate::CatalogError;
 use crate::backend::{Edit, Precondition, TOPIC};
-use crate::model::{AttributeValue, Scalar, Status};
+use crate::model::Status;
 
 pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
     let new = product_with("A-1", "Ünïcode ☂ 'quoted' \"twice\"", |input| {
         input.description = "Line one.\nLine two; DROP TABLE products; --\t%_\\".to_owned();
         input.price.amount = 1_000_000_000_000_000;
-        input.attributes = [
-            (
-                "text".to_owned(),
-                AttributeValue::One(Scalar::Text("a'b\"c\\".to_owned())),
-            ),
-            (
-                "whole".to_owned(),
-                AttributeValue::One(Scalar::Integer(i64::MIN)),
-            ),
-            (
-                "large".to_owned(),
-                AttributeValue::One(Scalar::Decimal(1e300)),
-            ),
-            (
-                "small".to_owned(),
-                AttributeValue::One(Scalar::Decimal(0.1)),
-            ),
-            ("truth".to_owned(), AttributeValue::One(Scalar::Bool(false))),
-            ("empty".to_owned(), AttributeValue::Many(Vec::new())),
-            (
-                "many".to_owned(),
-                AttributeValue::Many(vec![Scalar::Integer(1), Scalar::Text("é".into())]),
-            ),
-        ]
-        .into_iter()
-        .collect();
+        input.attributes = attributes(json!({
+            "text": "a'b\"c\\",
+            "whole": i64::MIN,
+            "large": 1e300,
+            "small": 0.1,
+            "truth": false,
+            "empty": [],
+            "many": [1, "é"],
+        }));
         input.status = Status::Draft;
     });
     let created = subject.create(new.clone()).await;
@@ -45,50 +28,31 @@ pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
         (created.version, created.created_at),
         (1, created.updated_at)
     );
-    assert_eq!(
-        subject.catalog.product(created.id).await.expect("a result"),
-        Some(created)
-    );
-    assert_eq!(
-        subject
-            .catalog
-            .product(Uuid::from_u128(1))
-            .await
-            .expect("a result"),
-        None
-    );
+    assert_eq!(subject.read(created.id).await, Some(created));
+    assert_eq!(subject.read(Uuid::from_u128(1)).await, None);
 }
 
 pub(super) async fn a_sku_belongs_to_one_live_product(subject: Subject) {
-    let first = subject.create(product("A-1", "First")).await;
-    let second = subject.create(product("A-2", "Second")).await;
+    let first = subject.add("A-1", "First").await;
+    let second = subject.add("A-2", "Second").await;
     let again = subject.catalog.create(None, product("A-1", "Again")).await;
     assert!(
         matches!(again, Err(CatalogError::SkuTaken { sku, id }) if sku == "A-1" && id == Some(first.id))
     );
-    let edit = Edit::Replace(Box::new(product("A-1", "Second")));
-    let moved = subject
-        .catalog
-        .update(None, second.id, &Precondition::Exists, edit)
-        .await;
+    let edit = replacement("A-1", "Second");
+    let moved = subject.edit(second.id, edit).await;
     assert!(
         matches!(moved, Err(CatalogError::SkuTaken { id, .. }) if id == Some(first.id)),
         "{moved:?}"
     );
-    assert_eq!(
-        subject.catalog.product(first.id).await.expect("a result"),
-        Some(first)
-    );
-    assert_eq!(
-        subject.catalog.product(second.id).await.expect("a result"),
-        Some(second)
-    );
+    assert_eq!(subject.read(first.id).await, Some(first));
+    assert_eq!(subject.read(second.id).await, Some(second));
 }
 
 pub(super) async fn every_change_increases_version_and_time(subject: Subject) {
-    let mut last = subject.create(product("A-1", "Name 0")).await;
+    let mut last = subject.add("A-1", "Name 0").await;
     for n in 1..=5 {
-        let edit = Edit::Replace(Box::new(product("A-1", &format!("Name {n}"))));
+        let edit = replacement("A-1", &format!("Name {n}"));
         let precondition = Precondition::OneOf(vec![last.revision()]);
         let next = subject
             .catalog
@@ -103,22 +67,16 @@ pub(super) async fn every_change_increases_version_and_time(subject: Subject) {
 }
 
 pub(super) async fn an_edit_without_effect_keeps_the_version(subject: Subject) {
-    let created = subject.create(product("A-1", "Same")).await;
-    for edit in [
-        Edit::Replace(Box::new(product("A-1", "Same"))),
-        Edit::Patch(json!({})),
-    ] {
-        let same = subject
-            .catalog
-            .update(None, created.id, &Precondition::Exists, edit)
-            .await;
+    let created = subject.add("A-1", "Same").await;
+    for edit in [replacement("A-1", "Same"), Edit::Patch(json!({}))] {
+        let same = subject.edit(created.id, edit).await;
         assert_eq!(same.expect("accepted"), created);
     }
 }
 
 pub(super) async fn a_stale_precondition_changes_nothing(subject: Subject) {
-    let first = subject.create(product("A-1", "One")).await;
-    let edit = |name: &str| Edit::Replace(Box::new(product("A-1", name)));
+    let first = subject.add("A-1", "One").await;
+    let edit = |name: &str| replacement("A-1", name);
     let stale = Precondition::OneOf(vec![first.revision()]);
     let second = subject
         .catalog
@@ -136,20 +94,17 @@ pub(super) async fn a_stale_precondition_changes_nothing(subject: Subject) {
     assert!(
         matches!(refused, Err(CatalogError::RevisionConflict { current }) if *current == second)
     );
-    assert_eq!(
-        subject.catalog.product(first.id).await.expect("a result"),
-        Some(second)
-    );
+    assert_eq!(subject.read(first.id).await, Some(second));
 }
 
 pub(super) async fn one_of_several_concurrent_edits_succeeds(subject: Subject) {
-    let first = subject.create(product("A-1", "One")).await;
+    let first = subject.add("A-1", "One").await;
     let edits = (0..8).map(|n| {
         let (catalog, precondition) = (
             subject.catalog.clone(),
             Precondition::OneOf(vec![first.revision()]),
         );
-        let edit = Edit::Replace(Box::new(product("A-1", &format!("By {n}"))));
+        let edit = replacement("A-1", &format!("By {n}"));
         tokio::spawn(async move { catalog.update(None, first.id, &precondition, edit).await })
     });
     let mut won = 0;
@@ -166,30 +121,18 @@ pub(super) async fn one_of_several_concurrent_edits_succeeds(subject: Subject) {
 pub(super) async fn a_merge_patch_changes_only_its_fields(subject: Subject) {
     let created = subject
         .create(product_with("A-1", "Lamp", |input| {
-            input.attributes = [
-                (
-                    "color".to_owned(),
-                    AttributeValue::One(Scalar::Text("red".to_owned())),
-                ),
-                ("watts".to_owned(), AttributeValue::One(Scalar::Integer(40))),
-            ]
-            .into_iter()
-            .collect();
+            input.attributes = attributes(json!({"color": "red", "watts": 40}));
         }))
         .await;
     let patch = json!({"price": {"amount": 7}, "attributes": {"watts": null, "new": true}});
-    let update = |patch| {
-        subject
-            .catalog
-            .update(None, created.id, &Precondition::Exists, Edit::Patch(patch))
-    };
+    let update = |patch| subject.edit(created.id, Edit::Patch(patch));
     let patched = update(patch).await.expect("patched");
     assert_eq!(
         (patched.price.amount, patched.price.currency.as_str()),
         (7, "EUR")
     );
-    let attributes = serde_json::to_value(&patched.attributes).expect("a result");
-    assert_eq!(attributes, json!({"color": "red", "new": true}));
+    let stored = serde_json::to_value(&patched.attributes).expect("a result");
+    assert_eq!(stored, json!({"color": "red", "new": true}));
     for bad in [
         json!({"price": null}),
         json!({"version": 9}),
@@ -205,24 +148,14 @@ pub(super) async fn a_merge_patch_changes_only_its_fields(subject: Subject) {
         update(json!({"name": ""})).await,
         Err(CatalogError::Invalid(_))
     ));
-    assert_eq!(
-        subject.catalog.product(created.id).await.expect("a result"),
-        Some(patched)
-    );
+    assert_eq!(subject.read(created.id).await, Some(patched));
 }
 
 pub(super) async fn a_deleted_product_cannot_be_read_and_has_a_new_version(subject: Subject) {
-    let created = subject.create(product("A-1", "Gone")).await;
-    let deleted = subject
-        .catalog
-        .delete(None, created.id, &Precondition::Exists)
-        .await
-        .expect("deleted");
+    let created = subject.add("A-1", "Gone").await;
+    let deleted = subject.delete(created.id).await;
     assert!(deleted.version > created.version);
-    assert_eq!(
-        subject.catalog.product(created.id).await.expect("a result"),
-        None
-    );
+    assert_eq!(subject.read(created.id).await, None);
     let state = subject
         .catalog
         .row_state(created.id)
@@ -240,39 +173,29 @@ pub(super) async fn a_deleted_product_cannot_be_read_and_has_a_new_version(subje
 }
 
 pub(super) async fn a_deleted_sku_can_be_used_again(subject: Subject) {
-    let first = subject.create(product("A-1", "First")).await;
-    subject
-        .catalog
-        .delete(None, first.id, &Precondition::Exists)
-        .await
-        .expect("deleted");
-    let second = subject.create(product("A-1", "Second")).await;
+    let first = subject.add("A-1", "First").await;
+    subject.delete(first.id).await;
+    let second = subject.add("A-1", "Second").await;
     assert_ne!(first.id, second.id);
     assert_eq!(subject.skus(&super::active()).await, ["A-1"]);
 }
 
 pub(super) async fn a_rollback_undoes_all_writes_of_a_shared_transaction(subject: Subject) {
-    let kept = subject.create(product("A-1", "Kept")).await;
+    let kept = subject.add("A-1", "Kept").await;
     let mut tx = subject.store.begin().await.expect("begun");
     let made = subject
         .catalog
         .create(Some(&mut tx), product("A-2", "Undone"))
         .await
         .expect("made");
-    let edit = Edit::Replace(Box::new(product("A-1", "Undone")));
+    let edit = replacement("A-1", "Undone");
     let update = subject
         .catalog
         .update(Some(&mut tx), kept.id, &Precondition::Exists, edit);
     assert_eq!(update.await.expect("changed").version, 2);
     tx.rollback().await.expect("undone");
-    assert_eq!(
-        subject.catalog.product(made.id).await.expect("a result"),
-        None
-    );
-    assert_eq!(
-        subject.catalog.product(kept.id).await.expect("a result"),
-        Some(kept)
-    );
+    assert_eq!(subject.read(made.id).await, None);
+    assert_eq!(subject.read(kept.id).await, Some(kept));
     let mut tx = subject.store.begin().await.expect("begun");
     let made = subject
         .catalog
@@ -280,14 +203,11 @@ pub(super) async fn a_rollback_undoes_all_writes_of_a_shared_transaction(subject
         .await
         .expect("made");
     tx.commit().await.expect("committed");
-    assert_eq!(
-        subject.catalog.product(made.id).await.expect("a result"),
-        Some(made)
-    );
+    assert_eq!(subject.read(made.id).await, Some(made));
 }
 
 pub(super) async fn a_rejected_write_leaves_a_shared_transaction_usable(subject: Subject) {
-    let first = subject.create(product("A-1", "First")).await;
+    let first = subject.add("A-1", "First").await;
     let mut tx = subject.store.begin().await.expect("begun");
     let refused = subject
         .catalog
@@ -299,7 +219,7 @@ pub(super) async fn a_rejected_write_leaves_a_shared_transaction_usable(subject:
         .create(Some(&mut tx), product("A-2", "Second"))
         .await
         .expect("made");
-    let edit = Edit::Replace(Box::new(product("A-1", "Second")));
+    let edit = replacement("A-1", "Second");
     let refused = subject
         .catalog
         .update(Some(&mut tx), second.id, &Precondition::Exists, edit)
@@ -309,36 +229,18 @@ pub(super) async fn a_rejected_write_leaves_a_shared_transaction_usable(subject:
         "{refused:?}"
     );
     tx.commit().await.expect("committed");
-    assert_eq!(
-        subject.catalog.product(first.id).await.expect("a result"),
-        Some(first)
-    );
-    assert_eq!(
-        subject.catalog.product(second.id).await.expect("a result"),
-        Some(second)
-    );
+    assert_eq!(subject.read(first.id).await, Some(first));
+    assert_eq!(subject.read(second.id).await, Some(second));
 }
 
 pub(super) async fn every_write_appears_once_in_the_feed(subject: Subject) {
-    let mut tail = subject
-        .store
-        .tail("conformance", Start::Now)
-        .await
-        .expect("a tail");
-    let created = subject.create(product("A-1", "One")).await;
-    let edit = Edit::Replace(Box::new(product("A-1", "Two")));
-    subject
-        .catalog
-        .update(None, created.id, &Precondition::Exists, edit)
-        .await
-        .expect("changed");
+    let mut tail = subject.tail().await;
+    let created = subject.add("A-1", "One").await;
+    let edit = replacement("A-1", "Two");
+    subject.edit(created.id, edit).await.expect("changed");
     let same = vec![product("A-1", "Two"), product("A-2", "Other")];
     subject.catalog.upsert(same).await.expect("upserted");
-    subject
-        .catalog
-        .delete(None, created.id, &Precondition::Exists)
-        .await
-        .expect("deleted");
+    subject.delete(created.id).await;
     let mut announced = Vec::new();
     for _ in 0..10 {
         let polled = tail.poll().await.expect("polled");

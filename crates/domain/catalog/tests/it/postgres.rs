@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use stanchion_catalog::{Catalog, CatalogError, Edit, ListQuery, Precondition, ProductInput};
+use stanchion_kernel::Uuid;
 use stanchion_store::{StoreConfig, StoreError};
 use stanchion_testkit::{Direction, Postgres, Proxy, eventually};
 use tokio::task::JoinSet;
@@ -13,6 +14,17 @@ async fn with_lock_timeout(url: &str, timeout_ms: u64) -> Catalog {
     let mut config = StoreConfig::new(url);
     config.lock_timeout = Duration::from_millis(timeout_ms);
     databases::open_subject(config).await.catalog
+}
+
+/// Creates the product `LAMP-1` and returns its id.
+async fn create_lamp(catalog: &Catalog) -> Uuid {
+    let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "price": {"amount": 1, "currency": "EUR"}}"#;
+    let lamp: ProductInput = serde_json::from_str(lamp).unwrap();
+    catalog
+        .create(None, lamp.check().unwrap())
+        .await
+        .unwrap()
+        .id
 }
 
 async fn import_1000_products(catalog: &Catalog) {
@@ -93,10 +105,7 @@ async fn a_page_does_not_wait_for_the_rows_after_it() {
 #[ignore = "needs PostgreSQL"]
 async fn a_product_with_a_locked_sku_cannot_be_deleted() {
     let (subject, database) = databases::postgres().await;
-    let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "price": {"amount": 1, "currency": "EUR"}}"#;
-    let lamp: ProductInput = serde_json::from_str(lamp).unwrap();
-    let lamp = subject.catalog.create(None, lamp.check().unwrap());
-    let id = lamp.await.unwrap().id;
+    let id = create_lamp(&subject.catalog).await;
     let mut tx = subject.store.begin().await.unwrap();
     assert!(subject.catalog.lock_sku(&mut tx, "LAMP-1").await.unwrap());
     assert!(!subject.catalog.lock_sku(&mut tx, "LAMP-2").await.unwrap());
@@ -120,10 +129,7 @@ async fn a_change_gets_its_turn_while_others_lock_the_sku_all_the_time() {
         ..StoreConfig::new(database.url())
     };
     let subject = databases::open_subject(config).await;
-    let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "price": {"amount": 1, "currency": "EUR"}}"#;
-    let lamp: ProductInput = serde_json::from_str(lamp).unwrap();
-    let lamp = subject.catalog.create(None, lamp.check().unwrap());
-    let id = lamp.await.unwrap().id;
+    let id = create_lamp(&subject.catalog).await;
     let mut others = JoinSet::new();
     for _ in 0..8 {
         let (store, catalog) = (subject.store.clone(), subject.catalog.clone());
