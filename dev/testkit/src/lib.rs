@@ -16,6 +16,7 @@ mod process;
 mod proxy;
 mod redis;
 pub mod relevance;
+mod sqlite;
 mod waiting;
 
 pub use assertions::assert_contains;
@@ -32,6 +33,7 @@ pub use postgres::{Database, Plan, Postgres, PostgresOptions, full_scan};
 pub use process::{Process, Running};
 pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};
+pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;
 pub use waiting::{eventually, hold};

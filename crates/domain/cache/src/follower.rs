@@ -179,23 +179,17 @@ impl Drop for ResetOnDrop<'_> {
 
 #[cfg(test)]
 mod tests {
-    use stanchion_kernel::{Clock, Entropy};
+    use stanchion_store::MIGRATIONS;
     use stanchion_store::feed::{Change, Kind, append};
-    use stanchion_store::{MIGRATIONS, StoreConfig};
-    use stanchion_testkit::TempDir;
+    use stanchion_testkit::SqliteFile;
     use tokio::sync::mpsc;
 
     use super::*;
 
     #[tokio::test]
     async fn values_that_are_loaded_because_of_a_change_contain_it() {
-        let directory = TempDir::new().unwrap();
-        let config = StoreConfig::new(format!(
-            "sqlite:{}",
-            directory.path().join("test.db").display()
-        ));
-        let store = Store::open(config, Clock::system(), Entropy::system());
-        let store = store.await.unwrap();
+        let file = SqliteFile::temporary();
+        let store = Store::connect(file.url()).await.unwrap();
         store.migrate(&[MIGRATIONS]).await.unwrap();
         store.ready().await.unwrap();
         let change = Change {

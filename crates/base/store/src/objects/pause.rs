@@ -105,12 +105,11 @@ impl Pause {
 
 #[cfg(test)]
 mod tests {
-    use stanchion_kernel::{Clock, Entropy};
     use stanchion_testkit::Postgres;
 
     use super::*;
     use crate::objects::{Collected, Objects};
-    use crate::{MIGRATIONS, StoreConfig, TxKind};
+    use crate::{MIGRATIONS, TxKind};
 
     /// Lets all pauses expire, as after a killed backup.
     async fn expire(store: &Store) {
@@ -132,9 +131,7 @@ mod tests {
     }
 
     async fn objects_are_kept_until_a_pause_ends_or_expires(url: &str) {
-        let config = StoreConfig::new(url);
-        let store = Store::open(config, Clock::system(), Entropy::system()).await;
-        let store = store.unwrap();
+        let store = Store::connect(url).await.unwrap();
         store.migrate(&[MIGRATIONS]).await.unwrap();
         let directory = tempfile::tempdir().unwrap();
         let objects = format!("file:{}", directory.path().display());

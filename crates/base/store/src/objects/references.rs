@@ -313,11 +313,10 @@ async fn end(
 
 #[cfg(test)]
 mod tests {
-    use stanchion_kernel::{Clock, Entropy};
     use stanchion_testkit::Postgres;
 
     use super::*;
-    use crate::{MIGRATIONS, Store, StoreConfig};
+    use crate::{MIGRATIONS, Store};
 
     const FILL: &str = "
     INSERT INTO stanchion_store.objects
@@ -329,9 +328,7 @@ mod tests {
 
     /// An object store can reject a deletion.
     async fn an_object_can_be_used_after_a_cancelled_deletion(url: &str) {
-        let config = StoreConfig::new(url);
-        let store = Store::open(config, Clock::system(), Entropy::system()).await;
-        let store = store.unwrap();
+        let store = Store::connect(url).await.unwrap();
         store.migrate(&[MIGRATIONS]).await.unwrap();
         let keys = || vec!["kept".to_owned()];
         let mut tx = store.begin().await.unwrap();
@@ -365,8 +362,7 @@ mod tests {
     #[ignore = "needs PostgreSQL"]
     async fn every_statement_uses_an_index_on_postgres() {
         let database = Postgres::shared().await.empty_database().await;
-        let config = StoreConfig::new(database.url());
-        let store = Store::open(config, Clock::system(), Entropy::system()).await;
+        let store = Store::connect(database.url()).await;
         store.unwrap().migrate(&[MIGRATIONS]).await.unwrap();
         database.psql(FILL).await;
         database.psql("VACUUM ANALYZE").await;

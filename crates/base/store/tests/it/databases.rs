@@ -1,4 +1,3 @@
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, PostgresOptions};
 use tempfile::TempDir;
@@ -60,9 +59,7 @@ pub(crate) async fn open(config: StoreConfig) -> Store {
         max_connections: 6,
         ..config
     };
-    Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap()
+    Store::connect(config).await.unwrap()
 }
 
 async fn ready(store: Store) -> Store {

@@ -1,6 +1,5 @@
 use std::time::Duration;
 
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
 
@@ -58,7 +57,7 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
     };
     eventually("a write fails without a connection", limit, write).await;
     assert_eq!(store.begin().await.unwrap_err().to_string(), refused);
-    let opened = Store::open(config, Clock::system(), Entropy::system()).await;
+    let opened = Store::connect(config).await;
     assert_eq!(opened.unwrap_err().to_string(), refused);
 }
 
@@ -139,7 +138,7 @@ async fn url_parameters_that_would_be_ignored_are_rejected() {
         ("postgres://u:1?secret=@h/d", "`***`"),
         ("sqlite:/dev/null/shop.db?mode=ro", "parameters"),
     ] {
-        let opened = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await;
+        let opened = Store::connect(url).await;
         let is_named = matches!(&opened, Err(StoreError::Config(text)) if text.contains(named));
         assert!(is_named, "{url}: {opened:?}");
     }
@@ -153,7 +152,7 @@ async fn an_unreachable_server_is_unavailable() {
         acquire_timeout: Duration::from_millis(500),
         ..StoreConfig::new(format!("postgres://postgres@127.0.0.1:{port}/x"))
     };
-    let refused = Store::open(config, Clock::system(), Entropy::system()).await;
+    let refused = Store::connect(config).await;
     assert!(matches!(refused, Err(StoreError::Unavailable(_))));
 }
 

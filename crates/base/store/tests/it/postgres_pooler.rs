@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::feed::Start;
 use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError};
 use stanchion_testkit::{Database, PgBouncer, Postgres, PostgresOptions, eventually};
@@ -64,7 +63,7 @@ async fn the_error_for_an_unexpected_pooler_names_the_setting() {
         pooler: false,
         ..config
     };
-    let opened = Store::open(config, Clock::system(), Entropy::system()).await;
+    let opened = Store::connect(config).await;
     let error = opened.unwrap_err().to_string();
     assert!(error.contains("set `database.pooler`"), "{error}");
 }

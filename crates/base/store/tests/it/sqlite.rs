@@ -2,10 +2,9 @@ use std::os::unix::fs::FileExt as _;
 use std::time::Duration;
 
 use rusqlite::Connection;
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, MIGRATIONS, Sqlite, Store, StoreConfig, StoreError};
 
-use crate::databases::{Guard, open, sqlite};
+use crate::databases::{open, sqlite};
 
 fn file(store: &Store) -> &Sqlite {
     match store.backend() {
@@ -215,17 +214,8 @@ async fn an_invalid_file_or_url_is_rejected() {
         "mysql://x".to_owned(),
         "sqlite:".to_owned(),
     ] {
-        let (clock, entropy) = (
-            stanchion_kernel::Clock::system(),
-            stanchion_kernel::Entropy::system(),
-        );
-        assert!(
-            Store::open(StoreConfig::new(url), clock, entropy)
-                .await
-                .is_err()
-        );
+        assert!(Store::connect(url).await.is_err());
     }
-    let _ = Guard::Directory(directory);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -309,7 +299,7 @@ async fn a_missing_database_is_created_only_on_request() {
             create,
             ..StoreConfig::new(format!("sqlite:{}", path.display()))
         };
-        Store::open(config, Clock::system(), Entropy::system())
+        Store::connect(config)
     };
     let is_missing = |result| matches!(result, Err(StoreError::Missing(at)) if at == path);
     assert!(is_missing(open(false).await));

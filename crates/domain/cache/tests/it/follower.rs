@@ -1,26 +1,24 @@
+use stanchion_testkit::SqliteFile;
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_cache::{Changes, Follower};
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::feed::{Change, Kind, append_sqlite};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError, TxKind};
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::eventually;
 use tokio::task::JoinSet;
 
 const SOON: Duration = Duration::from_secs(10);
 
-async fn open(directory: &TempDir) -> Store {
-    let url = format!("sqlite:{}", directory.path().join("test.db").display());
+async fn open(file: &SqliteFile) -> Store {
     let config = StoreConfig {
         // Only calls of `catch_up` start a read in time.
         feed_poll: Duration::from_mins(10),
-        ..StoreConfig::new(url)
+        ..StoreConfig::new(file.url())
     };
-    let store = Store::open(config, Clock::system(), Entropy::system());
-    let store = store.await.unwrap();
+    let store = Store::connect(config).await.unwrap();
     store.migrate(&[MIGRATIONS]).await.unwrap();
     store.ready().await.unwrap();
     store
@@ -67,8 +65,8 @@ fn follow(follower: &Follower) -> (Task, Keys) {
 
 #[tokio::test]
 async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
-    let directory = TempDir::new().unwrap();
-    let (here, elsewhere) = (open(&directory).await, open(&directory).await);
+    let file = SqliteFile::temporary();
+    let (here, elsewhere) = (open(&file).await, open(&file).await);
     let follower = Follower::new(&here, Duration::ZERO);
     let (_task, keys) = follow(&follower);
     let age = follower.age();
@@ -85,8 +83,8 @@ async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
 
 #[tokio::test]
 async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
-    let directory = TempDir::new().unwrap();
-    let store = open(&directory).await;
+    let file = SqliteFile::temporary();
+    let store = open(&file).await;
     let follower = Follower::new(&store, Duration::ZERO);
     let (_task, keys) = follow(&follower);
     let age = follower.age();
@@ -110,8 +108,8 @@ async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
 
 #[tokio::test]
 async fn entries_become_unusable_when_the_follower_ends() {
-    let directory = TempDir::new().unwrap();
-    let store = open(&directory).await;
+    let file = SqliteFile::temporary();
+    let store = open(&file).await;
     let follower = Follower::new(&store, Duration::from_mins(5));
     let (mut task, _) = follow(&follower);
     let age = follower.age();

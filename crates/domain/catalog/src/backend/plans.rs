@@ -10,21 +10,14 @@ use crate::query::{CheckedQuery, ListQuery, Sort};
 use crate::row::Prepared;
 use crate::{Catalog, Language, MIGRATIONS};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Store, StoreConfig};
+use stanchion_store::Store;
 
 const PRODUCTS: usize = 20_000;
 
 /// Creates a catalog with [`PRODUCTS`] products, each with a view.
 pub(crate) async fn filled(url: &str) -> (Store, Catalog) {
-    let config = StoreConfig::new(url);
-    let store = Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap();
-    store
-        .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
-        .await
-        .unwrap();
-    store.ready().await.unwrap();
+    let store = Store::connect(url).await.unwrap();
+    store.prepare(MIGRATIONS, true).await.unwrap();
     let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
     let all: Vec<Prepared> = (0..PRODUCTS).map(|n| catalog.prepare(product(n))).collect();
     for batch in all.chunks(2_000) {

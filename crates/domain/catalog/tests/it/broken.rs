@@ -370,7 +370,7 @@ fn ghost(id: Uuid) -> Product {
 
 /// Whether the case `name` rejects a backend with this fault.
 async fn rejects(fault: Fault, name: &str) -> bool {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let catalog = Faulty::catalog(&subject, fault);
     let store = subject.store;
     let case = conformance::run(name, Subject { store, catalog });
@@ -419,7 +419,7 @@ async fn a_deleted_product_with_an_old_version_is_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_import_counts_the_lines_that_were_committed() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let catalog = Faulty::catalog(&subject, Fault::SecondUpsertFails);
     let skus = ["A", "B", "C", "D"];
     let line = |sku| {

@@ -1,3 +1,4 @@
+use stanchion_testkit::SqliteFile;
 use std::ops::Range;
 
 use stanchion_catalog::conformance::Subject;
@@ -5,18 +6,17 @@ use stanchion_catalog::{Catalog, ImportOptions, ImportSummary};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Migrations, Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres};
-use tempfile::TempDir;
 
 pub(crate) const MIGRATIONS: [Migrations; 2] =
     [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
 
-/// Creates an empty catalog in SQLite. The directory must live as long as the test.
-pub(crate) async fn sqlite() -> (Subject, TempDir) {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("catalog.db").display());
+/// Creates an empty catalog in SQLite. The file must live as long as the test.
+pub(crate) async fn sqlite() -> (Subject, SqliteFile) {
+    let file = SqliteFile::temporary();
+    let url = file.url();
     let store = open(config(&url)).await;
     store.migrate(&MIGRATIONS).await.unwrap();
-    (subject(store).await, directory)
+    (subject(store).await, file)
 }
 
 /// Creates an empty catalog in a new database of the shared PostgreSQL server.
@@ -42,9 +42,7 @@ fn config(url: &str) -> StoreConfig {
 }
 
 async fn open(config: StoreConfig) -> Store {
-    Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap()
+    Store::connect(config).await.unwrap()
 }
 
 async fn subject(store: Store) -> Subject {

@@ -8,7 +8,7 @@ use crate::databases;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn real_products_on_sqlite() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     check_real_products(subject).await;
 }
 

@@ -6,8 +6,8 @@ use crate::databases::{self, in_language};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn outdated_products_are_reindexed_without_a_change_on_sqlite() {
-    let (subject, directory) = databases::sqlite().await;
-    let file = rusqlite::Connection::open(directory.path().join("catalog.db")).unwrap();
+    let (subject, database) = databases::sqlite().await;
+    let file = database.connect();
     let run = async |sql: &str| {
         let number: i64 = file
             .query_row(&sql.replace('.', "_"), [], |row| row.get(0))

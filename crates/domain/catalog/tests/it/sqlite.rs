@@ -11,7 +11,7 @@ stanchion_catalog::conformance_cases!(conformance_tests #[cfg(test)] databases::
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn responses_contain_the_stored_text_of_the_attributes() {
     const STORED: &str = r#"{"size":"L","color":"moss"}"#;
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let tent = r#"{"sku": "TENT", "name": "Tent", "category": "camping", "status": "active",
         "price": {"amount": 5, "currency": "EUR"}}"#;
     let tent: ProductInput = serde_json::from_str(tent).unwrap();
@@ -51,7 +51,7 @@ async fn responses_contain_the_stored_text_of_the_attributes() {
 /// On one thread, so that the imports cannot continue while the other writer is not scheduled.
 #[tokio::test]
 async fn another_write_waits_for_few_products_of_several_imports() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let Backend::Sqlite(sqlite) = subject.store.backend() else {
         panic!("SQLite")
     };

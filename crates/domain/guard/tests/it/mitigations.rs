@@ -1,3 +1,4 @@
+use stanchion_testkit::SqliteFile;
 use std::time::Duration;
 
 use stanchion_guard::{
@@ -6,19 +7,11 @@ use stanchion_guard::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp, Uuid};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Plan, Postgres, TempDir, eventually};
+use stanchion_testkit::{Plan, Postgres, eventually};
 
 const SOON: Duration = Duration::from_secs(30);
 const SECOND: Duration = Duration::from_secs(1);
 const NO_SEARCH: Effect = Effect::Switch(Switch::Search, false);
-
-fn sqlite() -> (String, TempDir) {
-    let directory = TempDir::new().unwrap();
-    (
-        format!("sqlite:{}/test.db", directory.path().display()),
-        directory,
-    )
-}
 
 async fn server(url: &str, name: &str) -> (Mitigations, ManualClock) {
     let (clock, time) = Clock::manual(Timestamp::from_micros(1 << 50));
@@ -72,8 +65,8 @@ fn searches(server: &Mitigations) -> bool {
 
 #[tokio::test]
 async fn a_mitigation_ends_by_the_monotonic_clock_alone() {
-    let (url, _directory) = sqlite();
-    let (server, time) = server(&url, "a").await;
+    let file = SqliteFile::temporary();
+    let (server, time) = server(&file.url(), "a").await;
     start(&server, "quiet", NO_SEARCH).unwrap();
     time.step_wall(Timestamp::from_micros(1 << 51));
     time.advance(SECOND * 599);
@@ -87,8 +80,8 @@ async fn a_mitigation_ends_by_the_monotonic_clock_alone() {
 async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
     let key = format!("key:{}", Uuid::max());
     for scope in ["class:lists", "route:GET /a", "client:2001:db8::9", &key] {
-        let (url, _directory) = sqlite();
-        let (server, time) = server(&url, "a").await;
+        let file = SqliteFile::temporary();
+        let (server, time) = server(&file.url(), "a").await;
         let route = &*server.route("GET /a".to_owned(), Class::Lists).unwrap();
         let key = scope.starts_with("key").then(Uuid::max);
         let request = Request {
@@ -130,8 +123,8 @@ async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
 
 #[tokio::test]
 async fn the_number_of_mitigations_is_bounded() {
-    let (url, _directory) = sqlite();
-    let (server, _) = server(&url, "a").await;
+    let file = SqliteFile::temporary();
+    let (server, _) = server(&file.url(), "a").await;
     let started = (0..200).filter(|n| start(&server, &format!("m{n}"), NO_SEARCH).is_ok());
     assert_eq!(started.count(), 100);
     let replaced = (0..1_000).filter(|_| start(&server, "m0", NO_SEARCH).is_ok());
@@ -181,8 +174,8 @@ async fn servers_agree(url: &str) {
 
 #[tokio::test]
 async fn servers_agree_on_sqlite() {
-    let (url, _directory) = sqlite();
-    servers_agree(&url).await;
+    let file = SqliteFile::temporary();
+    servers_agree(&file.url()).await;
 }
 
 #[tokio::test]
@@ -214,20 +207,13 @@ async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
 
 #[test]
 fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
-    let connection = rusqlite::Connection::open_in_memory().unwrap();
-    connection.execute_batch(MIGRATIONS.sqlite[0].sql).unwrap();
+    let file = SqliteFile::temporary();
+    file.execute(MIGRATIONS.sqlite[0].sql);
     for sql in [
         include_str!("../../src/backend/sqlite/current.sql"),
         include_str!("../../src/backend/sqlite/history.sql"),
     ] {
-        let mut plan = connection
-            .prepare(&format!("EXPLAIN QUERY PLAN {sql}"))
-            .unwrap();
-        let plan: String = plan
-            .raw_query()
-            .mapped(|step| step.get::<_, String>(3))
-            .flatten()
-            .collect();
+        let plan = file.plan(sql);
         assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");
     }
 }

@@ -1,15 +1,14 @@
+use stanchion_testkit::SqliteFile;
 use std::time::Duration;
 
 use stanchion_incident::IncidentStatus::{Mitigated, Open, Recovered};
 use stanchion_incident::{Incident, MIGRATIONS, Window, WindowConfig, backend};
-use stanchion_kernel::{Clock, Entropy, Uuid};
-use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Plan, Postgres, TempDir};
+use stanchion_kernel::Uuid;
+use stanchion_store::Store;
+use stanchion_testkit::{Plan, Postgres};
 
 async fn conforms(url: &str) {
-    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system())
-        .await
-        .unwrap();
+    let store = Store::connect(url).await.unwrap();
     store
         .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
         .await
@@ -69,17 +68,9 @@ async fn conforms(url: &str) {
 
 #[tokio::test]
 async fn sqlite_has_one_holder_and_a_thousand_incidents() {
-    let directory = TempDir::new().unwrap();
-    let path = directory.path().join("test.db");
-    conforms(&format!("sqlite:{}", path.display())).await;
-    let explain = format!(
-        "EXPLAIN QUERY PLAN {}",
-        include_str!("../../src/backend/sqlite/list.sql")
-    );
-    let plan: String = rusqlite::Connection::open(path)
-        .unwrap()
-        .query_row(&explain, [1, 1], |step| step.get(3))
-        .unwrap();
+    let file = SqliteFile::temporary();
+    conforms(&file.url()).await;
+    let plan = file.plan(include_str!("../../src/backend/sqlite/list.sql"));
     assert!(plan.starts_with("SEARCH"), "{plan}");
 }
 

@@ -1,7 +1,6 @@
 //! Databases for tests of query plans.
 
-use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Store, StoreConfig};
+use stanchion_store::Store;
 
 use super::MIGRATIONS;
 
@@ -10,14 +9,7 @@ pub(crate) const ROWS: usize = 50_000;
 
 /// Creates empty tables at `url`.
 pub(crate) async fn migrated(url: &str) -> Store {
-    let config = StoreConfig::new(url);
-    let store = Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap();
-    store
-        .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
-        .await
-        .unwrap();
-    store.ready().await.unwrap();
+    let store = Store::connect(url).await.unwrap();
+    store.prepare(MIGRATIONS, true).await.unwrap();
     store
 }

@@ -1,24 +1,18 @@
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::open as open_jobs;
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Migrations, Store, StoreConfig};
+use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Database, Postgres};
-use tempfile::TempDir;
 
 pub(crate) const MIGRATIONS: [Migrations; 2] =
     [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
 
-/// Creates an empty queue in SQLite. The directory must live as long as the test.
-pub(crate) async fn sqlite() -> (Subject, TempDir) {
-    let directory = tempfile::tempdir().unwrap();
-    let url = sqlite_url(&directory);
+/// Creates an empty queue in SQLite. The file must live as long as the test.
+pub(crate) async fn sqlite() -> (Subject, SqliteFile) {
+    let file = SqliteFile::temporary();
+    let url = file.url();
     open(&url).await.migrate(&MIGRATIONS).await.unwrap();
-    (subject(&url).await, directory)
-}
-
-/// Returns the URL of a database that [`sqlite`] created.
-pub(crate) fn sqlite_url(directory: &TempDir) -> String {
-    format!("sqlite:{}", directory.path().join("jobs.db").display())
+    (subject(&url).await, file)
 }
 
 /// Creates an empty queue in a new database of the shared PostgreSQL server.
@@ -36,9 +30,7 @@ pub(crate) async fn open(url: &str) -> Store {
         max_connections: 4,
         ..StoreConfig::new(url)
     };
-    Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap()
+    Store::connect(config).await.unwrap()
 }
 
 async fn subject(url: &str) -> Subject {

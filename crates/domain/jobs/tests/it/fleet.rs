@@ -2,6 +2,7 @@
 
 mod process;
 
+use stanchion_testkit::SqliteFile;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -141,14 +142,14 @@ async fn processes_follow_a_load_step_on_postgres() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn processes_follow_a_load_step_on_sqlite() {
     let (subject, database) = databases::sqlite().await;
-    let url = databases::sqlite_url(&database);
+    let url = database.url();
     processes_follow_a_load_step(subject, &url).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
     let (subject, database) = databases::sqlite().await;
-    let (url, directory) = (databases::sqlite_url(&database), TempDir::new().unwrap());
+    let (url, directory) = (database.url(), TempDir::new().unwrap());
     let rules = Rules {
         max: 1,
         ..Rules::default()
@@ -174,11 +175,11 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
 /// Starts a supervisor process with two workers, one of which runs a job of this duration. Returns the ids of the workers.
 async fn supervised(
     subject: &Subject,
-    database: &TempDir,
+    database: &SqliteFile,
     directory: &TempDir,
     millis: u64,
 ) -> (Supervisor, JobId, Vec<i32>) {
-    let url = databases::sqlite_url(database);
+    let url = database.url();
     let supervisor = supervisor(&url, directory.path()).start();
     let id = enqueue(subject, 1, millis).await[0];
     let are_running = || async {

@@ -68,8 +68,7 @@ async fn server(database: &Database, statement_timeout: Duration) -> Arc<dyn Job
         statement_timeout,
         ..StoreConfig::new(database.url())
     };
-    let store = Store::open(config, Clock::system(), Entropy::system());
-    let store = store.await.unwrap();
+    let store = Store::connect(config).await.unwrap();
     store.ready().await.unwrap();
     stanchion_jobs::open(&store)
 }

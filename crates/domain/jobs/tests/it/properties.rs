@@ -105,9 +105,10 @@ impl Queue {
         let store = Store::open(config, clock, Entropy::seeded(1))
             .await
             .unwrap();
-        let sets = [stanchion_store::MIGRATIONS, stanchion_jobs::MIGRATIONS];
-        store.migrate(&sets).await.unwrap();
-        store.ready().await.unwrap();
+        store
+            .prepare(stanchion_jobs::MIGRATIONS, true)
+            .await
+            .unwrap();
         let backend = stanchion_jobs::open(&store);
         Self {
             subject: Subject::new(store, Arc::clone(&backend), backend),

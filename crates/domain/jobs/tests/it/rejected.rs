@@ -62,9 +62,9 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_sqlite() {
-    let (subject, directory) = databases::sqlite().await;
+    let (subject, database) = databases::sqlite().await;
     let reject = async || {
-        let file = rusqlite::Connection::open(directory.path().join("jobs.db")).unwrap();
+        let file = database.connect();
         let trigger = "CREATE TRIGGER reject BEFORE UPDATE ON stanchion_jobs_jobs
             WHEN new.kind = 'bad' AND new.state = 'waiting' BEGIN SELECT RAISE(ABORT, 'rejected'); END";
         file.execute_batch(trigger).unwrap();

@@ -1,8 +1,7 @@
 //! Indexes that serve the statements about limits.
 
-use rusqlite::Connection;
-use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Backend, Store, StoreConfig, StoreError};
+use stanchion_store::Store;
+use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
 use super::{MIGRATIONS, postgres, sqlite};
@@ -20,50 +19,26 @@ INSERT INTO stanchion_limiter.histories SELECT name, '0 0' FROM stanchion_limite
 ";
 
 pub(crate) async fn migrated(url: &str) -> Store {
-    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system())
-        .await
-        .unwrap();
-    let tables = [stanchion_store::MIGRATIONS, MIGRATIONS];
-    store.migrate(&tables).await.unwrap();
-    store.ready().await.unwrap();
+    let store = Store::connect(url).await.unwrap();
+    store.prepare(MIGRATIONS, true).await.unwrap();
     store
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
-    let store = migrated(&url).await;
-    let Backend::Sqlite(database) = store.backend() else {
-        panic!("SQLite")
-    };
-    let plans = |connection: &Connection| -> Result<Vec<(&str, String)>, StoreError> {
-        connection.execute_batch(FILL_SQLITE)?;
-        let statements = [
-            sqlite::FIND,
-            sqlite::BUMP,
-            sqlite::DELETE,
-            sqlite::DELETE_HISTORY,
-        ];
-        let plans = statements.map(|sql| Ok((sql, plan(connection, sql)?)));
-        plans.into_iter().collect()
-    };
-    for (sql, plan) in database.write("explain", plans).await.unwrap() {
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    file.execute(FILL_SQLITE);
+    for sql in [
+        sqlite::FIND,
+        sqlite::BUMP,
+        sqlite::DELETE,
+        sqlite::DELETE_HISTORY,
+    ] {
+        let plan = file.plan(sql);
         assert!(plan.contains("PRIMARY KEY"), "{sql}\n{plan}");
         assert!(!plan.contains("SCAN"), "{sql}\n{plan}");
     }
-}
-
-/// The plan of a statement; unbound parameters do not change it.
-pub(crate) fn plan(connection: &Connection, sql: &str) -> Result<String, StoreError> {
-    let mut statement = connection.prepare(&format!("EXPLAIN QUERY PLAN {sql}"))?;
-    let mut steps = statement.raw_query();
-    let mut plan = String::new();
-    while let Some(step) = steps.next()? {
-        plan += &step.get::<_, String>(3)?;
-        plan.push('\n');
-    }
-    Ok(plan)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

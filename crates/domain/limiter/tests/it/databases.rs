@@ -1,18 +1,13 @@
 //! Both databases, for tests that run on each of them.
 
 use rusqlite::Connection;
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::registry::MIGRATIONS;
-use stanchion_store::{Backend, Store, StoreConfig, StoreError};
+use stanchion_store::{Backend, Store, StoreError};
 
 /// Opens a database and creates its tables.
 pub(crate) async fn store(url: &str) -> Store {
-    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system())
-        .await
-        .expect("a store");
-    let tables = [stanchion_store::MIGRATIONS, MIGRATIONS];
-    store.migrate(&tables).await.expect("migrated");
-    store.ready().await.expect("ready");
+    let store = Store::connect(url).await.expect("a store");
+    store.prepare(MIGRATIONS, true).await.expect("ready");
     store
 }
 
@@ -38,8 +33,8 @@ macro_rules! on_both_databases {
         mod sqlite {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn $name() {
-                let directory = tempfile::tempdir().unwrap();
-                super::$name(&format!("sqlite:{}", directory.path().join("limits.db").display())).await;
+                let file = stanchion_testkit::SqliteFile::temporary();
+                super::$name(&file.url()).await;
             })*
         }
         mod postgres {

@@ -1,7 +1,6 @@
 //! The databases of unit tests.
 
-use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Backend, Sqlite, Store, StoreConfig};
+use stanchion_store::{Backend, Sqlite, Store};
 use tempfile::TempDir;
 
 use crate::MIGRATIONS;
@@ -11,15 +10,8 @@ pub(crate) const ROWS: usize = 50_000;
 
 /// Opens the database at `url` and creates empty tables.
 pub(crate) async fn migrated(url: &str) -> Store {
-    let config = StoreConfig::new(url);
-    let store = Store::open(config, Clock::system(), Entropy::system())
-        .await
-        .unwrap();
-    store
-        .migrate(&[stanchion_store::MIGRATIONS, MIGRATIONS])
-        .await
-        .unwrap();
-    store.ready().await.unwrap();
+    let store = Store::connect(url).await.unwrap();
+    store.prepare(MIGRATIONS, true).await.unwrap();
     store
 }
 

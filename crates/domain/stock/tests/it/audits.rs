@@ -82,9 +82,9 @@ fn assert_named(findings: &[Finding], subject: &str, breaches: &[Breach], sql: &
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_breach_is_named_on_sqlite() {
     for (sql, sku, breaches) in CORRUPTIONS {
-        let (subject, directory) = databases::sqlite(Strategy::Atomic).await;
+        let (subject, database) = databases::sqlite(Strategy::Atomic).await;
         fill(&subject).await;
-        let connection = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
+        let connection = database.connect();
         let own = sql
             .replace("moves", "stanchion_stock_stock_movements")
             .replace("holds", "stanchion_stock_reservations")
@@ -121,9 +121,9 @@ async fn each_breach_is_named_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn movements_cannot_be_changed_by_statements() {
-    let (subject, directory) = databases::sqlite(Strategy::Atomic).await;
+    let (subject, database) = databases::sqlite(Strategy::Atomic).await;
     fill(&subject).await;
-    let connection = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
+    let connection = database.connect();
     for sql in [
         "DELETE FROM stanchion_stock_stock_movements",
         "UPDATE stanchion_stock_stock_movements SET version = 9",
@@ -135,11 +135,8 @@ async fn movements_cannot_be_changed_by_statements() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_audit_returns_no_more_findings_than_requested() {
-    let (subject, directory) = databases::sqlite(Strategy::Atomic).await;
+    let (subject, database) = databases::sqlite(Strategy::Atomic).await;
     fill(&subject).await;
-    let connection = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
-    connection
-        .execute("UPDATE stanchion_stock_stock SET version = version + 1", [])
-        .unwrap();
+    database.execute("UPDATE stanchion_stock_stock SET version = version + 1");
     assert_eq!(subject.stock.audit(1).await.unwrap().len(), 1);
 }

@@ -2,17 +2,17 @@ use stanchion_kernel::{Clock, Entropy};
 use stanchion_stock::conformance::{Subject, config};
 use stanchion_stock::{Adjust, Lines, Reserve, Stock, Strategy};
 use stanchion_store::{Migrations, Store, StoreConfig};
+use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Database, Postgres};
-use tempfile::TempDir;
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
 
-/// An empty ledger on SQLite, opened by two servers, and the directory of its file.
-pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, TempDir) {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("stock.db").display());
+/// An empty ledger on SQLite, opened by two servers, and its file.
+pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, SqliteFile) {
+    let file = SqliteFile::temporary();
+    let url = file.url();
     open(&url, 4).await.migrate(&MIGRATIONS).await.unwrap();
-    (subject(&url, strategy).await, directory)
+    (subject(&url, strategy).await, file)
 }
 
 /// An empty ledger on the shared PostgreSQL server, opened by two servers.
@@ -37,8 +37,7 @@ async fn open(url: &str, max_connections: u32) -> Store {
         max_connections,
         ..StoreConfig::new(url)
     };
-    let store = Store::open(config, Clock::system(), Entropy::system());
-    store.await.unwrap()
+    Store::connect(config).await.unwrap()
 }
 
 async fn subject(url: &str, strategy: Strategy) -> Subject {

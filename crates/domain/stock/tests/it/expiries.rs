@@ -71,8 +71,8 @@ async fn rejections_hide_no_others(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rejected_reservations_hide_no_others_on_sqlite() {
     for corruption in CORRUPTIONS {
-        let (subject, directory) = databases::sqlite(Strategy::Batched).await;
-        let file = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
+        let (subject, database) = databases::sqlite(Strategy::Batched).await;
+        let file = database.connect();
         let change = async |change: &str| {
             let update = format!("UPDATE stanchion_stock_stock SET {change} WHERE sku = 'BAD'");
             assert_eq!(file.execute(&update, []).unwrap(), 1);
@@ -97,9 +97,9 @@ async fn rejected_reservations_hide_no_others_on_postgres() {
 /// SQLite has no row locks. A process that locks the file delays all changes, which continue afterwards.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reservations_expire_after_another_process_has_released_the_file() {
-    let (subject, directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, database) = databases::sqlite(Strategy::Batched).await;
     fill(&subject).await;
-    let file = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
+    let file = database.connect();
     file.execute_batch("BEGIN IMMEDIATE").unwrap();
     let stock = subject.stock.clone();
     let expiry = tokio::spawn(async move { stock.expire_due(10).await });

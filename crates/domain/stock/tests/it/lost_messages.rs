@@ -64,7 +64,7 @@ async fn reserve_too_many(stock: &Stock, key: Option<IdempotencyKey>) -> Result<
 
 #[tokio::test]
 async fn a_lost_statement_that_may_still_run_is_reported_as_unknown() {
-    let (subject, _directory) = databases::sqlite(Strategy::Atomic).await;
+    let (subject, _file) = databases::sqlite(Strategy::Atomic).await;
     let response = reserve_too_many(&subject.stock, None).await;
     let is_unknown = matches!(
         response,
@@ -75,7 +75,7 @@ async fn a_lost_statement_that_may_still_run_is_reported_as_unknown() {
 
 #[tokio::test]
 async fn a_refusal_that_is_stored_with_its_key_is_reported() {
-    let (subject, _directory) = databases::sqlite(Strategy::Atomic).await;
+    let (subject, _file) = databases::sqlite(Strategy::Atomic).await;
     let key = IdempotencyKey {
         caller: "shop".to_owned(),
         route: "POST /v1/reservations".to_owned(),

@@ -3,6 +3,7 @@
 use sqlx::{PgConnection, PgPool};
 use stanchion_stock::{Refusal, Stock, StockError, StoreError, Strategy};
 use stanchion_testkit::Database;
+use stanchion_testkit::SqliteFile;
 
 use crate::databases::{self, receive, reserve};
 
@@ -103,9 +104,8 @@ async fn an_old_snapshot_gets_a_conflict_instead_of_units_that_are_gone() {
 
 #[tokio::test]
 async fn missing_tables_are_an_error_if_the_builder_may_not_migrate() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}/shop.db", directory.path().display());
-    let checked = Stock::builder().migrate(false).connect(&url).await;
+    let file = SqliteFile::temporary();
+    let checked = Stock::builder().migrate(false).connect(file.url()).await;
     assert!(
         matches!(checked, Err(StoreError::SchemaTooOld { .. })),
         "{checked:?}"

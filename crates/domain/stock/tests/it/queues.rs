@@ -47,7 +47,7 @@ async fn waiting(stock: &Stock, sku: &str, count: usize) {
 
 #[tokio::test]
 async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     receive(&subject.stock, "A", 10).await;
     let (stock, gate) = gated(&subject, batched());
     let first = call(&stock, "A", 1);
@@ -70,7 +70,7 @@ async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
 
 #[tokio::test]
 async fn a_full_queue_rejects_commands_at_once() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     receive(&subject.stock, "A", 10).await;
     let bounds = StockConfig {
         max_waiting: 1,
@@ -94,7 +94,7 @@ async fn a_full_queue_rejects_commands_at_once() {
 
 #[tokio::test]
 async fn a_late_command_is_rejected_while_the_batch_before_it_hangs() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     receive(&subject.stock, "A", 10).await;
     let bounds = StockConfig {
         deadline: Duration::from_millis(50),
@@ -116,7 +116,7 @@ async fn a_late_command_is_rejected_while_the_batch_before_it_hangs() {
 
 #[tokio::test]
 async fn a_command_that_the_database_rejects_fails_alone() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     for sku in ["A", "POISON"] {
         receive(&subject.stock, sku, 10).await;
     }
@@ -135,7 +135,7 @@ async fn a_command_that_the_database_rejects_fails_alone() {
 
 #[tokio::test]
 async fn a_reservation_that_the_database_rejects_does_not_stop_the_expiry_of_others() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     let skus = ["A", "POISON", "B", "C"];
     for sku in skus {
         receive(&subject.stock, sku, 10).await;
@@ -161,7 +161,7 @@ async fn a_reservation_that_the_database_rejects_does_not_stop_the_expiry_of_oth
 
 #[tokio::test]
 async fn a_waiting_command_is_decided_after_its_caller_went_away() {
-    let (subject, _directory) = databases::sqlite(Strategy::Batched).await;
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     receive(&subject.stock, "A", 10).await;
     let (stock, gate) = gated(&subject, batched());
     let first = call(&stock, "A", 1);

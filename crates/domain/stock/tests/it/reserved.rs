@@ -37,8 +37,8 @@ async fn the_end_is_known_beside_many_later_reservations(subject: &Subject, fill
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_end_is_known_beside_many_later_reservations_on_sqlite() {
-    let (subject, directory) = databases::sqlite(Strategy::Batched).await;
-    let file = rusqlite::Connection::open(directory.path().join("stock.db")).unwrap();
+    let (subject, database) = databases::sqlite(Strategy::Batched).await;
+    let file = database.connect();
     let fill = async || file.execute_batch(FILL_SQLITE).unwrap();
     the_end_is_known_beside_many_later_reservations(&subject, fill).await;
 }

@@ -166,37 +166,18 @@ mod tests {
     use super::*;
     use crate::backend::plans;
     use crate::backend::sqlite::{search_index, views};
-    use stanchion_store::{Backend, Store, StoreError};
-
-    /// The plan of a statement. Parameters without values do not change it.
-    async fn plan(store: &Store, sql: &'static str) -> String {
-        let Backend::Sqlite(sqlite) = store.backend() else {
-            panic!("SQLite")
-        };
-        let explain = move |connection: &Connection| -> Result<String, StoreError> {
-            let mut statement = connection.prepare(&format!("EXPLAIN QUERY PLAN {sql}"))?;
-            let mut steps = statement.raw_query();
-            let mut plan = String::new();
-            while let Some(step) = steps.next()? {
-                plan += &step.get::<_, String>(3)?;
-                plan.push('\n');
-            }
-            Ok(plan)
-        };
-        sqlite.read("explain", explain).await.unwrap()
-    }
+    use stanchion_testkit::SqliteFile;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn every_list_uses_its_index() {
-        let directory = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", directory.path().join("plans.db").display());
-        let (store, _catalog) = plans::filled(&url).await;
+        let file = SqliteFile::temporary();
+        plans::filled(&file.url()).await;
         for (query, index) in plans::ordered() {
             for after in [&[][..], &["after"]] {
                 let mut features = vec![query.sort.feature()];
                 features.extend(after);
                 features.extend(query.category.as_ref().map(|_| "category"));
-                let plan = plan(&store, LIST.sqlite(&features).sql).await;
+                let plan = file.plan(LIST.sqlite(&features).sql);
                 let used = format!("SEARCH p USING INDEX stanchion_catalog_{index} (");
                 assert!(plan.contains(&used), "{query:?}\n{plan}");
                 assert!(
@@ -207,7 +188,7 @@ mod tests {
         }
         for statement in [&MATCHES, &SORTED_MATCHES] {
             for sort in ["price", "popular"] {
-                let plan = plan(&store, statement.sqlite(&[sort, "after"]).sql).await;
+                let plan = file.plan(statement.sqlite(&[sort, "after"]).sql);
                 assert!(
                     plan.contains("SCAN stanchion_catalog_terms VIRTUAL TABLE INDEX"),
                     "{plan}"
@@ -219,28 +200,24 @@ mod tests {
             }
         }
         let known = statement("product_known", include_str!("known.sql"));
-        let by_sku = plan(&store, known.sqlite(&[]).sql).await;
+        let by_sku = file.plan(known.sqlite(&[]).sql);
         let used = "SEARCH p USING INDEX stanchion_catalog_products_by_sku";
         assert!(by_sku.contains(used), "{by_sku}");
         for (_, sort) in Sort::ALL {
-            let plan = plan(
-                &store,
-                LIST.sqlite(&[sort.feature(), "sku", "category"]).sql,
-            )
-            .await;
+            let plan = file.plan(LIST.sqlite(&[sort.feature(), "sku", "category"]).sql);
             assert!(plan.contains(used), "{plan}");
         }
         for sql in [search_index::COUNT, search_index::OUTDATED.sqlite(&[]).sql] {
-            let plan = plan(&store, sql).await;
+            let plan = file.plan(sql);
             assert!(
                 plan.contains("products_by_terms_version (terms_version>"),
                 "{plan}"
             );
         }
-        let views = plan(&store, views::RECENT).await;
+        let views = file.plan(views::RECENT);
         assert!(views.contains("USING PRIMARY KEY (product_id>"), "{views}");
         let product = statement("product_get", include_str!("product.sql"));
-        let by_id = plan(&store, product.sqlite(&[]).sql).await;
+        let by_id = file.plan(product.sqlite(&[]).sql);
         for table in ["p", "i"] {
             let used = format!("SEARCH {table} USING INDEX sqlite_autoindex");
             assert!(by_id.contains(&used), "{by_id}");

@@ -1,5 +1,4 @@
-use rusqlite::Connection;
-use stanchion_store::{Backend, StoreError};
+use stanchion_testkit::SqliteFile;
 
 use super::history::{
     DEAD, DELETE_ENDED, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
@@ -83,24 +82,13 @@ fn statements() -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_is_served_by_an_index() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
-    let store = migrated(&url).await;
-    let Backend::Sqlite(sqlite) = store.backend() else {
-        panic!("SQLite")
-    };
-    for after in ["", "ANALYZE"] {
-        let fill = move |connection: &Connection| {
-            let fill = FILL.replace(":rows", &ROWS.to_string());
-            let filled = connection.execute_batch(if after.is_empty() { &fill } else { after });
-            filled.map_err(StoreError::from)
-        };
-        sqlite.write("fill", fill).await.unwrap();
-        let plans = |connection: &Connection| -> Result<Vec<(&str, String)>, StoreError> {
-            let plans = statements().into_iter();
-            plans.map(|sql| Ok((sql, plan(connection, sql)?))).collect()
-        };
-        for (sql, plan) in sqlite.read("explain", plans).await.unwrap() {
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    let fill = FILL.replace(":rows", &ROWS.to_string());
+    for (state, change) in [("full", fill.as_str()), ("analyzed", "ANALYZE")] {
+        file.execute(change);
+        for sql in statements() {
+            let plan = file.plan(sql);
             let walks_in_order = plan.contains("SCAN stanchion_jobs_jobs\n")
                 || plan.contains("SCAN stanchion_jobs_history\n");
             let walks_in_order = walks_in_order && sql.contains("ORDER BY id DESC");
@@ -108,19 +96,15 @@ async fn every_statement_is_served_by_an_index() {
             let is_searched = !plan.contains("SCAN") && plan.contains("SEARCH");
             let sorts = plan.contains("FOR ORDER BY");
             let is_served = walks_in_order || walks_its_index || is_searched;
-            assert!(is_served && !sorts, "{after}\n{sql}\n{plan}");
+            assert!(is_served && !sorts, "{state}\n{sql}\n{plan}");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn due_jobs_are_found_in_the_order_of_their_index() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
-    let store = migrated(&url).await;
-    let Backend::Sqlite(sqlite) = store.backend() else {
-        panic!("SQLite")
-    };
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
     let expected = [
         (
             claim::READY,
@@ -139,32 +123,18 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         (settle::UNPARK, "stanchion_jobs_jobs_parked (kind=?)"),
     ];
     for (sql, index) in expected {
-        let plan = move |connection: &Connection| plan(connection, sql);
-        let plan = sqlite.read("explain", plan).await.unwrap();
+        let plan = file.plan(sql);
         assert!(
             plan.contains(index) && !plan.contains("TEMP B-TREE"),
             "{sql}\n{plan}"
         );
     }
     for sql in [DEPTH, THROUGHPUT, HOLDERS] {
-        let plan = |connection: &Connection| plan(connection, sql);
-        let plan = sqlite.read("explain", plan).await.unwrap();
+        let plan = file.plan(sql);
         for table in ["stanchion_jobs_jobs", "stanchion_jobs_history"] {
             for line in plan.lines().filter(|line| line.contains(table)) {
                 assert!(line.contains(&format!("INDEX {table}_")), "{plan}");
             }
         }
     }
-}
-
-/// Returns the plan of a statement. It does not depend on the parameters.
-fn plan(connection: &Connection, sql: &str) -> Result<String, StoreError> {
-    let mut statement = connection.prepare(&format!("EXPLAIN QUERY PLAN {sql}"))?;
-    let mut steps = statement.raw_query();
-    let mut plan = String::new();
-    while let Some(step) = steps.next()? {
-        plan += &step.get::<_, String>(3)?;
-        plan.push('\n');
-    }
-    Ok(plan)
 }

@@ -100,7 +100,7 @@ pub(super) async fn open(url: &str, max_bytes: u64) -> Result<Store, StoreError>
         max_bytes,
         ..StoreConfig::new(url)
     };
-    Store::open(config, Clock::system(), Entropy::system()).await
+    Store::connect(config).await
 }
 
 /// Runs the jobs under test.

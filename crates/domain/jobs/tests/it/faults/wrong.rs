@@ -115,7 +115,7 @@ async fn passes(subject: Subject) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_correct_implementation_passes_on_sqlite() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     passes(subject).await;
 }
 

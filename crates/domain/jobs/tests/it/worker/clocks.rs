@@ -60,7 +60,7 @@ async fn assert_continues(subject: &Subject, (ids, later): (Vec<JobId>, JobId)) 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jobs_continue_after_the_clock_was_ahead_on_sqlite() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let (clock, _hand) = Clock::manual(Clock::system().now().saturating_add(DAY));
     let ids = fill(&with_clock(&subject, clock).await).await;
     assert_continues(&subject, ids).await;
@@ -95,7 +95,7 @@ async fn prolonged(subject: &Subject, server: &Subject) -> JobId {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_sqlite() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let (clock, _hand) = Clock::manual(Clock::system().now().saturating_add(DAY));
     let id = prolonged(&subject, &with_clock(&subject, clock).await).await;
     let worker = works(&subject, nothing);
@@ -122,7 +122,7 @@ async fn a_lease_ends_that_was_prolonged_while_the_clock_was_ahead_on_postgres()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_running_schedule_continues_after_the_clock_was_ahead() {
-    let (subject, _directory) = databases::sqlite().await;
+    let (subject, _file) = databases::sqlite().await;
     let start = Timestamp::default().saturating_add(10_000 * DAY);
     let (clock, hand) = Clock::manual(start.saturating_add(10_000 * DAY));
     let subject = with_clock(&subject, clock).await;

@@ -2,7 +2,7 @@ use stanchion_jobs::Job as _;
 use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Kind, Schedule, State};
-use stanchion_kernel::{Clock, Entropy, Timestamp};
+use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
 use stanchion_testkit::eventually;
 
@@ -29,12 +29,9 @@ pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
     let first_id = first.id;
     let fired = subject.backend.fire("yearly", missed, first).await.unwrap();
     assert!(fired.is_some());
-    let elsewhere = Store::open(
-        subject.store.config().clone(),
-        Clock::system(),
-        Entropy::system(),
-    );
-    let elsewhere = elsewhere.await.unwrap();
+    let elsewhere = Store::connect(subject.store.config().clone())
+        .await
+        .unwrap();
     elsewhere.ready().await.unwrap();
     let workers = [&subject.store, &elsewhere].map(|store| {
         let schedule = Schedule::new::<Work>("yearly", "0 0 1 1 *", &"tick".to_owned());

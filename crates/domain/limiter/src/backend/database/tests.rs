@@ -1,11 +1,11 @@
 //! Indexes that serve the statements about buckets.
 
-use rusqlite::Connection;
-use stanchion_store::{Backend, StoreError};
+use stanchion_store::Backend;
+use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
 use super::{postgres, sqlite};
-use crate::registry::tests::{migrated, plan};
+use crate::registry::tests::migrated;
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 20000)
@@ -20,29 +20,16 @@ FROM generate_series(1, 20000) AS n;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_statement_about_buckets_is_served_by_an_index_on_sqlite() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("plans.db").display());
-    let store = migrated(&url).await;
-    let Backend::Sqlite(database) = store.backend() else {
-        panic!("SQLite")
-    };
-    let plans = |connection: &Connection| -> Result<[String; 2], StoreError> {
-        connection.execute_batch(FILL_SQLITE)?;
-        Ok([
-            plan(connection, sqlite::LOAD)?,
-            plan(connection, sqlite::PRUNE)?,
-        ])
-    };
-    let [load, prune] = database.write("explain", plans).await.unwrap();
-    assert!(load.contains("PRIMARY KEY"), "{load}");
-    assert!(
-        prune.contains("stanchion_limiter_buckets_full_at"),
-        "{prune}"
-    );
-    assert!(
-        !load.contains("SCAN") && !prune.contains("SCAN"),
-        "{load}{prune}"
-    );
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    file.execute(FILL_SQLITE);
+    for (sql, index) in [
+        (sqlite::LOAD, "PRIMARY KEY"),
+        (sqlite::PRUNE, "stanchion_limiter_buckets_full_at"),
+    ] {
+        let plan = file.plan(sql);
+        assert!(plan.contains(index) && !plan.contains("SCAN"), "{plan}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
