@@ -1,4 +1,4 @@
-use stanchion_store::{MIGRATIONS, Store, StoreConfig};
+use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, PostgresOptions};
 use tempfile::TempDir;
 
@@ -12,7 +12,14 @@ pub(crate) enum Guard {
 impl Guard {
     /// Opens the same database again, like another process.
     pub(crate) async fn open_again(&self) -> Store {
-        ready(open(StoreConfig::new(self.url())).await).await
+        ready(open(self.url()).await).await
+    }
+
+    /// Opens the same database with other settings.
+    pub(crate) async fn open_with(&self, change: impl FnOnce(&mut StoreConfig)) -> Store {
+        let mut config = StoreConfig::new(self.url());
+        change(&mut config);
+        open(config).await
     }
 
     pub(crate) fn url(&self) -> String {
@@ -28,19 +35,13 @@ impl Guard {
 
 pub(crate) async fn sqlite() -> (Store, Guard) {
     let guard = Guard::Directory(tempfile::tempdir().unwrap());
-    let store = open(StoreConfig::new(guard.url())).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    (ready(store).await, guard)
+    (migrated(guard.url()).await, guard)
 }
 
 pub(crate) async fn postgres() -> (Store, Guard) {
     let server = Postgres::shared().await;
     let migrate = |url: String| async move {
-        open(StoreConfig::new(url))
-            .await
-            .migrate(&[MIGRATIONS])
-            .await
-            .unwrap();
+        open(url).await.migrate(&[MIGRATIONS]).await.unwrap();
     };
     let guard = Guard::Database(server.database("store", migrate).await);
     (guard.open_again().await, guard)
@@ -49,17 +50,30 @@ pub(crate) async fn postgres() -> (Store, Guard) {
 /// Like [`postgres`], but with its own server, because transactions of other tests affect snapshots.
 pub(crate) async fn postgres_alone() -> (Store, Guard) {
     let guard = Guard::Server(Postgres::start(PostgresOptions::default()).await);
-    let store = open(StoreConfig::new(guard.url())).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    (ready(store).await, guard)
+    (migrated(guard.url()).await, guard)
 }
 
-pub(crate) async fn open(config: StoreConfig) -> Store {
+pub(crate) async fn open(config: impl Into<StoreConfig>) -> Store {
     let config = StoreConfig {
         max_connections: 6,
-        ..config
+        ..config.into()
     };
     Store::connect(config).await.unwrap()
+}
+
+/// Opens a database and creates its tables.
+pub(crate) async fn migrated(config: impl Into<StoreConfig>) -> Store {
+    let store = open(config).await;
+    store.migrate(&[MIGRATIONS]).await.unwrap();
+    ready(store).await
+}
+
+/// The backend of a store on PostgreSQL.
+pub(crate) fn backend(store: &Store) -> &stanchion_store::Postgres {
+    match store.backend() {
+        Backend::Postgres(postgres) => postgres,
+        Backend::Sqlite(_) => panic!("PostgreSQL was asked for"),
+    }
 }
 
 async fn ready(store: Store) -> Store {

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{Change, Kind, Polled, Start, Tail, append_postgres, append_sqlite};
-use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
+use stanchion_store::{Store, StoreError, Tx, TxKind};
 use stanchion_testkit::eventually;
 
 use crate::databases::{Guard, on_both, open, postgres, postgres_alone, sqlite};
@@ -174,11 +174,9 @@ async fn a_long_backlog_is_delivered_completely_and_in_order(store: Store, _guar
 
 /// Opens the database with the shortest retention.
 pub(crate) async fn without_retention(guard: &Guard) -> Store {
-    let config = stanchion_store::StoreConfig {
-        feed_retention: Duration::ZERO,
-        ..stanchion_store::StoreConfig::new(guard.url())
-    };
-    crate::databases::open(config).await
+    guard
+        .open_with(|config| config.feed_retention = Duration::ZERO)
+        .await
 }
 
 /// Prunes old entries. On PostgreSQL the newest one stays.
@@ -249,7 +247,7 @@ async fn a_slow_transaction_delays_only_its_own_changes_on_postgres() {
     append(&mut slow, vec![change("slow", 2)]).await;
     middle.commit().await.unwrap();
     assert_eq!(delivered(&mut tail).await, expected(&[("middle", 1)]));
-    commit_third(&store).await;
+    commit(&store, vec![change("third", 1)]).await;
     assert_eq!(delivered(&mut tail).await, expected(&[("third", 1)]));
     slow.commit().await.unwrap();
     assert_eq!(
@@ -292,10 +290,6 @@ async fn a_backlog_that_is_pruned_between_two_pages_is_reported_on_postgres() {
     assert!(tail.poll().await.unwrap().lagged);
     commit(&store, vec![change("a", 7)]).await;
     assert_eq!(delivered(&mut tail).await, expected(&[("a", 7)]));
-}
-
-async fn commit_third(store: &Store) {
-    commit(store, vec![change("third", 1)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -357,9 +351,7 @@ async fn consumers_detect_that_a_sqlite_file_was_replaced() {
     let (store, _guard) = sqlite().await;
     commit(&store, vec![change("a", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    let stanchion_store::Backend::Sqlite(sqlite) = store.backend() else {
-        panic!("SQLite")
-    };
+    let sqlite = crate::sqlite::file(&store);
     let forget = |connection: &rusqlite::Connection| -> Result<(), StoreError> {
         connection
             .execute_batch("DELETE FROM stanchion_store_feed; DELETE FROM sqlite_sequence;")?;
@@ -376,9 +368,7 @@ async fn consumers_detect_a_replaced_sqlite_file_with_as_many_changes() {
     let (store, _guard) = sqlite().await;
     commit(&store, vec![change("a", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    let stanchion_store::Backend::Sqlite(sqlite) = store.backend() else {
-        panic!("SQLite")
-    };
+    let sqlite = crate::sqlite::file(&store);
     let replace = |connection: &rusqlite::Connection| -> Result<(), StoreError> {
         connection
             .execute_batch("DELETE FROM stanchion_store_feed; DELETE FROM sqlite_sequence")?;
@@ -413,11 +403,7 @@ async fn a_client_continues_at_its_cursor_until_changes_are_pruned(store: Store,
         let versions: Vec<i64> = versions.map(|change| change.version).collect();
         assert_eq!(versions, [1, 2, 3, 4, 5]);
     }
-    let config = StoreConfig {
-        feed_retention: Duration::ZERO,
-        ..StoreConfig::new(guard.url())
-    };
-    open(config).await.prune_feed().await.unwrap();
+    without_retention(&guard).await.prune_feed().await.unwrap();
     for cursor in [start, first_page] {
         let position = store.read_change_cursor(&cursor).unwrap();
         assert!(store.changes(&position, 3).await.unwrap().is_none());

@@ -48,6 +48,16 @@ async fn read(objects: &Objects, key: &ObjectKey, wanted: Wanted) -> Result<Vec<
     Ok(parts.concat())
 }
 
+/// Writes a small object, and returns whether it is new.
+async fn put(objects: &Objects, key: &ObjectKey) -> bool {
+    objects.put(key, Bytes::from("bytes")).await.unwrap()
+}
+
+async fn assert_missing(objects: &Objects, key: &ObjectKey) {
+    let found = objects.get(key, Wanted::All).await;
+    assert!(matches!(found, Err(ObjectsError::NotFound)), "{found:?}");
+}
+
 async fn try_hold(store: &Store, owner: Uuid, key: &ObjectKey) -> Result<(), StoreError> {
     let mut tx = store.begin().await.unwrap();
     // A repeated key has no effect.
@@ -77,53 +87,59 @@ async fn an_object_is_written_once_and_read_in_parts(store: Store, _guard: Guard
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     let key = key("media/ab/cd.jpeg");
-    assert!(matches!(
-        objects.get(&key, Wanted::All).await,
-        Err(ObjectsError::NotFound)
-    ));
-    assert!(
-        objects
-            .put(&key, Bytes::from_static(b"0123456789"))
-            .await
-            .unwrap()
-    );
-    assert!(
-        !objects
-            .put(&key, Bytes::from_static(b"something else"))
-            .await
-            .unwrap()
-    );
+    writes_once_and_reads_parts(&objects, &key).await;
     for (wanted, expected) in [
-        (Wanted::All, "0123456789"),
-        (Wanted::Between(2, 5), "234"),
         (Wanted::Between(8, 50), "89"),
-        (Wanted::From(7), "789"),
-        (Wanted::Last(3), "789"),
         (Wanted::Last(30), "0123456789"),
     ] {
         let bytes = read(&objects, &key, wanted).await.unwrap();
         assert_eq!(bytes, expected.as_bytes(), "{wanted:?}");
     }
-    for wanted in [Wanted::Between(10, 12), Wanted::From(10), Wanted::Last(0)] {
-        let read = read(&objects, &key, wanted).await;
+    for wanted in [Wanted::Between(10, 12), Wanted::Last(0)] {
+        let past = read(&objects, &key, wanted).await;
         assert!(
-            matches!(read, Err(ObjectsError::Range { bytes: 10 })),
-            "{wanted:?}: {read:?}"
+            matches!(past, Err(ObjectsError::Range { bytes: 10 })),
+            "{past:?}"
         );
     }
+}
+
+async fn writes_once_and_reads_parts(objects: &Objects, key: &ObjectKey) {
+    assert_missing(objects, key).await;
+    for (bytes, is_new) in [("0123456789", true), ("something else", false)] {
+        assert_eq!(objects.put(key, Bytes::from(bytes)).await.unwrap(), is_new);
+    }
+    for (wanted, expected) in [
+        (Wanted::All, "0123456789"),
+        (Wanted::Between(2, 5), "234"),
+        (Wanted::From(7), "789"),
+        (Wanted::Last(3), "789"),
+    ] {
+        let bytes = read(objects, key, wanted).await.unwrap();
+        assert_eq!(bytes, expected.as_bytes(), "{wanted:?}");
+    }
+    let past = read(objects, key, Wanted::From(10)).await;
+    assert!(
+        matches!(past, Err(ObjectsError::Range { bytes: 10 })),
+        "{past:?}"
+    );
+}
+
+async fn uploads_a_large_file(objects: &Objects, key: &ObjectKey) {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let bytes: Vec<u8> = (0..11_000_003_u32)
+        .map(|n| n.to_le_bytes()[n as usize % 3])
+        .collect();
+    std::fs::write(&file, &bytes).unwrap();
+    assert!(objects.put_file(key, file.path()).await.unwrap());
+    assert!(!objects.put_file(key, file.path()).await.unwrap());
+    assert!(read(objects, key, Wanted::All).await.unwrap() == bytes);
 }
 
 async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
-    let bytes: Vec<u8> = (0..11_000_003_u32)
-        .map(|n| n.to_le_bytes()[n as usize % 3])
-        .collect();
-    let file = directory.path().join("file");
-    std::fs::write(&file, &bytes).unwrap();
-    assert!(objects.put_file(&key("large"), &file).await.unwrap());
-    assert!(!objects.put_file(&key("large"), &file).await.unwrap());
-    assert!(read(&objects, &key("large"), Wanted::All).await.unwrap() == bytes);
+    uploads_a_large_file(&objects, &key("large")).await;
     let missing = objects
         .put_file(&key("none"), &directory.path().join("none"))
         .await;
@@ -144,8 +160,7 @@ async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
     assert!(!adopt(&adopted).await, "nothing was staged");
     for key in [&adopted, &left] {
         objects.stage(key).await.unwrap();
-        let put = objects.put(key, Bytes::from_static(b"bytes")).await;
-        assert!(put.unwrap());
+        assert!(put(&objects, key).await);
     }
     let collect = async |grace| objects.collect(grace, 10).await.unwrap();
     let nothing = Collected::default();
@@ -172,10 +187,7 @@ async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store,
     let (one, other) = (ids.next(), ids.next());
     for owner in [one, other] {
         hold(&store, owner, &shared).await;
-        objects
-            .put(&shared, Bytes::from_static(b"bytes"))
-            .await
-            .unwrap();
+        put(&objects, &shared).await;
     }
     let collect = async |grace| objects.collect(grace, 10).await.unwrap();
     let nothing = Collected::default();
@@ -195,10 +207,7 @@ async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store,
             ..nothing
         }
     );
-    assert!(matches!(
-        read(&objects, &shared, Wanted::All).await,
-        Err(ObjectsError::NotFound)
-    ));
+    assert_missing(&objects, &shared).await;
     assert_eq!(collect(Duration::ZERO).await, nothing);
 }
 
@@ -211,10 +220,7 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
         let (owner, key) = (ids().next(), key(name));
         hold(&store, owner, &key).await;
         if name == "other" {
-            objects
-                .put(&key, Bytes::from_static(b"bytes"))
-                .await
-                .unwrap();
+            put(&objects, &key).await;
         }
         release(&store, owner).await;
     }
@@ -225,8 +231,7 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
     );
     let collected = objects.collect(Duration::ZERO, 10).await.unwrap();
     assert_eq!(collected.deleted, 1);
-    let other = objects.get(&key("other"), Wanted::All).await;
-    assert!(matches!(other, Err(ObjectsError::NotFound)), "{other:?}");
+    assert_missing(&objects, &key("other")).await;
 }
 
 /// Several owners write, use and release the same objects, while a collector without grace period runs.
@@ -252,10 +257,7 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
                 let key = key(&format!("object-{}", (owner + round) % 2));
                 let me = ids.next();
                 hold(&store, me, &key).await;
-                objects
-                    .put(&key, Bytes::from_static(b"bytes"))
-                    .await
-                    .unwrap();
+                put(&objects, &key).await;
                 tokio::task::yield_now().await;
                 assert_eq!(read(&objects, &key, Wanted::All).await.unwrap(), b"bytes");
                 release(&store, me).await;
@@ -284,8 +286,7 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
     for store in [&store, &copy] {
         hold(store, owner, &key).await;
     }
-    let put = original.put(&key, Bytes::from_static(b"bytes")).await;
-    assert!(put.unwrap());
+    assert!(put(&original, &key).await);
     original.claim().await.unwrap();
     release(&copy, owner).await;
     for refused in [
@@ -352,8 +353,7 @@ async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: 
     for (name, age) in [("old", 1), ("lost", 2)] {
         let (owner, key) = (Uuid::from_u128(age), key(name));
         if name == "old" {
-            let put = objects.put(&key, Bytes::from_static(b"bytes")).await;
-            assert!(put.unwrap());
+            assert!(put(&objects, &key).await);
         }
         hold(&store, owner, &key).await;
     }
@@ -396,8 +396,7 @@ async fn staged_in_s3(store: &Store) -> (S3, Proxy, Objects, ObjectKey) {
     let objects = Objects::open(store, &s3.url("here"), &settings).unwrap();
     let key = key("staged");
     objects.stage(&key).await.unwrap();
-    let put = objects.put(&key, Bytes::from_static(b"bytes")).await;
-    assert!(put.unwrap());
+    assert!(put(&objects, &key).await);
     (s3, proxy, objects, key)
 }
 
@@ -453,12 +452,7 @@ async fn a_slow_deletion_in_s3_delays_only_its_own_object(store: Store, _guard: 
     // The library retries within its timeout.
     assert_eq!(collected.unwrap().deleted, 1);
     hold(&store, owner, &key).await;
-    assert!(
-        objects
-            .put(&key, Bytes::from_static(b"bytes"))
-            .await
-            .unwrap()
-    );
+    assert!(put(&objects, &key).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -483,8 +477,7 @@ async fn another_collector_finishes_an_interrupted_deletion_in_s3_with_postgres(
     let later = "UPDATE stanchion_store.objects SET doomed_at = doomed_at - interval '61 seconds'";
     database.psql(later).await;
     assert_eq!(objects.collect(HOUR, 10).await.unwrap().deleted, 1);
-    let read = read(&objects, &key, Wanted::All).await;
-    assert!(matches!(read, Err(ObjectsError::NotFound)), "{read:?}");
+    assert_missing(&objects, &key).await;
     hold(&store, ids().next(), &key).await;
 }
 
@@ -494,10 +487,7 @@ async fn files_of_interrupted_uploads_are_removed() {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
     let key = key("media/object");
-    objects
-        .put(&key, Bytes::from_static(b"bytes"))
-        .await
-        .unwrap();
+    put(&objects, &key).await;
     let left = directory.path().join("media/object#1");
     std::fs::write(&left, b"by").unwrap();
     let new = directory.path().join("media/object#2");
@@ -517,55 +507,16 @@ async fn keeps_objects(url: &str, settings: &[(String, String)]) {
     // Another test may have installed it already.
     let _set = rustls::crypto::ring::default_provider().install_default();
     let (store, _guard) = crate::databases::sqlite().await;
-    let (store, objects) = (&store, &Objects::open(&store, url, settings).unwrap());
+    let objects = Objects::open(&store, url, settings).unwrap();
     let small = key("media/small.jpeg");
-    assert!(matches!(
-        objects.get(&small, Wanted::All).await,
-        Err(ObjectsError::NotFound)
-    ));
-    assert!(
-        objects
-            .put(&small, Bytes::from_static(b"0123456789"))
-            .await
-            .unwrap()
-    );
-    assert!(
-        !objects
-            .put(&small, Bytes::from_static(b"another"))
-            .await
-            .unwrap()
-    );
-    for (wanted, expected) in [
-        (Wanted::All, &b"0123456789"[..]),
-        (Wanted::Between(2, 5), b"234"),
-        (Wanted::From(7), b"789"),
-        (Wanted::Last(3), b"789"),
-    ] {
-        assert_eq!(read(objects, &small, wanted).await.unwrap(), expected);
-    }
-    let past = read(objects, &small, Wanted::From(10)).await;
-    assert!(
-        matches!(past, Err(ObjectsError::Range { bytes: 10 })),
-        "{past:?}"
-    );
-    let directory = TempDir::new().unwrap();
-    let (large, file) = (key("originals/large"), directory.path().join("large"));
-    let bytes: Vec<u8> = (0..11_000_003_u32)
-        .map(|n| n.to_le_bytes()[n as usize % 3])
-        .collect();
-    std::fs::write(&file, &bytes).unwrap();
-    assert!(objects.put_file(&large, &file).await.unwrap());
-    assert!(!objects.put_file(&large, &file).await.unwrap());
-    assert!(read(objects, &large, Wanted::All).await.unwrap() == bytes);
+    writes_once_and_reads_parts(&objects, &small).await;
+    uploads_a_large_file(&objects, &key("originals/large")).await;
     let owner = ids().next();
-    hold(store, owner, &small).await;
-    release(store, owner).await;
+    hold(&store, owner, &small).await;
+    release(&store, owner).await;
     let collected = objects.collect(Duration::ZERO, 10).await.unwrap();
     assert_eq!(collected.deleted, 1);
-    assert!(matches!(
-        objects.get(&small, Wanted::All).await,
-        Err(ObjectsError::NotFound)
-    ));
+    assert_missing(&objects, &small).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,17 +1,15 @@
 use std::time::Duration;
 
-use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError, Tx, TxKind};
+use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
 
-use crate::databases::{Guard, open, postgres};
+use crate::databases::{Guard, backend, migrated, open, postgres};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_lost_server_is_unavailable_until_it_returns() {
     let server = Postgres::start(PostgresOptions::default()).await;
-    let store = open(StoreConfig::new(server.url())).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    store.ready().await.unwrap();
+    let store = migrated(server.url()).await;
     let mut tail = store
         .tail("test", stanchion_store::feed::Start::Now)
         .await
@@ -47,9 +45,7 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
         "the database is unavailable: cannot connect to 127.0.0.1:{}: connection refused",
         server.port()
     );
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let postgres = backend(&store);
     let limit = Duration::from_secs(30);
     let write = || async {
         let write = sqlx::query("SELECT 1").execute(postgres.pool()).await;
@@ -65,11 +61,9 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
 #[ignore = "needs PostgreSQL"]
 async fn a_pool_without_a_free_connection_is_busy() {
     let (_store, guard) = postgres().await;
-    let config = StoreConfig {
-        acquire_timeout: Duration::from_millis(100),
-        ..StoreConfig::new(guard.url())
-    };
-    let store = open(config).await;
+    let store = guard
+        .open_with(|config| config.acquire_timeout = Duration::from_millis(100))
+        .await;
     let mut held = Vec::new();
     let refused = loop {
         match store.begin().await {
@@ -228,9 +222,7 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     let held = store.begin().await.unwrap();
     let idle = store.begin().await.unwrap();
     idle.rollback().await.unwrap();
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("a store on PostgreSQL");
-    };
+    let postgres = backend(&store);
     // Background tasks of the store can use further connections.
     let is_idle = || async { postgres.pool().num_idle() > 0 };
     eventually("another connection is idle", limit, is_idle).await;
@@ -258,10 +250,8 @@ async fn a_file_size_limit_is_reported_as_a_full_disk() {
         ..PostgresOptions::default()
     };
     let server = Postgres::start(options).await;
-    let store = open(StoreConfig::new(server.url())).await;
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let store = open(server.url()).await;
+    let postgres = backend(&store);
     server.psql("CREATE TABLE grown (text text)").await;
     let grow = "INSERT INTO grown SELECT repeat('x', 1000) FROM generate_series(1, 4000)";
     server.psql(grow).await;
@@ -284,7 +274,7 @@ async fn the_error_of_a_read_only_database_names_the_reason() {
     let read_only = "DO $$ BEGIN EXECUTE format(
         'ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END $$";
     database.psql(read_only).await;
-    let store = open(StoreConfig::new(guard.url())).await;
+    let store = open(guard.url()).await;
     store.ready().await.unwrap();
     let refused = store.check_writable().await;
     let Err(StoreError::Unavailable(reason)) = refused else {
@@ -297,10 +287,8 @@ async fn the_error_of_a_read_only_database_names_the_reason() {
 #[ignore = "needs PostgreSQL"]
 async fn the_futures_of_statements_are_small() {
     let database = Postgres::shared().await.empty_database().await;
-    let store = open(StoreConfig::new(database.url())).await;
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let store = open(database.url()).await;
+    let postgres = backend(&store);
     let large = || async {
         let state = [0_u8; 100_000];
         tokio::task::yield_now().await;
@@ -330,9 +318,7 @@ async fn a_cancelled_begin_leaves_no_open_transaction() {
         ..StoreConfig::new(database.url().replace(&format!(":{port}/"), &proxied))
     };
     let store = open(config).await;
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let postgres = backend(&store);
     let write = || async {
         let write = sqlx::query("INSERT INTO written VALUES (1)");
         write.execute(postgres.pool()).await.unwrap();
@@ -360,9 +346,7 @@ async fn open_connections_are_used_while_the_server_rejects_new_ones() {
         ..StoreConfig::new(server.url())
     };
     let store = open(config).await;
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let postgres = backend(&store);
     let held = [
         postgres.begin().await.unwrap(),
         postgres.begin().await.unwrap(),

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
-use stanchion_store::{MIGRATIONS, Store, StoreConfig};
+use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Postgres, PostgresOptions, Proxy, eventually};
 
-use crate::databases::{Guard, open, postgres_alone};
+use crate::databases::{Guard, migrated, postgres_alone};
 use crate::feed::{append, change, commit, delivered, expected, without_retention};
 
 /// Uses transaction ids up to a number.
@@ -48,13 +48,6 @@ async fn demote(server: &Postgres) {
     server.stop().await;
 }
 
-async fn ready(url: &str) -> Store {
-    let store = open(StoreConfig::new(url)).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    store.ready().await.unwrap();
-    store
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer() {
@@ -64,9 +57,7 @@ async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer(
         feed_retention: Duration::ZERO,
         ..StoreConfig::new(source.url())
     };
-    let store = open(config).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    store.ready().await.unwrap();
+    let store = migrated(config).await;
     use_ids_until(&old, 2_000).await;
     commit(&store, vec![change("pruned", 1)]).await;
     commit(&store, vec![change("restored", 1)]).await;
@@ -81,7 +72,7 @@ async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer(
     let young = Postgres::start(PostgresOptions::default()).await;
     let target = young.empty_database().await;
     target.psql(&source.dump().await).await;
-    let restored = ready(target.url()).await;
+    let restored = migrated(target.url()).await;
     assert_ne!(restored.incarnation(), store.incarnation());
     let mut tail = restored.tail("test", Start::Now).await.unwrap();
     assert_eq!(delivered(&mut tail).await, []);
@@ -126,7 +117,7 @@ async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
     copy("copy", "data");
     server.start_again().await;
     // The copy has as many transactions and changes again before the consumer continues.
-    let other = ready(&server.url()).await;
+    let other = migrated(&server.url()).await;
     commit(&other, vec![change("other", 1)]).await;
     use_ids_until(server, last + 10).await;
     reconnected(&store).await;
@@ -147,7 +138,7 @@ async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change()
         ..PostgresOptions::default()
     };
     let server = Postgres::start(options).await;
-    let store = ready(&server.url()).await;
+    let store = migrated(&server.url()).await;
     commit(&store, vec![change("before", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
     for _ in 0..20 {
@@ -197,7 +188,7 @@ async fn the_start_of_another_server_keeps_the_history_of_postgres() {
     let (store, guard) = postgres_alone().await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
     let incarnation = store.incarnation();
-    let other = ready(&server(&guard).url()).await;
+    let other = migrated(&server(&guard).url()).await;
     other.check_writable().await.unwrap();
     commit(&other, vec![change("new", 1)]).await;
     assert_eq!(delivered(&mut tail).await, expected(&[("new", 1)]));
@@ -214,9 +205,9 @@ async fn writes_follow_a_switchover_with_one_address_and_with_several_hosts() {
     let url = |hosts| format!("postgres://postgres@{hosts}/postgres");
     let both = url(format!("127.0.0.1:{},127.0.0.1:{}", old.port(), new.port()));
     let stores = [
-        ready(&url(proxy.addr().to_string())).await,
-        ready(&both).await,
-        ready(&format!("{both}?target_session_attrs=read-write")).await,
+        migrated(&url(proxy.addr().to_string())).await,
+        migrated(&both).await,
+        migrated(&format!("{both}?target_session_attrs=read-write")).await,
     ];
     tokio::join!(demote(&old), new.stop());
     // The second server becomes a standby with all data of the first one.

@@ -4,21 +4,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
-use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig, StoreError};
+use stanchion_store::{Store, StoreConfig, StoreError};
 use stanchion_testkit::{Database, PgBouncer, Postgres, PostgresOptions, eventually};
 
-use crate::databases::open;
+use crate::databases::{backend, migrated};
 use crate::feed::{change, commit};
 
 const LISTENERS: &str = "SELECT count(*) FROM pg_stat_activity
     WHERE datname = current_database() AND query LIKE 'LISTEN%'";
-
-async fn ready(config: StoreConfig) -> Store {
-    let store = open(config).await;
-    store.migrate(&[MIGRATIONS]).await.unwrap();
-    store.ready().await.unwrap();
-    store
-}
 
 async fn pooled() -> (PgBouncer, Database, StoreConfig) {
     let server = Postgres::shared().await;
@@ -36,10 +29,8 @@ async fn pooled() -> (PgBouncer, Database, StoreConfig) {
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn single_statements_behind_a_pooler_have_timeouts_and_are_committed() {
     let (_pooler, database, config) = pooled().await;
-    let store = ready(config).await;
-    let Backend::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
+    let store = migrated(config).await;
+    let postgres = backend(&store);
     let timeout = |n: i64| async move {
         // Parameters make the driver prepare the statement.
         let timeout = "SELECT current_setting('statement_timeout') || $1::bigint";
@@ -77,7 +68,7 @@ async fn a_direct_url_delivers_notifications_behind_a_pooler() {
         feed_poll: Duration::from_hours(1),
         ..config
     };
-    let (here, there) = (ready(config.clone()).await, ready(config).await);
+    let (here, there) = (migrated(config.clone()).await, migrated(config).await);
     let limit = Duration::from_secs(20);
     eventually("both stores listen", limit, || async {
         database.psql(LISTENERS).await.trim() == "2"
@@ -100,7 +91,7 @@ async fn a_lost_server_behind_a_pooler_is_unavailable_until_it_returns() {
         acquire_timeout: Duration::from_mins(10),
         ..StoreConfig::new(pooler.url(&server.url()))
     };
-    let store = ready(config).await;
+    let store = migrated(config).await;
     server.kill9().await;
     let limit = Duration::from_secs(30);
     eventually("calls fail with the reason", limit, || async {

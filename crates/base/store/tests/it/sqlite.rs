@@ -6,7 +6,7 @@ use stanchion_store::{Backend, MIGRATIONS, Sqlite, Store, StoreConfig, StoreErro
 
 use crate::databases::{open, sqlite};
 
-fn file(store: &Store) -> &Sqlite {
+pub(crate) fn file(store: &Store) -> &Sqlite {
     match store.backend() {
         Backend::Sqlite(sqlite) => sqlite,
         Backend::Postgres(_) => panic!("SQLite was asked for"),
@@ -94,11 +94,9 @@ async fn a_write_of_many_rows_has_its_own_transaction_without_a_savepoint() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_transaction_is_rolled_back() {
     let (_store, guard) = sqlite().await;
-    let config = StoreConfig {
-        idle_transaction_timeout: Duration::from_millis(50),
-        ..StoreConfig::new(guard.url())
-    };
-    let store = open(config).await;
+    let store = guard
+        .open_with(|config| config.idle_transaction_timeout = Duration::from_millis(50))
+        .await;
     table(&store).await;
     let held = store.begin().await.unwrap();
     insert(&store, 1).await.unwrap();
@@ -111,11 +109,9 @@ async fn an_idle_transaction_is_rolled_back() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locked_file_is_busy_and_loses_nothing() {
     let (_store, guard) = sqlite().await;
-    let config = StoreConfig {
-        acquire_timeout: Duration::from_millis(100),
-        ..StoreConfig::new(guard.url())
-    };
-    let store = open(config).await;
+    let store = guard
+        .open_with(|config| config.acquire_timeout = Duration::from_millis(100))
+        .await;
     table(&store).await;
     let other = Connection::open(file(&store).path()).unwrap();
     other.execute_batch("BEGIN IMMEDIATE").unwrap();
@@ -135,11 +131,9 @@ async fn a_locked_file_is_busy_and_loses_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_file_is_full_and_loses_nothing() {
     let (_store, guard) = sqlite().await;
-    let config = StoreConfig {
-        max_bytes: 512 * 1024,
-        ..StoreConfig::new(guard.url())
-    };
-    let store = open(config).await;
+    let store = guard
+        .open_with(|config| config.max_bytes = 512 * 1024)
+        .await;
     table(&store).await;
     let mut stored = 0;
     let refused = loop {
@@ -163,11 +157,9 @@ async fn a_full_file_is_full_and_loses_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_read_has_a_timeout() {
     let (_store, guard) = sqlite().await;
-    let config = StoreConfig {
-        statement_timeout: Duration::from_millis(50),
-        ..StoreConfig::new(guard.url())
-    };
-    let store = open(config).await;
+    let store = guard
+        .open_with(|config| config.statement_timeout = Duration::from_millis(50))
+        .await;
     let endless = |connection: &Connection| -> Result<i64, StoreError> {
         let sql = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
         Ok(connection.query_row(sql, [], |row| row.get(0))?)
@@ -330,6 +322,6 @@ async fn a_file_opens_after_a_crash_during_a_checkpoint() {
     first_page
         .write_all_at(&10_000_u32.to_be_bytes(), 28)
         .unwrap();
-    let copied = open(StoreConfig::new(format!("sqlite:{}", copy.display()))).await;
+    let copied = open(format!("sqlite:{}", copy.display())).await;
     assert_eq!(count(&copied).await, 0);
 }
