@@ -13,6 +13,8 @@ use stanchion_limiter::backend::{
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
 
+use crate::memory::advancing;
+
 type Wrap = fn(Arc<dyn Backend>, &Clock) -> Arc<dyn Backend>;
 
 const ALL: [(&str, Wrap); 4] = [
@@ -43,10 +45,7 @@ fn subject(wrap: Wrap) -> Subject {
         backend: wrap(Arc::clone(&buckets), &clock),
         other: wrap(buckets, &clock),
         newborn: wrap(memory(), &clock),
-        pass: Arc::new(move |time| {
-            hand.advance(time);
-            Box::pin(std::future::ready(()))
-        }),
+        pass: advancing(hand),
         clock,
         sharing: Sharing::Exact,
     }

@@ -5,11 +5,13 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::{Clock, Timestamp};
+use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{Backend, Gossip, GossipConfig, Strictness};
 use stanchion_limiter::conformance::{Admission, CASES, History, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate, ServerCount};
 use stanchion_testkit::{Network, eventually, free_address, hold};
+
+use crate::memory::advancing;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 const INTERVAL: Duration = Duration::from_millis(30);
@@ -69,6 +71,15 @@ async fn synchronize(nodes: Vec<Arc<Gossip>>) {
     .await;
 }
 
+/// Starts nodes on a manual clock, and lets a day pass.
+async fn day_old_cluster(nodes: usize, change: fn(&mut GossipConfig)) -> (Cluster, ManualClock) {
+    let (clock, hand) = Clock::manual(Timestamp::default());
+    let cluster = Cluster::start(nodes, &clock, change).await;
+    hand.advance(Duration::from_hours(24));
+    synchronize(cluster.nodes.clone()).await;
+    (cluster, hand)
+}
+
 /// Two of three nodes that started a day ago, and a new one.
 async fn subject() -> Subject {
     let (clock, hand) = Clock::manual(Timestamp::default());
@@ -81,10 +92,7 @@ async fn subject() -> Subject {
         backend: Arc::clone(&nodes[0]) as Arc<dyn Backend>,
         other: Arc::clone(&nodes[1]) as Arc<dyn Backend>,
         newborn: Arc::clone(&newborn.nodes[0]) as Arc<dyn Backend>,
-        pass: Arc::new(move |time| {
-            hand.advance(time);
-            Box::pin(std::future::ready(()))
-        }),
+        pass: advancing(hand),
         clock,
         sharing: Sharing::Late {
             servers: 2,
@@ -254,10 +262,7 @@ async fn each_side_of_a_partition_admits_the_limit_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_nodes_count_the_admissions_of_both_sides_after_a_partition() {
-    let (clock, hand) = Clock::manual(Timestamp::default());
-    let cluster = Cluster::start(3, &clock, |_| {}).await;
-    hand.advance(Duration::from_hours(24));
-    synchronize(cluster.nodes.clone()).await;
+    let (cluster, hand) = day_old_cluster(3, |_| {}).await;
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let (one, others) = cluster.listen.split_at(1);
     cluster.network.divide(&[one, others]);
@@ -315,10 +320,7 @@ async fn strict_nodes_deny_calls_while_their_views_are_old() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn full_buckets_are_removed_and_counted_from_zero_again() {
-    let (clock, hand) = Clock::manual(Timestamp::default());
-    let cluster = Cluster::start(2, &clock, |_| {}).await;
-    hand.advance(Duration::from_hours(24));
-    synchronize(cluster.nodes.clone()).await;
+    let (cluster, hand) = day_old_cluster(2, |_| {}).await;
     let limit = Limit::new("limit", Rate::per_second(1), 10).unwrap();
     for _ in 0..3 {
         assert!(check(&cluster.nodes[0], &limit, 10).await.allowed);
@@ -335,32 +337,18 @@ async fn full_buckets_are_removed_and_counted_from_zero_again() {
 
 #[tokio::test]
 async fn an_invalid_configuration_is_rejected() {
-    let sound = GossipConfig::new("node", free_address(), Vec::new());
-    let wrong = [
-        GossipConfig::new("", free_address(), Vec::new()),
-        GossipConfig::new("A node", free_address(), Vec::new()),
-        GossipConfig {
-            nodes: 0,
-            ..sound.clone()
-        },
-        GossipConfig {
-            nodes: 65,
-            ..sound.clone()
-        },
-        GossipConfig {
-            buckets: 0,
-            ..sound.clone()
-        },
-        GossipConfig {
-            interval: Duration::ZERO,
-            ..sound.clone()
-        },
-        GossipConfig {
-            strict: Some(strict(3, DEADLINE)),
-            ..sound.clone()
-        },
+    let changes: [fn(&mut GossipConfig); 7] = [
+        |config| config.name = String::new(),
+        |config| config.name = "A node".to_owned(),
+        |config| config.nodes = 0,
+        |config| config.nodes = 65,
+        |config| config.buckets = 0,
+        |config| config.interval = Duration::ZERO,
+        |config| config.strict = Some(strict(3, DEADLINE)),
     ];
-    for config in wrong {
+    for change in changes {
+        let mut config = GossipConfig::new("node", free_address(), Vec::new());
+        change(&mut config);
         let refused = Gossip::start(config, Clock::system()).await;
         assert!(matches!(refused, Err(LimiterError::Config(_))));
     }
@@ -368,14 +356,11 @@ async fn an_invalid_configuration_is_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn updates_larger_than_a_datagram_arrive_before_the_heartbeat() {
-    let (clock, hand) = Clock::manual(Timestamp::default());
-    let cluster = Cluster::start(2, &clock, |config| {
+    let (cluster, _hand) = day_old_cluster(2, |config| {
         // Long enough for several datagrams on a busy machine.
         config.interval = Duration::from_millis(200);
     })
     .await;
-    hand.advance(Duration::from_hours(24));
-    synchronize(cluster.nodes.clone()).await;
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let keys: Vec<String> = (0..3_000).map(|n| format!("key-{n}")).collect();
     for key in &keys {
@@ -392,13 +377,10 @@ async fn updates_larger_than_a_datagram_arrive_before_the_heartbeat() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bucket_without_room_counts_as_empty() {
-    let (clock, hand) = Clock::manual(Timestamp::default());
-    let cluster = Cluster::start(2, &clock, |config| {
+    let (cluster, _hand) = day_old_cluster(2, |config| {
         config.buckets = if config.name == name(0) { 2 } else { 1 };
     })
     .await;
-    hand.advance(Duration::from_hours(24));
-    synchronize(cluster.nodes.clone()).await;
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     for key in ["a", "b"] {
         let check = Check::new(&limit, key, 10).unwrap();

@@ -13,6 +13,7 @@ use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Memory, MemoryCo
 use stanchion_limiter::conformance::{CASES, Sharing, Subject};
 use stanchion_limiter::lease::Terms;
 
+use crate::memory::advancing;
 use counted::Counted;
 use scaled::Scaled;
 
@@ -56,10 +57,7 @@ impl World {
             backend,
             other,
             newborn: Arc::new(newborn),
-            pass: Arc::new(move |time| {
-                hand.advance(time);
-                Box::pin(std::future::ready(()))
-            }),
+            pass: advancing(hand),
             clock: self.clock.clone(),
             sharing: Sharing::Exact,
         }

@@ -4,9 +4,17 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{Backend, Memory, MemoryConfig};
 use stanchion_limiter::conformance::{
-    CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
+    Boxed, CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
+
+/// Lets time pass for a subject on a manual clock.
+pub(crate) fn advancing(hand: ManualClock) -> Arc<dyn Fn(Duration) -> Boxed<()> + Send + Sync> {
+    Arc::new(move |time| {
+        hand.advance(time);
+        Box::pin(std::future::ready(()))
+    })
+}
 
 /// Buckets that were created a day ago, so they are full.
 pub(crate) fn subject() -> Subject {
@@ -18,10 +26,7 @@ pub(crate) fn subject() -> Subject {
         backend,
         newborn: Arc::new(Memory::new(MemoryConfig::default(), clock.clone())),
         clock,
-        pass: Arc::new(move |time| {
-            hand.advance(time);
-            Box::pin(std::future::ready(()))
-        }),
+        pass: advancing(hand),
         sharing: Sharing::Exact,
     }
 }
@@ -33,10 +38,7 @@ pub(crate) fn lender() -> LenderSubject {
     hand.advance(Duration::from_hours(24));
     LenderSubject {
         lender,
-        pass: Arc::new(move |time| {
-            hand.advance(time);
-            Box::pin(std::future::ready(()))
-        }),
+        pass: advancing(hand),
     }
 }
 

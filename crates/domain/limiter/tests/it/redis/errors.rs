@@ -9,6 +9,7 @@ use stanchion_testkit::{Redis as Server, RedisOptions, eventually, free_port};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
+use super::failover::fleet::replica;
 use super::{config, connect};
 
 const DEADLINE: Duration = Duration::from_secs(10);
@@ -24,6 +25,12 @@ async fn check(redis: &Redis) -> Result<bool, LimiterError> {
         .check(&[check])
         .await
         .map(|decisions| decisions[0].allowed)
+}
+
+/// Waits until the server responds and the bucket has tokens.
+async fn admits(redis: &Redis) {
+    let is_allowed = || async { check(redis).await == Ok(true) };
+    eventually("a call is admitted", DEADLINE, is_allowed).await;
 }
 
 fn impatient(url: String) -> RedisConfig {
@@ -79,10 +86,7 @@ async fn a_server_can_start_after_the_limiter() {
         ..RedisOptions::default()
     };
     let _server = Server::start(options).await;
-    eventually("the buckets have tokens", DEADLINE, || async {
-        check(&redis).await == Ok(true)
-    })
-    .await;
+    admits(&redis).await;
 }
 
 #[tokio::test]
@@ -122,10 +126,7 @@ async fn a_server_with_invalid_responses_is_unavailable() {
 async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
     let server = Server::start(RedisOptions::default()).await;
     let redis = connect(config(&server, "silent")).await;
-    eventually("the buckets have tokens", DEADLINE, || async {
-        check(&redis).await == Ok(true)
-    })
-    .await;
+    admits(&redis).await;
     server.pause().await;
     let response = check(&redis).await;
     assert!(
@@ -133,10 +134,7 @@ async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
         "{response:?}"
     );
     server.resume();
-    eventually("the server is used again", DEADLINE, || async {
-        check(&redis).await == Ok(true)
-    })
-    .await;
+    admits(&redis).await;
 }
 
 #[tokio::test]
@@ -149,10 +147,7 @@ async fn calls_beyond_the_queue_fail_immediately() {
         ..config(&server, "crowd")
     })
     .await;
-    eventually("the buckets have tokens", DEADLINE, || async {
-        check(&redis).await == Ok(true)
-    })
-    .await;
+    admits(&redis).await;
     server.pause().await;
     let asked = futures_util::future::join_all((0..20).map(|_| check(&redis))).await;
     let full = asked.iter().filter(
@@ -166,12 +161,8 @@ async fn calls_beyond_the_queue_fail_immediately() {
 #[ignore = "needs Redis"]
 async fn a_writable_replica_is_not_used() {
     let primary = Server::start(RedisOptions::default()).await;
-    let replica = Server::start(RedisOptions {
-        replica_of: Some(primary.port()),
-        settings: vec![("replica-read-only".to_owned(), "no".to_owned())],
-        ..RedisOptions::default()
-    })
-    .await;
+    let writable = vec![("replica-read-only".to_owned(), "no".to_owned())];
+    let replica = replica(primary.port(), writable).await;
     primary.wait_for_replicas(1).await;
     let redis = connect(config(&replica, "open")).await;
     let response = check(&redis).await;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::backend::{
-    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisAddress, RedisConfig, WithFallback,
+    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
 };
 use stanchion_limiter::{Check, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
 use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually};
 
-use super::failover::fleet::DEADLINE;
+use super::failover::fleet::{self, DEADLINE};
 use super::{config, connect};
 
 /// A quarantine that outlasts the test.
@@ -45,11 +45,7 @@ async fn allows(backend: &dyn Backend, limit: &Limit, key: &str) -> bool {
 }
 
 async fn replica(primary: &Server) -> Server {
-    let replica = Server::start(RedisOptions {
-        replica_of: Some(primary.port()),
-        ..RedisOptions::default()
-    })
-    .await;
+    let replica = fleet::replica(primary.port(), Vec::new()).await;
     primary.wait_for_replicas(1).await;
     replica
 }
@@ -185,12 +181,7 @@ async fn the_sentinels_tell_when_a_node_counts_as_lost() {
         ..SentinelsOptions::default()
     };
     let sentinels = Sentinels::start(&server, options).await;
-    let place = RedisAddress::Sentinel {
-        urls: sentinels.urls(),
-        name: sentinels.name().to_owned(),
-        username: None,
-        password: None,
-    };
+    let place = fleet::of(&sentinels);
     let monitored = connect(RedisConfig {
         place,
         ..fenced(&server)

@@ -39,9 +39,7 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
             longest_lease: LIFETIME,
             ..acknowledged(at(&primary))
         };
-        Redis::connect(config, Clock::system(), &Entropy::system())
-            .await
-            .expect("a server that can be used")
+        crate::redis::connect(config).await
     };
     let (first, second) = (connect().await, connect().await);
     let limit = limit();

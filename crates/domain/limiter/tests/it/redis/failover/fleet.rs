@@ -11,7 +11,7 @@ use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, eventually, ho
 use tokio::task::JoinHandle;
 
 /// Settings of Redis by name.
-pub(super) type Settings = Vec<(String, String)>;
+pub(crate) type Settings = Vec<(String, String)>;
 
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
 /// Interval between the calls of a client. All clients together request several times the rate.
@@ -47,7 +47,7 @@ pub(super) async fn primary(settings: Settings) -> Server {
     .await
 }
 
-pub(super) async fn replica(of: u16, settings: Settings) -> Server {
+pub(crate) async fn replica(of: u16, settings: Settings) -> Server {
     Server::start(RedisOptions {
         replica_of: Some(of),
         settings,
@@ -89,7 +89,7 @@ pub(super) fn at(server: &Server) -> RedisAddress {
     RedisAddress::Single(server.url())
 }
 
-pub(super) fn of(sentinels: &Sentinels) -> RedisAddress {
+pub(crate) fn of(sentinels: &Sentinels) -> RedisAddress {
     RedisAddress::Sentinel {
         urls: sentinels.urls(),
         name: sentinels.name().to_owned(),
