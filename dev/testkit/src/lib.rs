@@ -7,6 +7,7 @@ mod cloud;
 pub mod data;
 mod envoy;
 mod installed;
+mod matching;
 mod mongodb;
 mod network;
 mod pgbouncer;

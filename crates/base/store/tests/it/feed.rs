@@ -5,7 +5,7 @@ use stanchion_store::feed::{Change, Kind, Polled, Start, Tail, append_postgres, 
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 use stanchion_testkit::eventually;
 
-use crate::databases::{Guard, on_both, open, postgres, postgres_alone, sqlite};
+use crate::databases::{Guard, on_both, postgres, postgres_alone, sqlite};
 
 on_both! {
     a_tail_reads_changes_after_its_start

@@ -1,4 +1,5 @@
 use stanchion_store::{MIGRATIONS, Migration, Migrations, Store, StoreError};
+use stanchion_testkit::assert_matches;
 
 use crate::databases::{Guard, on_both};
 
@@ -51,14 +52,14 @@ async fn the_error_for_an_old_schema_names_the_command(store: Store, _guard: Gua
     ));
     store.migrate(&[OLD]).await.unwrap();
     let error = store.check_schema(&[NEW]).await.unwrap_err();
-    assert!(matches!(
+    assert_matches!(
         error,
         StoreError::SchemaTooOld {
             found: 1,
             needed: 2,
             ..
         }
-    ));
+    );
 }
 
 async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
@@ -76,10 +77,7 @@ async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
         store.migrate(&[changed]).await.map(|_| ()),
         store.check_schema(&[changed]).await,
     ] {
-        assert!(matches!(
-            result,
-            Err(StoreError::MigrationChanged { version: 1, .. })
-        ));
+        assert_matches!(result, Err(StoreError::MigrationChanged { version: 1, .. }));
     }
 }
 

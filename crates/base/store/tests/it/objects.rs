@@ -7,7 +7,7 @@ use futures_util::TryStreamExt as _;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::objects::{Collected, IfAlive, ObjectKey, Objects, ObjectsError, Wanted};
 use stanchion_store::{Store, StoreError};
-use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, eventually};
+use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, assert_matches, eventually};
 use tokio::task::JoinHandle;
 
 use crate::databases::{Guard, on_both};
@@ -55,7 +55,7 @@ async fn put(objects: &Objects, key: &ObjectKey) -> bool {
 
 async fn assert_missing(objects: &Objects, key: &ObjectKey) {
     let found = objects.get(key, Wanted::All).await;
-    assert!(matches!(found, Err(ObjectsError::NotFound)), "{found:?}");
+    assert_matches!(found, Err(ObjectsError::NotFound));
 }
 
 async fn try_hold(store: &Store, owner: Uuid, key: &ObjectKey) -> Result<(), StoreError> {
@@ -97,10 +97,7 @@ async fn an_object_is_written_once_and_read_in_parts(store: Store, _guard: Guard
     }
     for wanted in [Wanted::Between(10, 12), Wanted::Last(0)] {
         let past = read(&objects, &key, wanted).await;
-        assert!(
-            matches!(past, Err(ObjectsError::Range { bytes: 10 })),
-            "{past:?}"
-        );
+        assert_matches!(past, Err(ObjectsError::Range { bytes: 10 }));
     }
 }
 
@@ -119,10 +116,7 @@ async fn writes_once_and_reads_parts(objects: &Objects, key: &ObjectKey) {
         assert_eq!(bytes, expected.as_bytes(), "{wanted:?}");
     }
     let past = read(objects, key, Wanted::From(10)).await;
-    assert!(
-        matches!(past, Err(ObjectsError::Range { bytes: 10 })),
-        "{past:?}"
-    );
+    assert_matches!(past, Err(ObjectsError::Range { bytes: 10 }));
 }
 
 async fn uploads_a_large_file(objects: &Objects, key: &ObjectKey) {
@@ -143,7 +137,7 @@ async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
     let missing = objects
         .put_file(&key("none"), &directory.path().join("none"))
         .await;
-    assert!(matches!(missing, Err(ObjectsError::File(_))), "{missing:?}");
+    assert_matches!(missing, Err(ObjectsError::File(_)));
 }
 
 async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
@@ -225,10 +219,7 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
         release(&store, owner).await;
     }
     let collected = objects.collect(Duration::ZERO, 10).await;
-    assert!(
-        matches!(collected, Err(ObjectsError::Unavailable(_))),
-        "{collected:?}"
-    );
+    assert_matches!(collected, Err(ObjectsError::Unavailable(_)));
     let collected = objects.collect(Duration::ZERO, 10).await.unwrap();
     assert_eq!(collected.deleted, 1);
     assert_missing(&objects, &key("other")).await;
@@ -294,10 +285,7 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
         copied.tidy(Duration::ZERO).await.map(|_| ()),
         copied.claim().await,
     ] {
-        assert!(
-            matches!(refused, Err(ObjectsError::NotOwner { .. })),
-            "{refused:?}"
-        );
+        assert_matches!(refused, Err(ObjectsError::NotOwner { .. }));
     }
     assert!(read(&original, &key, Wanted::All).await.is_ok());
 
@@ -307,10 +295,7 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
     assert_eq!(copied.collect(Duration::ZERO, 10).await.unwrap().deleted, 1);
     release(&store, owner).await;
     let refused = original.collect(Duration::ZERO, 10).await;
-    assert!(
-        matches!(refused, Err(ObjectsError::NotOwner { .. })),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(ObjectsError::NotOwner { .. }));
 }
 
 #[tokio::test]
@@ -359,27 +344,18 @@ async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: 
     }
     objects.claim().await.unwrap();
     for refused in [other.claim().await, other.check_content().await] {
-        assert!(
-            matches!(refused, Err(ObjectsError::OtherStore)),
-            "{refused:?}"
-        );
+        assert_matches!(refused, Err(ObjectsError::OtherStore));
     }
     std::fs::write(other_directory.path().join("OWNER"), "another database").unwrap();
     let refused = other.claim().await;
-    assert!(
-        matches!(refused, Err(ObjectsError::OtherStore)),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(ObjectsError::OtherStore));
     let previous = other.take_ownership(IfAlive::Refuse).await;
     assert!(previous.unwrap().is_some());
     other.claim().await.unwrap();
     other.check_content().await.unwrap();
     hold(&store, ids().next(), &key("new")).await;
     let refused = other.check_content().await;
-    assert!(
-        matches!(refused, Err(ObjectsError::OtherStore)),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(ObjectsError::OtherStore));
 }
 
 /// Stages an object in S3 behind a proxy.
@@ -442,7 +418,7 @@ async fn a_slow_deletion_in_s3_delays_only_its_own_object(store: Store, _guard: 
         .expect("a write beside the deletion")
         .unwrap();
     let staged = objects.stage(&key).await;
-    assert!(matches!(staged, Err(StoreError::Busy(_))), "{staged:?}");
+    assert_matches!(staged, Err(StoreError::Busy(_)));
     let mut tx = store.begin().await.unwrap();
     assert!(!Objects::adopt(&mut tx, owner, &key).await.unwrap());
     tx.rollback().await.unwrap();

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use stanchion_store::{Store, StoreConfig, StoreError, Tx, TxKind};
-use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, eventually};
+use stanchion_testkit::{Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually};
 
 use crate::databases::{Guard, backend, migrated, open, postgres};
 
@@ -72,7 +72,7 @@ async fn a_pool_without_a_free_connection_is_busy() {
         }
         assert!(held.len() <= 6);
     };
-    assert!(matches!(refused, StoreError::Busy(_)), "{refused}");
+    assert_matches!(refused, StoreError::Busy(_));
     drop(held);
     eventually(
         "a connection comes free",
@@ -147,7 +147,7 @@ async fn an_unreachable_server_is_unavailable() {
         ..StoreConfig::new(format!("postgres://postgres@127.0.0.1:{port}/x"))
     };
     let refused = Store::connect(config).await;
-    assert!(matches!(refused, Err(StoreError::Unavailable(_))));
+    assert_matches!(refused, Err(StoreError::Unavailable(_)));
 }
 
 /// Creates a table whose rows make a commit slow.
@@ -187,19 +187,13 @@ async fn a_lost_session_makes_only_a_commit_unknown() {
     insert(&mut tx).await.unwrap();
     end_session(&database, "state = 'idle in transaction'").await;
     let before = insert(&mut tx).await;
-    assert!(
-        matches!(before, Err(StoreError::Unavailable(_))),
-        "{before:?}"
-    );
+    assert_matches!(before, Err(StoreError::Unavailable(_)));
     let mut tx = store.begin().await.unwrap();
     insert(&mut tx).await.unwrap();
     let commit = tokio::spawn(tx.commit());
     end_session(&database, "state = 'active' AND wait_event = 'PgSleep'").await;
     let during = commit.await.unwrap();
-    assert!(
-        matches!(during, Err(StoreError::CommitUnknown(_))),
-        "{during:?}"
-    );
+    assert_matches!(during, Err(StoreError::CommitUnknown(_)));
     let stored = database.psql("SELECT count(*) FROM slow").await;
     assert_eq!(stored.trim(), "0");
 }
@@ -229,13 +223,10 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     proxy.vanish();
     let lost = tokio::time::timeout(limit, store.ping()).await;
     let lost = lost.expect("a response, though the server gives none");
-    assert!(matches!(lost, Err(StoreError::Unavailable(_))), "{lost:?}");
+    assert_matches!(lost, Err(StoreError::Unavailable(_)));
     let committed = tokio::time::timeout(limit, held.commit()).await;
     let committed = committed.expect("a response, though the server gives none");
-    assert!(
-        matches!(committed, Err(StoreError::CommitUnknown(_))),
-        "{committed:?}"
-    );
+    assert_matches!(committed, Err(StoreError::CommitUnknown(_)));
     eventually("new connections are made", limit, || async {
         store.ping().await.is_ok() && store.begin().await.is_ok()
     })
@@ -259,7 +250,7 @@ async fn a_file_size_limit_is_reported_as_a_full_disk() {
     server.bound_files(1 << 20).await;
     let refused = sqlx::query(grow).execute(postgres.pool()).await;
     let refused = StoreError::from(refused.unwrap_err());
-    assert!(matches!(refused, StoreError::Full(_)), "{refused}");
+    assert_matches!(refused, StoreError::Full(_));
     server.unbound_files().await;
     sqlx::query(grow).execute(postgres.pool()).await.unwrap();
 }

@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use stanchion_store::{Backend, MIGRATIONS, Sqlite, Store, StoreConfig, StoreError};
+use stanchion_testkit::assert_matches;
 
 use crate::databases::{open, sqlite};
 
@@ -83,7 +84,7 @@ async fn a_write_of_many_rows_has_its_own_transaction_without_a_savepoint() {
     };
     let failure = Err(StoreError::Conflict("as a test".to_owned()));
     let failed = file(&store).write_many("many", write(failure)).await;
-    assert!(matches!(failed, Err(StoreError::Conflict(_))));
+    assert_matches!(failed, Err(StoreError::Conflict(_)));
     file(&store)
         .write_many("many", write(Ok(())))
         .await
@@ -100,10 +101,7 @@ async fn an_idle_transaction_is_rolled_back() {
     table(&store).await;
     let held = store.begin().await.unwrap();
     insert(&store, 1).await.unwrap();
-    assert!(matches!(
-        held.commit().await,
-        Err(StoreError::Unavailable(_))
-    ));
+    assert_matches!(held.commit().await, Err(StoreError::Unavailable(_)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -115,7 +113,7 @@ async fn a_locked_file_is_busy_and_loses_nothing() {
     table(&store).await;
     let other = Connection::open(file(&store).path()).unwrap();
     other.execute_batch("BEGIN IMMEDIATE").unwrap();
-    assert!(matches!(insert(&store, 1).await, Err(StoreError::Busy(_))));
+    assert_matches!(insert(&store, 1).await, Err(StoreError::Busy(_)));
     assert_eq!(count(&store).await, 0, "reads go on");
     other.execute_batch("ROLLBACK").unwrap();
     // The lock timeout is short, so that a busy machine can cause further timeouts.
@@ -142,16 +140,13 @@ async fn a_full_file_is_full_and_loses_nothing() {
             Err(error) => break error,
         }
     };
-    assert!(matches!(refused, StoreError::Full(_)), "{refused}");
+    assert_matches!(refused, StoreError::Full(_));
     assert_eq!(
         count(&store).await,
         stored,
         "what was acknowledged is there"
     );
-    assert!(matches!(
-        insert(&store, stored).await,
-        Err(StoreError::Full(_))
-    ));
+    assert_matches!(insert(&store, stored).await, Err(StoreError::Full(_)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -165,10 +160,7 @@ async fn a_read_has_a_timeout() {
         Ok(connection.query_row(sql, [], |row| row.get(0))?)
     };
     let ended = file(&store).read("endless", endless).await;
-    assert!(
-        matches!(ended, Err(StoreError::StatementTimeout)),
-        "{ended:?}"
-    );
+    assert_matches!(ended, Err(StoreError::StatementTimeout));
     store.ping().await.unwrap();
 }
 
@@ -228,14 +220,8 @@ async fn a_closed_store_leaves_one_complete_file() {
     let other = guard.open_again().await;
     store.close().await;
     assert!(log.exists(), "another process uses it");
-    assert!(matches!(
-        insert(&store, 100).await,
-        Err(StoreError::Unavailable(_))
-    ));
-    assert!(matches!(
-        store.ping().await,
-        Err(StoreError::Unavailable(_))
-    ));
+    assert_matches!(insert(&store, 100).await, Err(StoreError::Unavailable(_)));
+    assert_matches!(store.ping().await, Err(StoreError::Unavailable(_)));
     other.close().await;
     assert!(!log.exists());
     let copy = path.with_extension("copy");

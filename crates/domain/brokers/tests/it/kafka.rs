@@ -11,7 +11,7 @@ use krafka::Kafka;
 use krafka::admin::{AdminClient, NewTopic};
 use krafka::consumer::{OffsetAndMetadata, TopicPartition};
 use stanchion_brokers::{BrokerError, CONTENT_TYPE, Endpoint, Receiver};
-use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, eventually, hold};
+use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, assert_matches, eventually, hold};
 
 use crate::conformance::{
     self, DEADLINE, Queue, bodies, events, next_batch, nonempty, take, within,
@@ -163,7 +163,7 @@ async fn only_the_large_event_is_rejected(broker: &Broker, admin: &AdminClient) 
     let mut events = events("small", 30);
     events[9].body = "x".repeat(10_000);
     let mut results = queue.sender().await.send(&events).await;
-    assert!(matches!(results.remove(9), Err(BrokerError::Rejected(_))));
+    assert_matches!(results.remove(9), Err(BrokerError::Rejected(_)));
     assert_eq!(results, vec![Ok(()); 29]);
     assert_eq!(queue.receiver().await.backlog().await, Ok(29));
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 use stanchion_catalog::{Catalog, CatalogError, Edit, ListQuery, Precondition, ProductInput};
 use stanchion_kernel::Uuid;
 use stanchion_store::{StoreConfig, StoreError};
-use stanchion_testkit::{Direction, Postgres, Proxy, eventually};
+use stanchion_testkit::{Direction, Postgres, Proxy, assert_matches, eventually};
 use tokio::task::JoinSet;
 
 use crate::databases::{self, import};
@@ -111,10 +111,7 @@ async fn a_product_with_a_locked_sku_cannot_be_deleted() {
     assert!(!subject.catalog.lock_sku(&mut tx, "LAMP-2").await.unwrap());
     let impatient = with_lock_timeout(database.url(), 1).await;
     let deleted = impatient.delete(None, id, &Precondition::Exists).await;
-    assert!(
-        matches!(deleted, Err(CatalogError::Store(StoreError::Busy(_)))),
-        "{deleted:?}"
-    );
+    assert_matches!(deleted, Err(CatalogError::Store(StoreError::Busy(_))));
     tx.rollback().await.unwrap();
     let deleted = subject.catalog.delete(None, id, &Precondition::Exists);
     deleted.await.unwrap();

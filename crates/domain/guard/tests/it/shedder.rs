@@ -4,6 +4,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use stanchion_guard::{Class, ClientId, Overloaded, Shedder, ShedderConfig, Slot};
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
+use stanchion_testkit::assert_matches;
 
 type Waiting<'a> = BoxFuture<'a, Result<Slot<'a>, Overloaded>>;
 
@@ -33,10 +34,7 @@ async fn the_client_with_the_most_open_requests_is_rejected_first() {
     assert!(shedder.check(Class::Lists, ClientId::of("modest")).is_ok());
     let mut modest = shedder.admit(Class::Lists, ClientId::of("modest")).boxed();
     assert!((&mut modest).now_or_never().is_none());
-    assert!(matches!(
-        waiting.pop().unwrap().now_or_never(),
-        Some(Err(Overloaded))
-    ));
+    assert_matches!(waiting.pop().unwrap().now_or_never(), Some(Err(Overloaded)));
     drop((running, waiting));
     drop(modest.await.unwrap());
     let load = shedder.load(Class::Lists);

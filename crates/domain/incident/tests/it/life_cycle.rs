@@ -1,6 +1,7 @@
 use stanchion_incident::IncidentStatus::*;
 use stanchion_incident::*;
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_testkit::assert_matches;
 
 use crate::shop::*;
 
@@ -113,10 +114,10 @@ fn a_recovery_needs_a_healthy_period_without_the_mitigation() {
     assert_eq!(server.run(60, reject(4)), Some(Mitigated));
     server.mitigations.clear();
     assert_eq!(server.run(32, slow_search), Some(Open));
-    assert!(matches!(
+    assert_matches!(
         server.commands[..],
         [Command::Start(..), Command::Start(..)]
-    ));
+    );
     assert_eq!(server.run(32, reject(4)), Some(Mitigated));
     server.mitigations.clear();
     assert_eq!(server.run(20, healthy), Some(Mitigated));
@@ -154,10 +155,7 @@ fn a_backlog_is_no_recovery() {
 fn an_automatic_mitigation_without_an_effect_ends_and_is_not_repeated() {
     let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
     assert_eq!(server.run(140, slow_search), Some(Open));
-    assert!(matches!(
-        server.commands[..],
-        [Command::Start(..), Command::End(_)]
-    ));
+    assert_matches!(server.commands[..], [Command::Start(..), Command::End(_)]);
 }
 
 #[test]

@@ -224,8 +224,9 @@ async fn shell(
 ) -> String {
     let recorder = PrometheusBuilder::new().build_recorder();
     let _recording = metrics::set_default_local_recorder(&recorder);
-    let (subject, database) = databases::sqlite().await;
-    let directory = database.path().to_owned();
+    let (subject, _file) = databases::sqlite().await;
+    let scratch = TempDir::new().unwrap();
+    let directory = scratch.path().to_owned();
     let starts = Arc::new(AtomicU32::new(0));
     let count = Arc::clone(&starts);
     let starter = move |_index: u32| {
@@ -245,7 +246,7 @@ async fn shell(
         Clock::system(),
         starter,
     ));
-    let is_enough = || async { is_enough(starts.load(Ordering::SeqCst), database.path()) };
+    let is_enough = || async { is_enough(starts.load(Ordering::SeqCst), scratch.path()) };
     eventually("the script has run", LONG, is_enough).await;
     fleet.stop().await;
     recorder.handle().render()

@@ -7,7 +7,7 @@ use stanchion_jobs::{
     CancellationToken, Context, Enqueued, Failure, Handlers, Job, JobId, Jobs, JobsError, State,
     UniqueScope,
 };
-use stanchion_testkit::{Database, eventually};
+use stanchion_testkit::{Database, assert_matches, eventually};
 
 use crate::databases;
 
@@ -99,7 +99,7 @@ async fn a_rollback_of_the_application_undoes_the_job_and_frees_its_key() {
     assert!(is_missing(&jobs, id).await);
     assert!(credits(&pool).await.is_empty());
     let again = jobs.enqueue::<Credit>(None, &7).await.unwrap();
-    assert!(matches!(again, Enqueued::New(_)));
+    assert_matches!(again, Enqueued::New(_));
 }
 
 #[tokio::test]

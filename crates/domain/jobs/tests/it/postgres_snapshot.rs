@@ -13,7 +13,7 @@ use stanchion_jobs::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig, StoreError};
-use stanchion_testkit::Database;
+use stanchion_testkit::{Database, assert_matches};
 use tokio_util::sync::CancellationToken;
 
 use crate::databases;
@@ -227,10 +227,10 @@ async fn a_new_server_rescues_jobs_whose_leases_expired_recently_or_long_ago() {
         server(&database, LONG).await,
     );
     let rules = RescueRules::default();
-    assert!(matches!(
+    assert_matches!(
         new.rescue(rules, 10).await,
         Err(JobsError::Store(StoreError::StatementTimeout))
-    ));
+    );
     let id = enqueue(&other).await;
     let lost = other.claim(request(2, SHORT)).await.unwrap();
     assert_eq!(lost[0].fence.job, id);

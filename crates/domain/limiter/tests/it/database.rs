@@ -16,7 +16,7 @@ use stanchion_limiter::operation::{Operation, Response};
 use stanchion_limiter::registration::Registration;
 use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 use stanchion_store::{Backend as Kind, Store, StoreError};
-use stanchion_testkit::{Postgres, PostgresOptions, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, assert_matches, eventually};
 
 use crate::databases::{execute, on_both_databases, store};
 
@@ -326,10 +326,7 @@ async fn a_row_that_another_client_has_locked_on_postgres_delays_only_its_own_bu
             take(&buckets, &limit, "free"),
             take(&buckets, &limit, "new"),
         );
-        assert!(
-            matches!(locked, Err(LimiterError::Unavailable(_))),
-            "{locked:?}"
-        );
+        assert_matches!(locked, Err(LimiterError::Unavailable(_)));
         assert_eq!((free, new), (Ok(true), Ok(true)));
     }
     client.rollback().await.expect("unlocked");
@@ -348,10 +345,7 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     assert!(buckets.check(&[check(7)]).await.expect("a result")[0].allowed);
     server.kill9().await;
     let refused = buckets.check(&[check(1)]).await;
-    assert!(
-        matches!(refused, Err(LimiterError::Unavailable(_))),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(LimiterError::Unavailable(_)));
     server.start_again().await;
     eventually("the database responds again", DEADLINE, || async {
         let left = buckets.check(&[check(0)]).await;

@@ -9,7 +9,7 @@ use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{Backend, Gossip, GossipConfig, Strictness};
 use stanchion_limiter::conformance::{Admission, CASES, History, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate, ServerCount};
-use stanchion_testkit::{Network, eventually, free_address, hold};
+use stanchion_testkit::{Network, assert_matches, eventually, free_address, hold};
 
 use crate::memory::advancing;
 
@@ -350,7 +350,7 @@ async fn an_invalid_configuration_is_rejected() {
         let mut config = GossipConfig::new("node", free_address(), Vec::new());
         change(&mut config);
         let refused = Gossip::start(config, Clock::system()).await;
-        assert!(matches!(refused, Err(LimiterError::Config(_))));
+        assert_matches!(refused, Err(LimiterError::Config(_)));
     }
 }
 

@@ -12,7 +12,7 @@ use stanchion_limiter::registry::{
 use stanchion_limiter::{Fallback, Limit, LimitName, Limiter, Rate};
 use stanchion_store::Store;
 use stanchion_store::feed::{Kind, Start};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{assert_matches, eventually};
 
 use crate::databases::{on_both_databases, store};
 
@@ -86,10 +86,7 @@ async fn a_limit_is_read_as_it_was_stored(url: &str) {
 async fn a_change_can_require_a_version(url: &str) {
     let registry = registry(&store(url).await, Vec::new());
     let missing = registry.put(limit("a", 1), &Precondition::Exists).await;
-    assert!(
-        matches!(missing, Err(RegistryError::Conflict { current: None })),
-        "{missing:?}"
-    );
+    assert_matches!(missing, Err(RegistryError::Conflict { current: None }));
     let (first, _) = put(&registry, limit("a", 1)).await;
     let requires_first = Precondition::OneOf(vec![first.version]);
     let changed = registry.put(limit("a", 2), &requires_first).await;
@@ -101,16 +98,13 @@ async fn a_change_can_require_a_version(url: &str) {
     };
     assert_eq!(current, Some(second.version));
     let outdated = registry.delete(&named("a"), &requires_first).await;
-    assert!(
-        matches!(outdated, Err(RegistryError::Conflict { .. })),
-        "{outdated:?}"
-    );
+    assert_matches!(outdated, Err(RegistryError::Conflict { .. }));
     assert_eq!(registry.get(&named("a")).await.expect("read"), Some(second));
     let deleted = registry.delete(&named("a"), &Precondition::Exists).await;
     deleted.expect("deleted");
     assert_eq!(registry.limiter().limit(&named("a")), None);
     let again = registry.delete(&named("a"), &Precondition::None).await;
-    assert!(matches!(again, Err(RegistryError::NotFound)), "{again:?}");
+    assert_matches!(again, Err(RegistryError::NotFound));
 }
 
 async fn a_limit_that_is_created_again_has_a_higher_version(url: &str) {
@@ -201,9 +195,9 @@ async fn a_limit_of_the_configuration_cannot_be_changed(url: &str) {
     let bursts: Vec<_> = bursts.iter().map(|limit| limit.burst()).collect();
     assert_eq!(bursts, [7, 1]);
     let refused = registry.put(limit("a", 2), &Precondition::None).await;
-    assert!(matches!(refused, Err(RegistryError::Fixed)), "{refused:?}");
+    assert_matches!(refused, Err(RegistryError::Fixed));
     let refused = registry.delete(&named("a"), &Precondition::None).await;
-    assert!(matches!(refused, Err(RegistryError::Fixed)), "{refused:?}");
+    assert_matches!(refused, Err(RegistryError::Fixed));
 }
 
 async fn limits_beyond_the_bound_are_rejected(url: &str) {
@@ -212,7 +206,7 @@ async fn limits_beyond_the_bound_are_rejected(url: &str) {
         put(&registry, limit(&format!("limit-{n}"), 1)).await;
     }
     let refused = registry.put(limit("more", 1), &Precondition::None).await;
-    assert!(matches!(refused, Err(RegistryError::Full)), "{refused:?}");
+    assert_matches!(refused, Err(RegistryError::Full));
     // Existing limits can still be changed.
     put(&registry, limit("limit-7", 2)).await;
 }

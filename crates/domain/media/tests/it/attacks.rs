@@ -1,14 +1,21 @@
 //! Rejection of harmful, damaged and unsupported files.
 
 use stanchion_media::{Encoding, ErrorClass, Extent, Format, MediaError, Pipeline};
+use stanchion_testkit::assert_matches;
 
 use crate::samples::{
     DecodedImage, animated_webp, coded, extended_webp, gif, interlaced_png, jpeg, jpeg_with, png,
-    png_by_hand, push_chunk, scene, transparent_webp, webp, with_chunk, zlib,
+    png_by_hand, push_chunk, renditions, scene, transparent_webp, webp, with_chunk, zlib,
 };
 
 fn rejected(image: &[u8]) -> MediaError {
     Pipeline::default().probe(image, Extent::Whole).unwrap_err()
+}
+
+/// Position of the frame header of a baseline JPEG.
+fn frame_header(jpeg: &[u8]) -> usize {
+    let is_marker = |window: &[u8]| window == [0xff, 0xc0];
+    jpeg.windows(2).position(is_marker).unwrap()
 }
 
 fn samples() -> Vec<(Format, Vec<u8>)> {
@@ -78,10 +85,7 @@ fn a_truncated_image_with_an_end_marker_is_rejected_or_partly_rendered() {
 #[test]
 fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() {
     let mut lying_jpeg = jpeg(16, 16);
-    let frame = lying_jpeg
-        .windows(2)
-        .position(|window| window == [0xff, 0xc0])
-        .unwrap();
+    let frame = frame_header(&lying_jpeg);
     lying_jpeg[frame + 5..frame + 9].copy_from_slice(&[0xea, 0x60, 0xea, 0x60]);
     let lying_png = png_by_hand(60_000, 60_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
     let lying_webp = extended_webp(0, 60_000, 60_000, &[(b"VP8 ", coded(&webp(16, 16)))]);
@@ -90,16 +94,13 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
     for image in [lying_jpeg, lying_png, lying_webp, lying_gif] {
         for extent in [Extent::Prefix, Extent::Whole] {
             let error = Pipeline::default().probe(&image, extent).unwrap_err();
-            assert!(
-                matches!(
-                    error,
-                    MediaError::TooManyPixels {
-                        width: 60_000,
-                        height: 60_000,
-                        max: 50_000_000
-                    }
-                ),
-                "{error}"
+            assert_matches!(
+                error,
+                MediaError::TooManyPixels {
+                    width: 60_000,
+                    height: 60_000,
+                    max: 50_000_000
+                }
             );
         }
     }
@@ -108,32 +109,26 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
 #[test]
 fn a_side_of_zero_pixels_is_rejected() {
     let empty = png_by_hand(0, 10, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
-    assert!(matches!(
-        rejected(&empty),
-        MediaError::SideLength { width: 0, .. }
-    ));
+    assert_matches!(rejected(&empty), MediaError::SideLength { width: 0, .. });
     let mut no_lines = jpeg(16, 16);
-    let frame = no_lines
-        .windows(2)
-        .position(|window| window == [0xff, 0xc0])
-        .unwrap();
+    let frame = frame_header(&no_lines);
     no_lines[frame + 5..frame + 7].copy_from_slice(&[0, 0]);
-    assert!(matches!(
+    assert_matches!(
         rejected(&no_lines),
         MediaError::SideLength { height: 0, .. }
-    ));
+    );
 }
 
 #[test]
 fn more_than_50_megapixels_are_rejected() {
     let image = png_by_hand(16_000, 16_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
-    assert!(matches!(
+    assert_matches!(
         rejected(&image),
         MediaError::TooManyPixels {
             max: 50_000_000,
             ..
         }
-    ));
+    );
 }
 
 #[test]
@@ -141,40 +136,31 @@ fn more_than_25_megabytes_are_rejected_as_too_large() {
     let mut image = jpeg(16, 16);
     image.resize(25_000_001, 0);
     let error = rejected(&image);
-    assert!(matches!(
+    assert_matches!(
         error,
         MediaError::TooManyBytes {
             max_bytes: 25_000_000
         }
-    ));
+    );
     assert_eq!(error.class().status(), 413);
 }
 
 #[test]
 fn a_file_that_is_too_small_for_its_pixels_is_rejected() {
     let mut small = jpeg(16, 16);
-    let frame = small
-        .windows(2)
-        .position(|window| window == [0xff, 0xc0])
-        .unwrap();
+    let frame = frame_header(&small);
     small[frame + 5..frame + 9].copy_from_slice(&[0x17, 0x70, 0x1f, 0x40]);
-    assert!(matches!(
-        rejected(&small),
-        MediaError::TooFewBytes {
-            width: 8000,
-            height: 6000,
-            ..
-        }
-    ));
-    let small = png_by_hand(8000, 6000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[0; 100]))]);
-    assert!(matches!(
-        rejected(&small),
-        MediaError::TooFewBytes {
-            width: 8000,
-            height: 6000,
-            ..
-        }
-    ));
+    let small_png = png_by_hand(8000, 6000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[0; 100]))]);
+    for image in [small, small_png] {
+        assert_matches!(
+            rejected(&image),
+            MediaError::TooFewBytes {
+                width: 8000,
+                height: 6000,
+                ..
+            }
+        );
+    }
 }
 
 #[test]
@@ -184,10 +170,10 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
     let mut chunks: Vec<(&[u8; 4], Vec<u8>)> = (0..10_001).map(|_| text()).collect();
     chunks.push((pixels.0, pixels.1.clone()));
     let deep = png_by_hand(1, 1, [8, 2, 0, 0, 0], &chunks);
-    assert!(matches!(
+    assert_matches!(
         rejected(&deep),
         MediaError::TooManyParts { max: 10_000, .. }
-    ));
+    );
 
     // Text chunks that become a thousand times larger when they are decompressed.
     let bomb = [&b"Comment\0\0"[..], &deflated_zeros(40_000_000)].concat();
@@ -201,7 +187,7 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
             (pixels.0, pixels.1),
         ],
     );
-    let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+    let rendered = renditions(&image, Encoding::Jpeg);
     assert_eq!(rendered.len(), 1);
 }
 
@@ -226,17 +212,14 @@ fn deflated_zeros(count: u32) -> Vec<u8> {
 fn a_color_profile_that_is_too_large_when_decompressed_is_ignored() {
     let bomb = [&b"profile\0\0"[..], &deflated_zeros(100_000_000)].concat();
     let image = with_chunk(&png(30, 20), b"iCCP", &bomb);
-    let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+    let rendered = renditions(&image, Encoding::Jpeg);
     assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 6.0);
 }
 
 #[test]
 fn a_gif_with_too_many_frames_or_extensions_is_rejected() {
     let many = gif(4, 4, 1_001);
-    assert!(matches!(
-        rejected(&many),
-        MediaError::TooManyFrames { max: 1_000 }
-    ));
+    assert_matches!(rejected(&many), MediaError::TooManyFrames { max: 1_000 });
     let mut endless = gif(4, 4, 1);
     endless.pop();
     let comment = [0x21, 0xfe, 3, b'a', b'b', b'c', 0];
@@ -245,32 +228,23 @@ fn a_gif_with_too_many_frames_or_extensions_is_rejected() {
     }
     assert!(Pipeline::default().probe(&endless, Extent::Whole).is_ok());
     endless.extend(comment.repeat(10_000));
-    assert!(matches!(
+    assert_matches!(
         rejected(&endless),
         MediaError::TooManyParts { max: 10_000, .. }
-    ));
-    assert_eq!(
-        Pipeline::default()
-            .render(&gif(4, 4, 1_000), Encoding::Jpeg)
-            .unwrap()
-            .len(),
-        1
     );
+    assert_eq!(renditions(&gif(4, 4, 1_000), Encoding::Jpeg).len(), 1);
 }
 
 #[test]
 fn an_animation_with_too_many_frames_is_rejected() {
     let announced = with_chunk(&png(30, 20), b"acTL", &[0, 1, 0, 0, 0, 0, 0, 0]);
-    assert!(matches!(
-        rejected(&announced),
-        MediaError::TooManyFrames { .. }
-    ));
+    assert_matches!(rejected(&announced), MediaError::TooManyFrames { .. });
     let mut pipeline = Pipeline::default();
     pipeline.limits.frames = 3;
     let error = pipeline
         .probe(&animated_webp(30, 20, 4), Extent::Whole)
         .unwrap_err();
-    assert!(matches!(error, MediaError::TooManyFrames { max: 3 }));
+    assert_matches!(error, MediaError::TooManyFrames { max: 3 });
 }
 
 #[test]
@@ -284,33 +258,30 @@ fn a_jpeg_with_too_many_scans_is_rejected() {
         .unwrap();
     let (before, scan) = image[..image.len() - 2].split_at(last);
     let bomb = [before, &scan.repeat(200), &[0xff, 0xd9]].concat();
-    assert!(matches!(
-        rejected(&bomb),
-        MediaError::TooManyParts { max: 100, .. }
-    ));
+    assert_matches!(rejected(&bomb), MediaError::TooManyParts { max: 100, .. });
 }
 
 #[test]
 fn pixels_with_another_size_than_the_header_are_rejected() {
     let inner = coded(&webp(64, 64));
     let lying = extended_webp(0, 10, 10, &[(b"VP8 ", inner.clone())]);
-    assert!(matches!(rejected(&lying), MediaError::Malformed { .. }));
+    assert_matches!(rejected(&lying), MediaError::Malformed { .. });
     let mut frame = vec![0; 6];
     frame.extend([9, 0, 0, 9, 0, 0, 100, 0, 0, 0]);
     frame.extend(b"VP8 ");
     frame.extend(u32::try_from(inner.len()).unwrap().to_le_bytes());
     frame.extend(&inner);
     let lying = extended_webp(2, 10, 10, &[(b"ANIM", vec![0; 6]), (b"ANMF", frame)]);
-    assert!(matches!(rejected(&lying), MediaError::Malformed { .. }));
+    assert_matches!(rejected(&lying), MediaError::Malformed { .. });
 }
 
 #[test]
 fn a_frame_cannot_enlarge_its_canvas_beyond_the_limits() {
     let image = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
-    assert!(matches!(
+    assert_matches!(
         rejected(&image),
         MediaError::SideLength { width: 65_537, .. }
-    ));
+    );
 }
 
 #[test]
@@ -356,10 +327,7 @@ fn an_unsupported_format_is_rejected_with_its_name() {
 fn an_unsupported_feature_of_jpeg_is_rejected_with_its_name() {
     let change = |marker: u8, precision: u8| {
         let mut image = jpeg(16, 16);
-        let frame = image
-            .windows(2)
-            .position(|window| window == [0xff, 0xc0])
-            .unwrap();
+        let frame = frame_header(&image);
         image[frame + 1] = marker;
         image[frame + 4] = precision;
         rejected(&image)
@@ -382,14 +350,14 @@ fn an_unsupported_feature_of_jpeg_is_rejected_with_its_name() {
 fn a_file_with_two_formats_is_treated_as_the_format_of_its_first_bytes() {
     // A script that is also a GIF, and a PNG that is followed by an archive.
     let script = [b"GIF89a/*\0\0\0".as_slice(), b"*/=1;alert(1)"].concat();
-    assert!(matches!(
+    assert_matches!(
         rejected(&script),
         MediaError::Malformed { .. } | MediaError::SideLength { .. } | MediaError::Truncated { .. }
-    ));
+    );
     let mut both = png(300, 200);
     push_chunk(&mut both, b"IDAT", b"PK\x03\x04");
     both.extend(b"PK\x05\x06");
-    for rendered in Pipeline::default().render(&both, Encoding::Jpeg).unwrap() {
+    for rendered in renditions(&both, Encoding::Jpeg) {
         assert!(!rendered.bytes.windows(2).any(|window| window == b"PK"));
     }
 }

@@ -2,9 +2,9 @@
 
 use jpeg_encoder::ColorType;
 use moxcms::ColorProfile;
-use stanchion_media::{Encoding, Pipeline};
+use stanchion_media::Encoding;
 
-use crate::samples::{DecodedImage, jpeg_of, jpeg_with};
+use crate::samples::{DecodedImage, jpeg_of, jpeg_with, renditions};
 
 /// Renders an image of one color with a profile, and returns the resulting color.
 fn rendered(color: [u8; 3], profile: &[u8]) -> Vec<u8> {
@@ -15,7 +15,7 @@ fn rendered(color: [u8; 3], profile: &[u8]) -> Vec<u8> {
 }
 
 fn first_color(image: &[u8]) -> Vec<u8> {
-    let rendered = Pipeline::default().render(image, Encoding::Jpeg).unwrap();
+    let rendered = renditions(image, Encoding::Jpeg);
     DecodedImage::of(&rendered[0]).at(32, 32).to_vec()
 }
 
@@ -64,7 +64,7 @@ fn no_rendition_has_a_profile() {
         encoder.add_icc_profile(&profile).unwrap();
     });
     for encoding in Encoding::ALL {
-        for rendered in Pipeline::default().render(&image, encoding).unwrap() {
+        for rendered in renditions(&image, encoding) {
             for mark in [&b"ICC_PROFILE"[..], b"ICCP"] {
                 assert!(
                     !rendered

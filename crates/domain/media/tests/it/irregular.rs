@@ -8,7 +8,7 @@ use stanchion_media::{Encoding, Extent, JpegCodec, Pipeline};
 use crate::renditions::assert_shows_scene;
 use crate::samples::{
     DecodedImage, coded, color, extended_webp, gif, interlaced_png, jpeg, png, png_by_hand,
-    push_chunk, webp, zlib,
+    push_chunk, renditions, webp, zlib,
 };
 
 fn position(image: &[u8], marker: u8) -> usize {
@@ -94,12 +94,12 @@ fn a_png_can_have_a_chunk_for_each_row() {
         .map(|row| (b"IDAT", row.to_vec()))
         .collect();
     let image = png_by_hand(1, 12_000, [8, 0, 0, 0, 0], &chunks);
-    Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+    renditions(&image, Encoding::Jpeg);
 }
 
 #[test]
 fn a_gif_needs_only_its_first_frame() {
-    let render = |image: &[u8]| Pipeline::default().render(image, Encoding::Jpeg).unwrap();
+    let render = |image: &[u8]| renditions(image, Encoding::Jpeg);
     let (still, animated) = (gif(60, 40, 1), gif(60, 40, 2));
     let without_trailer = &still[..still.len() - 1];
     let on_canvas = |side| [&still[..6], &[side, 0, side, 0], &still[10..]].concat();

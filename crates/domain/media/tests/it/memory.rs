@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline, Recipe};
+use stanchion_testkit::assert_matches;
 
 use crate::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_with, png, png_by_hand, png_of, scene,
@@ -116,15 +117,12 @@ fn the_probe_rejects_an_image_that_would_exceed_the_memory_limit() {
     let mut pipeline = pipeline();
     pipeline.limits.memory_bytes = 5_000_000;
     let error = pipeline.probe(&image, Extent::Whole).unwrap_err();
-    assert!(
-        matches!(
-            error,
-            MediaError::TooMuchMemory {
-                max_bytes: 5_000_000,
-                ..
-            }
-        ),
-        "{error}"
+    assert_matches!(
+        error,
+        MediaError::TooMuchMemory {
+            max_bytes: 5_000_000,
+            ..
+        }
     );
 }
 

@@ -5,7 +5,8 @@ use std::path::Path;
 use stanchion_media::{Encoding, Extent, Orientation, Pipeline};
 
 use crate::samples::{
-    DecodedImage, coded, color, distance, exif, extended_webp, jpeg_with, png_of, scene, with_chunk,
+    DecodedImage, coded, color, distance, exif, extended_webp, jpeg_with, plain_png, renditions,
+    scene, with_chunk,
 };
 
 /// Returns the stored position of a pixel for its position in the upright image, by the definition in the standard.
@@ -94,7 +95,7 @@ fn generated_orientations_show_the_scene() {
     let images = generated();
     assert_equal_renditions(&images);
     for image in &images {
-        let rendered = Pipeline::default().render(image, Encoding::Jpeg).unwrap();
+        let rendered = renditions(image, Encoding::Jpeg);
         assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 4.0);
     }
 }
@@ -113,14 +114,7 @@ fn a_wrong_orientation_is_detected() {
 #[test]
 fn the_orientation_of_png_and_webp_is_applied() {
     let (pixels, width, height) = turned(6, 300, 200);
-    let png = png_of(
-        &pixels,
-        width,
-        height,
-        png::ColorType::Rgb,
-        png::BitDepth::Eight,
-        |_| {},
-    );
+    let png = plain_png(&pixels, width, height, png::ColorType::Rgb);
     let png = with_chunk(&png, b"eXIf", &exif(6));
     let webp = webp::Encoder::from_rgb(&pixels, width, height)
         .encode(90.0)

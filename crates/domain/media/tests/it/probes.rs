@@ -4,14 +4,15 @@ use jpeg_encoder::ColorType;
 use stanchion_media::{
     Channels, Extent, Format, ImageInfo, MediaError, Orientation, PREFIX_BYTES, Pipeline,
 };
+use stanchion_testkit::assert_matches;
 
 use crate::samples::{
-    animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, png_of, scene,
-    transparent_webp, webp, zlib,
+    animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, plain_png, png, png_by_hand,
+    png_of, probed, renditions, scene, transparent_webp, webp, zlib,
 };
 
 fn probe(image: &[u8]) -> ImageInfo {
-    Pipeline::default().probe(image, Extent::Whole).unwrap()
+    probed(image)
 }
 
 #[test]
@@ -87,9 +88,7 @@ fn the_probe_returns_the_channels_of_the_decoded_image() {
     ];
     for (image, channels) in images {
         assert_eq!(probe(&image).channels, channels);
-        Pipeline::default()
-            .render(&image, stanchion_media::Encoding::Jpeg)
-            .unwrap();
+        renditions(&image, stanchion_media::Encoding::Jpeg);
     }
 }
 
@@ -102,14 +101,7 @@ fn progressive_interlaced_and_animated_images_are_detected() {
     assert!(probe(&interlaced_png(40, 30)).progressive);
     assert!(probe(&gif(40, 30, 2)).animated);
     assert!(probe(&animated_webp(40, 30, 2)).animated);
-    let apng = png_of(
-        &scene(40, 30),
-        40,
-        30,
-        png::ColorType::Rgb,
-        png::BitDepth::Eight,
-        |_| {},
-    );
+    let apng = plain_png(&scene(40, 30), 40, 30, png::ColorType::Rgb);
     let apng = crate::samples::with_chunk(&apng, b"acTL", &[0, 0, 0, 2, 0, 0, 0, 0]);
     assert!(probe(&apng).animated);
     assert_eq!(
@@ -170,7 +162,7 @@ fn a_large_color_profile_fits_into_the_prefix() {
     });
     let pipeline = Pipeline::default();
     let early = pipeline.probe(&image[..500_000], Extent::Prefix);
-    assert!(matches!(early, Err(MediaError::PrefixTooShort)));
+    assert_matches!(early, Err(MediaError::PrefixTooShort));
     let prefix = &image[..image.len().min(PREFIX_BYTES)];
     assert_eq!(pipeline.probe(prefix, Extent::Prefix).unwrap().width, 400);
 }
@@ -209,8 +201,6 @@ fn png_of_every_depth_is_supported() {
             .repeat(30);
         let image = png_by_hand(40, 30, [depth, 0, 0, 0, 0], &[(b"IDAT", zlib(&rows))]);
         assert_eq!(probe(&image).bit_depth, depth);
-        Pipeline::default()
-            .render(&image, stanchion_media::Encoding::Jpeg)
-            .unwrap();
+        renditions(&image, stanchion_media::Encoding::Jpeg);
     }
 }

@@ -1,13 +1,12 @@
 //! Content of renditions.
 
 use jpeg_encoder::{ColorType, SamplingFactor};
-use stanchion_media::{
-    Encoding, ErrorClass, Extent, JpegCodec, Light, MediaError, Pipeline, Recipe,
-};
+use stanchion_media::{Encoding, ErrorClass, JpegCodec, Light, MediaError, Pipeline, Recipe};
 
 use crate::samples::{
     DecodedImage, animated_webp, exif, gif, gif_of, half_invisible, interlaced_png, jpeg, jpeg_of,
-    jpeg_with, png, png_of, scene, transparent_webp, webp,
+    jpeg_with, plain_png, png, png_of, probed, renditions, scene, transparent_webp, webp,
+    with_recipe,
 };
 
 fn sizes(pipeline: &Pipeline, image: &[u8], encoding: Encoding) -> Vec<(u32, u32)> {
@@ -157,13 +156,7 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
     // The encoder writes the marker of Adobe and inverts the values.
     for colors in [ColorType::Cmyk, ColorType::CmykAsYcck] {
         let adobe = jpeg_of(&inks, 300, 200, colors, |_| {});
-        assert_eq!(
-            Pipeline::default()
-                .probe(&adobe, Extent::Whole)
-                .unwrap()
-                .channels,
-            stanchion_media::Channels::Cmyk
-        );
+        assert_eq!(probed(&adobe).channels, stanchion_media::Channels::Cmyk);
         assert_shows_scene(&adobe, 5.0);
     }
     let adobe = jpeg_of(&inks, 300, 200, ColorType::Cmyk, |_| {});
@@ -181,16 +174,9 @@ fn an_image_with_one_channel_is_grey() {
         .map(|index| u8::try_from(index % 300 * 255 / 300).unwrap())
         .collect();
     let jpeg = jpeg_of(&grey, 300, 200, ColorType::Luma, |_| {});
-    let png = png_of(
-        &grey,
-        300,
-        200,
-        png::ColorType::Grayscale,
-        png::BitDepth::Eight,
-        |_| {},
-    );
+    let png = plain_png(&grey, 300, 200, png::ColorType::Grayscale);
     for image in [jpeg, png] {
-        let rendered = Pipeline::default().render(&image, Encoding::Jpeg).unwrap();
+        let rendered = renditions(&image, Encoding::Jpeg);
         let decoded = DecodedImage::of(&rendered[0]);
         for (x, expected) in [(10, 8_u8), (150, 127), (290, 246)] {
             assert!(
@@ -216,14 +202,7 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
     let mut pipeline = Pipeline::default();
     pipeline.recipe.background = [0, 0, 250];
     let pixels = half_invisible(400, 300);
-    let png = png_of(
-        &pixels,
-        400,
-        300,
-        png::ColorType::Rgba,
-        png::BitDepth::Eight,
-        |_| {},
-    );
+    let png = plain_png(&pixels, 400, 300, png::ColorType::Rgba);
     for image in [png, transparent_webp(400, 300)] {
         for light in [Light::Gamma, Light::Linear] {
             pipeline.recipe.light = light;
@@ -267,7 +246,7 @@ fn a_small_frame_has_its_position_on_the_canvas() {
     small[6..10].copy_from_slice(&[200, 0, 150, 0]);
     let frame = small.iter().position(|&byte| byte == 0x2c).unwrap();
     small[frame + 1..frame + 5].copy_from_slice(&[60, 0, 40, 0]);
-    let rendered = Pipeline::default().render(&small, Encoding::Webp).unwrap();
+    let rendered = renditions(&small, Encoding::Webp);
     let decoded = DecodedImage::of(&rendered[0]);
     assert_eq!(decoded.channels, 4);
     let shown = |x, y| decoded.at(x, y)[3] > 128;
@@ -284,10 +263,7 @@ fn the_scale_of_the_decoder_hardly_changes_the_result() {
             headroom_percent,
             ..Recipe::default()
         };
-        let pipeline = Pipeline {
-            recipe,
-            ..Pipeline::default()
-        };
+        let pipeline = with_recipe(recipe);
         let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
         let decoded = DecodedImage::of(&rendered[0]);
         assert_eq!((decoded.width, decoded.height), (720, 588));
@@ -301,14 +277,7 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
     let lines: Vec<u8> = (0..300_u32)
         .flat_map(|_| (0..400_u32).flat_map(|x| [if x % 2 == 0 { 255 } else { 0 }; 3]))
         .collect();
-    let image = png_of(
-        &lines,
-        400,
-        300,
-        png::ColorType::Rgb,
-        png::BitDepth::Eight,
-        |_| {},
-    );
+    let image = plain_png(&lines, 400, 300, png::ColorType::Rgb);
     let brightness = |light| {
         let recipe = Recipe {
             widths: vec![200],
@@ -316,10 +285,7 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
             headroom_percent: 400,
             ..Recipe::default()
         };
-        let pipeline = Pipeline {
-            recipe,
-            ..Pipeline::default()
-        };
+        let pipeline = with_recipe(recipe);
         let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
         DecodedImage::of(&rendered[0]).at(100, 75)[0]
     };
@@ -337,7 +303,7 @@ fn renditions_contain_no_metadata() {
     });
     assert!(image.windows(4).any(|window| window == b"GPS!"));
     for encoding in Encoding::ALL {
-        for rendered in Pipeline::default().render(&image, encoding).unwrap() {
+        for rendered in renditions(&image, encoding) {
             for mark in [&b"GPS!"[..], b"Exif", b"EXIF", b"Photoshop", b"http:"] {
                 assert!(
                     !rendered
@@ -355,48 +321,23 @@ fn renditions_contain_no_metadata() {
 fn rendering_again_gives_the_same_bytes() {
     let image = jpeg(1000, 800);
     for encoding in Encoding::ALL {
-        let render = || Pipeline::default().render(&image, encoding).unwrap();
+        let render = || renditions(&image, encoding);
         assert_eq!(render(), render());
     }
 }
 
 #[test]
 fn an_invalid_recipe_names_the_field() {
-    let wrong = [
-        (
-            "widths",
-            Recipe {
-                widths: vec![],
-                ..Recipe::default()
-            },
-        ),
-        (
-            "widths",
-            Recipe {
-                widths: vec![5000],
-                ..Recipe::default()
-            },
-        ),
-        (
-            "jpeg_quality",
-            Recipe {
-                jpeg_quality: 0,
-                ..Recipe::default()
-            },
-        ),
-        (
-            "headroom_percent",
-            Recipe {
-                headroom_percent: 90,
-                ..Recipe::default()
-            },
-        ),
+    type Change = fn(&mut Recipe);
+    let wrong: [(&str, Change); 4] = [
+        ("widths", |recipe| recipe.widths = vec![]),
+        ("widths", |recipe| recipe.widths = vec![5000]),
+        ("jpeg_quality", |recipe| recipe.jpeg_quality = 0),
+        ("headroom_percent", |recipe| recipe.headroom_percent = 90),
     ];
-    for (field, recipe) in wrong {
-        let pipeline = Pipeline {
-            recipe,
-            ..Pipeline::default()
-        };
+    for (field, change) in wrong {
+        let mut pipeline = Pipeline::default();
+        change(&mut pipeline.recipe);
         let error = pipeline.render(&jpeg(10, 10), Encoding::Jpeg).unwrap_err();
         assert!(
             matches!(&error, MediaError::InvalidRecipe { reason } if reason.contains(field)),

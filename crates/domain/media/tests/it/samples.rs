@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::io::Cursor;
 
 use jpeg_encoder::{ColorType, Encoder, SamplingFactor};
-use stanchion_media::EncodedRendition;
+use stanchion_media::{EncodedRendition, Encoding, Extent, ImageInfo, Pipeline, Recipe};
 
 /// Pixels of a scene without symmetry: red increases to the right, green increases downwards, and one corner is blue.
 pub(crate) fn scene(width: u32, height: u32) -> Vec<u8> {
@@ -71,14 +71,7 @@ pub(crate) fn exif(orientation: u16) -> Vec<u8> {
 }
 
 pub(crate) fn png(width: u32, height: u32) -> Vec<u8> {
-    png_of(
-        &scene(width, height),
-        width,
-        height,
-        png::ColorType::Rgb,
-        png::BitDepth::Eight,
-        |_| {},
-    )
+    plain_png(&scene(width, height), width, height, png::ColorType::Rgb)
 }
 
 pub(crate) fn png_of(
@@ -401,4 +394,26 @@ pub(crate) fn distance(a: &[u8], b: &[u8]) -> f64 {
         .map(|(&a, &b)| u64::from(a.abs_diff(b)))
         .sum();
     sum as f64 / a.len() as f64
+}
+
+/// Encodes a PNG with eight bits for each channel.
+pub(crate) fn plain_png(pixels: &[u8], width: u32, height: u32, colors: png::ColorType) -> Vec<u8> {
+    png_of(pixels, width, height, colors, png::BitDepth::Eight, |_| {})
+}
+
+pub(crate) fn with_recipe(recipe: Recipe) -> Pipeline {
+    Pipeline {
+        recipe,
+        ..Pipeline::default()
+    }
+}
+
+/// Renders an image with the default recipe.
+pub(crate) fn renditions(image: &[u8], encoding: Encoding) -> Vec<EncodedRendition> {
+    Pipeline::default().render(image, encoding).unwrap()
+}
+
+/// Probes a whole image with the default limits.
+pub(crate) fn probed(image: &[u8]) -> ImageInfo {
+    Pipeline::default().probe(image, Extent::Whole).unwrap()
 }

@@ -7,7 +7,7 @@ use stanchion_stock::conformance::{Fault, Faulty, config, over};
 use stanchion_stock::{Refusal, Reserve, Stock, StockError, Strategy};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, StoreError};
-use stanchion_testkit::{Direction, Postgres, Proxy, eventually};
+use stanchion_testkit::{Direction, Postgres, Proxy, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve};
 
@@ -66,11 +66,10 @@ async fn reserve_too_many(stock: &Stock, key: Option<IdempotencyKey>) -> Result<
 async fn a_lost_statement_that_may_still_run_is_reported_as_unknown() {
     let (subject, _file) = databases::sqlite(Strategy::Atomic).await;
     let response = reserve_too_many(&subject.stock, None).await;
-    let is_unknown = matches!(
+    assert_matches!(
         response,
         Err(StockError::Store(StoreError::CommitUnknown(_)))
     );
-    assert!(is_unknown, "{response:?}");
 }
 
 #[tokio::test]
@@ -84,6 +83,5 @@ async fn a_refusal_that_is_stored_with_its_key_is_reported() {
     };
     let response = reserve_too_many(&subject.stock, Some(key)).await;
     use Refusal::Insufficient;
-    let is_short = matches!(response, Err(StockError::Refused(Insufficient { .. })));
-    assert!(is_short, "{response:?}");
+    assert_matches!(response, Err(StockError::Refused(Insufficient { .. })));
 }

@@ -2,8 +2,7 @@
 
 use sqlx::{PgConnection, PgPool};
 use stanchion_stock::{Refusal, Stock, StockError, StoreError, Strategy};
-use stanchion_testkit::Database;
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{Database, SqliteFile, assert_matches};
 
 use crate::databases::{self, receive, reserve};
 
@@ -74,10 +73,10 @@ async fn a_refusal_leaves_the_transaction_usable_and_unchanged() {
     let mut tx = pool.begin().await.unwrap();
     add_order(&mut tx).await;
     let refused = stock.reserve(reserve("A", 4), Some(&mut tx)).await;
-    assert!(matches!(
+    assert_matches!(
         refused,
         Err(StockError::Refused(Refusal::Insufficient { .. }))
-    ));
+    );
     add_order(&mut tx).await;
     tx.commit().await.unwrap();
     assert_eq!(orders_and_reserved(&pool, &stock).await, (2, 0));
@@ -93,10 +92,7 @@ async fn an_old_snapshot_gets_a_conflict_instead_of_units_that_are_gone() {
     add_order(&mut tx).await;
     stock.reserve(reserve("A", 3), None).await.unwrap();
     let late = stock.reserve(reserve("A", 1), Some(&mut tx)).await;
-    assert!(matches!(
-        late,
-        Err(StockError::Store(StoreError::Conflict(_)))
-    ));
+    assert_matches!(late, Err(StockError::Store(StoreError::Conflict(_))));
     add_order(&mut tx).await;
     tx.commit().await.unwrap();
     assert_eq!(orders_and_reserved(&pool, &stock).await, (2, 3));
@@ -106,8 +102,5 @@ async fn an_old_snapshot_gets_a_conflict_instead_of_units_that_are_gone() {
 async fn missing_tables_are_an_error_if_the_builder_may_not_migrate() {
     let file = SqliteFile::temporary();
     let checked = Stock::builder().migrate(false).connect(file.url()).await;
-    assert!(
-        matches!(checked, Err(StoreError::SchemaTooOld { .. })),
-        "{checked:?}"
-    );
+    assert_matches!(checked, Err(StoreError::SchemaTooOld { .. }));
 }

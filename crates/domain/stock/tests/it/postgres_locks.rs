@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use stanchion_kernel::Clock;
 use stanchion_stock::conformance::{config, over};
 use stanchion_stock::{Line, Lines, Reserve, StockConfig, StockError, Strategy};
-use stanchion_testkit::{Database, eventually};
+use stanchion_testkit::{Database, assert_matches, eventually};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
@@ -77,10 +77,7 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
         let began = clock.monotonic();
         let calls = (0..20).map(|_| stock.reserve(reserve("LOCKED", 1), None));
         for response in join_all(calls).await {
-            assert!(
-                matches!(response, Err(StockError::Busy { .. })),
-                "{response:?}"
-            );
+            assert_matches!(response, Err(StockError::Busy { .. }));
         }
         let waited = clock.monotonic() - began;
         assert!(waited >= DEADLINE, "{waited:?}");

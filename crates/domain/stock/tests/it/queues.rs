@@ -9,7 +9,7 @@ use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
 use stanchion_stock::{Reservation, Reserve, Stock, StockConfig, StockError, Strategy};
 use stanchion_store::StoreError;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{assert_matches, eventually};
 use tokio::task::JoinHandle;
 
 use crate::databases::{self, receive, reserve};
@@ -107,7 +107,7 @@ async fn a_late_command_is_rejected_while_the_batch_before_it_hangs() {
     waiting(&stock, "A", 1).await;
     let late = tokio::time::timeout(Duration::from_secs(20), second).await;
     let late = late.unwrap().unwrap();
-    assert!(matches!(late, Err(StockError::Busy { .. })), "{late:?}");
+    assert_matches!(late, Err(StockError::Busy { .. }));
     gate.open(1);
     assert!(first.await.unwrap().is_ok());
     let row = subject.stock.row("A").await.unwrap().unwrap();

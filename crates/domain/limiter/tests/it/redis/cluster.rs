@@ -7,7 +7,7 @@ use std::time::Duration;
 use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
-use stanchion_testkit::{RedisCluster, eventually};
+use stanchion_testkit::{RedisCluster, assert_matches, eventually};
 
 use super::failover::fleet::{Fleet, limit};
 use super::{AGE, connect, prefix};
@@ -97,15 +97,12 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
     let large = Check::new(&limit, "hot", 20).expect("a check");
     let refused = subject.backend.check(&[large]).await;
     // Parts have six tokens or seven.
-    assert!(
-        matches!(
-            refused,
-            Err(LimiterError::CostAboveBurst {
-                cost: 20,
-                burst: 6 | 7
-            })
-        ),
-        "{refused:?}"
+    assert_matches!(
+        refused,
+        Err(LimiterError::CostAboveBurst {
+            cost: 20,
+            burst: 6 | 7
+        })
     );
 }
 
@@ -241,10 +238,7 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
         }
     };
     let (stuck, ()) = tokio::join!(waiting, working);
-    assert!(
-        matches!(stuck, Err(LimiterError::Unavailable(_))),
-        "{stuck:?}"
-    );
+    assert_matches!(stuck, Err(LimiterError::Unavailable(_)));
     suspended.resume();
 }
 
@@ -293,8 +287,5 @@ async fn an_unreachable_cluster_is_unavailable() {
     let limit = Limit::new("none", Rate::per_second(1), 1).expect("a limit");
     let check = Check::new(&limit, "none", 1).expect("a check");
     let response = redis.check(&[check]).await;
-    assert!(
-        matches!(response, Err(LimiterError::Unavailable(_))),
-        "{response:?}"
-    );
+    assert_matches!(response, Err(LimiterError::Unavailable(_)));
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
-use stanchion_testkit::{Redis as Server, RedisOptions, eventually, free_port};
+use stanchion_testkit::{Redis as Server, RedisOptions, assert_matches, eventually, free_port};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
@@ -54,7 +54,7 @@ async fn a_wrong_password_is_an_error_at_the_start() {
     ] {
         let refused = Redis::connect(impatient(url), Clock::system(), &Entropy::system()).await;
         let error = refused.expect_err("an error");
-        assert!(matches!(error, LimiterError::Config(_)), "{error}");
+        assert_matches!(error, LimiterError::Config(_));
         assert!(!error.to_string().contains("wrong@"), "{error}");
     }
     connect(config(&server, "right")).await;
@@ -67,7 +67,7 @@ async fn the_error_for_an_invalid_address_does_not_contain_it() {
     let error = Redis::connect(impatient(url), Clock::system(), &Entropy::system())
         .await
         .expect_err("an error");
-    assert!(matches!(error, LimiterError::Config(_)), "{error}");
+    assert_matches!(error, LimiterError::Config(_));
     assert!(!error.to_string().contains("secret"), "{error}");
 }
 
@@ -76,10 +76,7 @@ async fn the_error_for_an_invalid_address_does_not_contain_it() {
 async fn a_server_can_start_after_the_limiter() {
     let port = free_port();
     let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
-    assert!(matches!(
-        check(&redis).await,
-        Err(LimiterError::Unavailable(_))
-    ));
+    assert_matches!(check(&redis).await, Err(LimiterError::Unavailable(_)));
     assert_eq!(redis.failover_status(), None);
     let options = RedisOptions {
         port: Some(port),
@@ -113,10 +110,7 @@ async fn a_server_with_invalid_responses_is_unavailable() {
     let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
     for _ in 0..5 {
         let response = check(&redis).await;
-        assert!(
-            matches!(response, Err(LimiterError::Unavailable(_))),
-            "{response:?}"
-        );
+        assert_matches!(response, Err(LimiterError::Unavailable(_)));
     }
     server.abort();
 }
@@ -129,10 +123,7 @@ async fn a_suspended_server_causes_a_timeout_and_is_used_again_later() {
     admits(&redis).await;
     server.pause().await;
     let response = check(&redis).await;
-    assert!(
-        matches!(response, Err(LimiterError::Unavailable(_))),
-        "{response:?}"
-    );
+    assert_matches!(response, Err(LimiterError::Unavailable(_)));
     server.resume();
     admits(&redis).await;
 }

@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::backend::{
-    Backend as _, LeaseId, LeaseRequest, LendResult, Lender as _, Redis, RedisAddress, RedisConfig,
+    Backend as _, LeaseId, LeaseRequest, LendResult, Lender as _, RedisAddress, RedisConfig,
 };
 use stanchion_limiter::{Check, LimiterError};
-use stanchion_testkit::{Direction, Proxy, eventually};
+use stanchion_testkit::{Direction, Proxy, assert_matches, eventually};
 
 use super::fleet::{DEADLINE, at, fill, limit, primary, replica, unfenced};
 use super::partition::partition;
@@ -59,10 +59,7 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     proxy.drop_bytes(Direction::Both);
     for redis in [&first, &second] {
         let asked = redis.lend(&request).await;
-        assert!(
-            matches!(asked, Err(LimiterError::Unavailable(_))),
-            "{asked:?}"
-        );
+        assert_matches!(asked, Err(LimiterError::Unavailable(_)));
     }
     let more = LeaseRequest {
         tokens: 60,
@@ -75,5 +72,5 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     })
     .await;
     let asked = second.lend(&more).await;
-    assert!(matches!(asked, Ok(LendResult::Refused { .. })), "{asked:?}");
+    assert_matches!(asked, Ok(LendResult::Refused { .. }));
 }
