@@ -40,7 +40,7 @@ const RUNS: &[Run] = &[
     },
     Run {
         name: "jobs-faults",
-        arguments: "test --release --locked --package stanchion-jobs --all-features --test it faults:: -- --nocapture --test-threads 1",
+        arguments: "test --release --locked --package stanchion-jobs --all-features --test it faults:: -- --include-ignored --nocapture --test-threads 1",
         environment: &[("STANCHION_JOBS_FAULT_JOBS", "20000")],
     },
     Run {
@@ -59,7 +59,7 @@ const RUNS: &[Run] = &[
     },
     Run {
         name: "audit",
-        arguments: "test --release --locked --package stanchion --test it an_audit_finds -- --nocapture --test-threads 1",
+        arguments: "test --release --locked --package stanchion --test it an_audit_finds -- --include-ignored --nocapture --test-threads 1",
         environment: &[("STANCHION_AUDIT_MOVEMENTS", "10000000")],
     },
     Run {
