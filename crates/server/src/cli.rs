@@ -8,13 +8,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use stanchion_kernel::settings::redact;
+use stanchion_ops::telemetry::Telemetry;
 use stanchion_shop::images::sandbox;
 
 use crate::commands::signals::until_signal;
 use crate::commands::{self, Session};
 use crate::config::{Config, Draft};
 use crate::permissions;
-use crate::telemetry::Telemetry;
 
 /// Timeout for blocked threads at the end of the process.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

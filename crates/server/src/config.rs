@@ -13,7 +13,6 @@ mod feed;
 mod file;
 mod limits;
 pub mod reference;
-mod telemetry;
 mod timeouts;
 mod value;
 
@@ -25,6 +24,7 @@ use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection};
 use stanchion_jobs_api::{JobsSection, OwnKinds};
 use stanchion_kernel::settings::{Key, ServerUrl, redact};
 use stanchion_limits_api::LimiterSection;
+use stanchion_ops::telemetry::TelemetrySection;
 use stanchion_ops::{Directory, IncidentSection};
 use stanchion_shop::{CacheSection, CatalogSection, MediaSection, ShopSettings, StockSection};
 use stanchion_web::{AuthConfig, GuardSection, HostConfig, HttpConfig};
@@ -33,7 +33,6 @@ pub use database::{DatabaseSection, PoolerWord};
 pub use draft::Draft;
 pub use error::{ConfigError, Finding};
 pub use feed::FeedSection;
-pub use telemetry::{LogFormat, TelemetrySection};
 
 /// A valid configuration.
 ///

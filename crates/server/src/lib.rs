@@ -10,4 +10,3 @@ mod drill;
 mod listeners;
 pub mod modules;
 mod permissions;
-pub mod telemetry;

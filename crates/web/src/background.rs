@@ -4,6 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use stanchion_kernel::Clock;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -42,6 +43,14 @@ impl Background {
         T: Future + Send + 'static,
         T::Output: Send,
     {
+        // Boxed, so that the supervisor is compiled once instead of for each task.
+        self.supervise(
+            name,
+            Box::new(move || task(state.clone()).map(drop).boxed()),
+        );
+    }
+
+    fn supervise(&self, name: &'static str, task: Box<dyn Fn() -> BoxFuture<'static, ()> + Send>) {
         let (clock, stop) = (self.clock.clone(), self.stop.clone());
         let restarts = metrics::counter!("stanchion_task_restarts_total", "task" => name);
         restarts.increment(0);
@@ -50,7 +59,7 @@ impl Background {
             loop {
                 let began = clock.monotonic();
                 let ended = stop
-                    .run_until_cancelled(AssertUnwindSafe(task(state.clone())).catch_unwind())
+                    .run_until_cancelled(AssertUnwindSafe(task()).catch_unwind())
                     .await;
                 let Some(ended) = ended else { return };
                 if clock.monotonic().saturating_sub(began) >= RESET_AFTER {

@@ -13,6 +13,7 @@ mod routes;
 mod runtime_metrics;
 mod saturation;
 mod settings;
+pub mod telemetry;
 mod upkeep;
 
 pub use disks::Directory;

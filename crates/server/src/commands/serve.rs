@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use stanchion_ops::DrillFault;
+use stanchion_ops::telemetry::Telemetry;
 use stanchion_web::auth::ApiKey;
 use stanchion_web::{Drained, Draining, Host, HttpConfig, Routers};
 use tokio::sync::watch;
@@ -15,7 +16,6 @@ use crate::config::Config;
 use crate::drill::Drills;
 use crate::listeners::Listening;
 use crate::modules::{Modules, Startup};
-use crate::telemetry::Telemetry;
 use crate::{database, demo};
 
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM

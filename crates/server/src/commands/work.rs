@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use stanchion_jobs::fleet::{Fleet, end_with_parent};
 use stanchion_jobs_api::{Duty, JobsApi, Work};
+use stanchion_ops::telemetry::Telemetry;
 use stanchion_ops::{metrics_router, observe_process};
 use stanchion_shop::Shop;
 use stanchion_web::{Draining, HttpConfig, Listener, Module as _};
@@ -18,7 +19,6 @@ use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
 use super::{Session, print};
 use crate::database;
 use crate::modules::job_kinds;
-use crate::telemetry::Telemetry;
 use launcher::Launcher;
 
 /// Maximum number of worker processes of a supervisor.

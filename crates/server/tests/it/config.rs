@@ -1,7 +1,8 @@
 use proptest::prelude::*;
-use stanchion::config::{self, Config, ConfigError, Draft, LogFormat};
+use stanchion::config::{self, Config, ConfigError, Draft};
 use stanchion_kernel::settings::Secret;
 use stanchion_limits_api::{BackendWord, LimitEntry};
+use stanchion_ops::telemetry::LogFormat;
 use stanchion_testkit::assert_contains;
 
 fn from_file(text: &str) -> Result<Config, ConfigError> {

@@ -1,7 +1,6 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use stanchion::config::LogFormat;
-use stanchion::telemetry::Line;
+use stanchion_ops::telemetry::{Line, LogFormat};
 use stanchion_testkit::Clock;
 use tracing::Level;
 

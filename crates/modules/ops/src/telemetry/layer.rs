@@ -13,7 +13,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::line::Line;
 use super::queue::LogSender;
-use crate::config::LogFormat;
+use super::settings::LogFormat;
 
 /// Span fields that each log line within the span repeats. The list is short, because recording them costs time in each request.
 const CONTEXT_FIELDS: &[&str] = &[

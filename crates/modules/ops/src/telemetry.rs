@@ -9,6 +9,7 @@ mod line;
 mod panics;
 mod queue;
 mod recorder;
+mod settings;
 
 use std::time::Duration;
 
@@ -22,10 +23,10 @@ use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, ParseError, Targets, filter_fn};
 use tracing_subscriber::layer::SubscriberExt as _;
 
-use crate::config::TelemetrySection;
 use layer::LogLayer;
 pub use line::Line;
 use queue::LogQueue;
+pub use settings::{LogFormat, TelemetrySection};
 
 /// Installed telemetry. It writes logs, records metrics and exports spans until [`Telemetry::stop`].
 #[derive(Debug)]
@@ -111,7 +112,8 @@ impl Telemetry {
     }
 
     /// Collector for the telemetry window. It receives all log messages.
-    pub(crate) fn tap(&self) -> &Tap {
+    #[must_use]
+    pub fn tap(&self) -> &Tap {
         &self.tap
     }
 

@@ -15,7 +15,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::TelemetryError;
 use super::adopt::RequestIds;
-use crate::config::TelemetrySection;
+use super::settings::TelemetrySection;
 
 /// Capacity of the queue of spans. Further spans are dropped.
 const QUEUE_SPANS: usize = 4096;

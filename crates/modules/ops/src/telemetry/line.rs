@@ -5,7 +5,7 @@ use serde_json::Value;
 use stanchion_kernel::Timestamp;
 use tracing::Level;
 
-use crate::config::LogFormat;
+use super::settings::LogFormat;
 
 /// Maximum length of a line in bytes. Longer lines are truncated.
 const MAX_LINE_BYTES: usize = 16 * 1024;
