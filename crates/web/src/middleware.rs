@@ -110,7 +110,9 @@ async fn under_load(
     let slot = route.wait_for_slot(&caller, &mut request).await?;
     let stream = route.count_stream(&caller)?;
     let response = route.call_handler(caller, request, next).await;
-    if let Some(slot) = slot {
+    // A switch says nothing about the load, although its status is 503.
+    let problem = response.extensions().get().map(Problem::kind);
+    if let Some(slot) = slot.filter(|_| problem != Some(ProblemKind::SWITCHED_OFF)) {
         guard::finish(slot, response.status());
     }
     Ok(match stream {

@@ -133,6 +133,45 @@ async fn read_only_rejects_every_write_of_the_shop() {
 }
 
 #[tokio::test]
+async fn writes_that_a_switch_rejects_do_not_lower_the_concurrency_limit() {
+    let world = World::start().await;
+    let key = world.key(&Scope::ALL).await;
+    let enable = json!({"switch": "read-only", "enabled": true});
+    assert_eq!(start(&world, &key, "test", enable).await.status(), 200);
+    let limit = async || {
+        let state = world
+            .get("/v1/mitigations")
+            .bearer_auth(&key)
+            .read_json()
+            .await;
+        state["load_shedding"][Class::Writes as usize]["limit"]
+            .as_u64()
+            .unwrap()
+    };
+    let before = limit().await;
+    // Failures lower the limit only while more than half of it is in use.
+    let mut running = Vec::new();
+    for client in 0..before / 2 {
+        let slot = world
+            .guard
+            .shedder
+            .admit(Class::Writes, ClientId::of(client));
+        running.push(slot.await.unwrap());
+    }
+    for _ in 0..300 {
+        let create = world
+            .request(Method::POST, "/v1/products")
+            .bearer_auth(&key);
+        problem(
+            create.json(&product("A", "active")).fetch().await,
+            "switched-off",
+        )
+        .await;
+    }
+    assert_eq!(limit().await, before);
+}
+
+#[tokio::test]
 async fn stale_reads_keep_old_lists_for_readers_only() {
     let world = World::start().await;
     let key = world.key(&Scope::ALL).await;
