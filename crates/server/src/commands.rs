@@ -25,7 +25,7 @@ pub(crate) mod work;
 
 use std::io::Write;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -48,6 +48,7 @@ pub(crate) struct Session {
     pub(crate) ids: Ids,
     /// Databases to close at the end.
     stores: Mutex<Vec<Store>>,
+    host: OnceLock<Host>,
 }
 
 /// Timeout for closing a database. It is longer than the default timeouts of statements and transactions.
@@ -64,6 +65,7 @@ impl Session {
             entropy,
             ids,
             stores: Mutex::default(),
+            host: OnceLock::new(),
         }
     }
 
@@ -72,15 +74,12 @@ impl Session {
         Catalog::with_language(store, self.ids.clone(), self.config.catalog.language)
     }
 
-    /// Opens the shared parts of a command that obeys the switches. Call [`Host::close`] at its end.
-    pub(crate) async fn host(
-        &self,
-        store: Store,
-        command: &str,
-        stop: CancellationToken,
-    ) -> Result<Host, StoreError> {
+    /// Opens the shared parts of a command that obeys the switches. They are closed at its end, also after a signal, so that servers do not
+    /// wait for its confirmations.
+    pub(crate) async fn host(&self, store: Store, command: &str) -> Result<Host, StoreError> {
         let role = format!("{command}-{}", std::process::id());
-        Host::open(store, self.config.host(role), stop).await
+        let host = Host::open(store, self.config.host(role), CancellationToken::new()).await?;
+        Ok(self.host.get_or_init(|| host).clone())
     }
 
     /// Closes a database at the end of the command, also after an error.
@@ -89,8 +88,11 @@ impl Session {
         stores.push(store.clone());
     }
 
-    /// Closes all databases.
+    /// Closes the host and all databases.
     pub(crate) async fn end(&self) {
+        if let Some(host) = self.host.get() {
+            host.close().await;
+        }
         let stores = {
             let mut stores = self.stores.lock().unwrap_or_else(PoisonError::into_inner);
             std::mem::take(&mut *stores)

@@ -5,7 +5,6 @@ use anyhow::ensure;
 use clap::{Args, Subcommand};
 use stanchion_events::ALL_SWITCHES;
 use stanchion_guard::{Action, Mitigations, Name, Origin, Switch};
-use tokio_util::sync::CancellationToken;
 
 use super::{Session, print};
 use crate::database;
@@ -64,24 +63,16 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         switches[0]
     );
     let store = database::open(session).await?;
-    let host = session
-        .host(store, "events", CancellationToken::new())
-        .await?;
+    let host = session.host(store, "events").await?;
     let author = arguments.author.filter(|name| !name.is_empty());
     let origin = Origin {
         credential: "stanchion events".to_owned(),
         author,
         reason: None,
     };
-    let result = set(
-        &host.guard.mitigations,
-        switches,
-        arguments.verb == Verb::Resume,
-        origin,
-    )
-    .await;
-    host.close().await;
-    result.map(|()| ExitCode::SUCCESS)
+    let is_enabled = arguments.verb == Verb::Resume;
+    set(&host.guard.mitigations, switches, is_enabled, origin).await?;
+    Ok(ExitCode::SUCCESS)
 }
 
 async fn set(

@@ -7,10 +7,8 @@ use clap::Args;
 use serde_json::json;
 use stanchion_catalog::{ImportEvent, ImportOptions, ImportSummary};
 use stanchion_shop::Products;
-use stanchion_web::Host;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
 
 use super::progress::{Counted, Progress};
 use super::{Session, print, print_json};
@@ -41,8 +39,6 @@ pub(crate) struct Arguments {
     json: bool,
 }
 
-type Input = Box<dyn AsyncRead + Send + Unpin>;
-
 /// Capacity of the queue of events to print.
 const EVENTS: usize = 64;
 
@@ -53,28 +49,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     } else {
         database::open(session).await?
     };
-    let host = session
-        .host(store, "import", CancellationToken::new())
-        .await?;
-    let imported = import(&host, &arguments, session, input, size).await;
-    host.close().await;
-    let summary = imported?;
-    report(summary, arguments.json)?;
-    Ok(if summary.failed == 0 {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::FAILURE
-    })
-}
-
-async fn import(
-    host: &Host,
-    arguments: &Arguments,
-    session: &Session,
-    input: Input,
-    size: Option<u64>,
-) -> anyhow::Result<ImportSummary> {
-    let products = Products::new(host, &session.config.shop())?;
+    let host = session.host(store, "import").await?;
+    let products = Products::new(&host, &session.config.shop())?;
     let (input, read) = Counted::new(input);
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size);
@@ -89,10 +65,15 @@ async fn import(
     let (result, shown) = tokio::join!(import, show(events, progress, &read, arguments.json));
     let summary = result?;
     shown?;
-    Ok(summary)
+    report(summary, arguments.json)?;
+    Ok(if summary.failed == 0 {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
 }
 
-async fn open(file: &Path) -> anyhow::Result<(Input, Option<u64>)> {
+async fn open(file: &Path) -> anyhow::Result<(Box<dyn AsyncRead + Send + Unpin>, Option<u64>)> {
     if file == Path::new("-") {
         return Ok((Box::new(tokio::io::stdin()), None));
     }

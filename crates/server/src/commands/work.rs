@@ -11,7 +11,7 @@ use stanchion_jobs_api::{Duty, JobsApi, Work};
 use stanchion_ops::telemetry::Telemetry;
 use stanchion_ops::{metrics_router, observe_process};
 use stanchion_shop::Shop;
-use stanchion_web::{Draining, HttpConfig, Listener, Module as _};
+use stanchion_web::{Draining, Host, HttpConfig, Listener, Module as _};
 use tokio_util::sync::CancellationToken;
 
 use super::serve::reachable;
@@ -76,7 +76,8 @@ pub(crate) async fn run(
     };
     let store = database::open(session).await?;
     database::check_access(&store).await?;
-    let (config, host) = (&session.config, session.host(store, "work", stop).await?);
+    let (config, role) = (&session.config, format!("work-{}", std::process::id()));
+    let host = Host::open(store, config.host(role), stop).await?;
     let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
     let shop = Shop::open(&host, &jobs, config.shop())?;
     shop.start_media().await?;

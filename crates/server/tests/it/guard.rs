@@ -210,3 +210,28 @@ async fn the_import_command_obeys_read_only() {
     server.set_switch("read-only", false).await;
     assert_contains(&succeed(import()).await, "1 created");
 }
+
+#[tokio::test]
+async fn servers_do_not_wait_for_an_interrupted_import() {
+    let directory = directory_with_database().await;
+    let mut server = Server::start(serve(directory.path())).await;
+    server.key = new_key(stanchion(directory.path()), "ops").await;
+    // The input never ends, and has no line.
+    let import = stanchion(directory.path())
+        .args(["import", "/dev/zero"])
+        .start();
+    let change = async || {
+        server
+            .put("/v1/switches/search", &json!({"enabled": true}))
+            .await
+    };
+    let is_known = async || {
+        change().await["confirmed_by"]
+            .to_string()
+            .contains("import")
+    };
+    eventually("the import confirms switches", DEADLINE, is_known).await;
+    import.interrupt();
+    assert_eq!(import.wait(DEADLINE).await.code(), Some(130));
+    assert_eq!(change().await["unconfirmed"], json!([]));
+}
