@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use stanchion_cache::Redis;
@@ -21,6 +22,7 @@ use stanchion_web::guard::SwitchedOff;
 use stanchion_web::idempotency::{KeyedResponse, run_once};
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
+use tokio_util::io::{ReaderStream, StreamReader};
 
 use crate::catalog_cache::CatalogCache;
 use crate::error::ShopError;
@@ -29,6 +31,8 @@ use crate::status_cache::StatusCache;
 
 /// Largest number of attempts at a transaction.
 pub(crate) const ATTEMPTS: u32 = 5;
+/// Largest part of an import that is read without a look at the switch `read-only`.
+const IMPORT_CHUNK_BYTES: usize = 64 << 10;
 
 /// The products of a process, with their cache and their stock. Cheap to clone.
 ///
@@ -171,7 +175,8 @@ impl Products {
     /// Returns an import of JSON lines, which runs when it is awaited. See [`Catalog::import`].
     ///
     /// # Errors
-    /// If the switch `read-only` or `imports` stops it. An import that has begun is not stopped.
+    /// If the switch `read-only` or `imports` refuses it. If `read-only` is enabled later, the input ends with an I/O error that contains
+    /// [`SwitchedOff`]; batches that were read before are still written.
     pub fn import(
         &self,
         input: Box<dyn AsyncRead + Send + Unpin>,
@@ -180,7 +185,16 @@ impl Products {
     ) -> Result<BoxFuture<'static, Result<ImportSummary, ImportError>>, SwitchedOff> {
         self.check_writable()?;
         self.0.host.guard.require_default(&Switch::Imports)?;
-        let Self(inner) = self.clone();
+        let (products, Self(inner)) = (self.clone(), self.clone());
+        let chunks = ReaderStream::with_capacity(input, IMPORT_CHUNK_BYTES).map(move |chunk| {
+            // Only a refusal counts as a request that depends on the switch.
+            let switches = &products.0.host.guard.mitigations;
+            if switches.switch(&Switch::ReadOnly).is_enabled {
+                products.check_writable().map_err(std::io::Error::other)?;
+            }
+            chunk
+        });
+        let input = StreamReader::new(chunks);
         Ok(Box::pin(async move {
             let outcome = inner.catalog.import(input, options, events).await;
             // An import that an outage has stopped before its first commit must not empty the cache.
@@ -204,7 +218,11 @@ impl Products {
         &self.0.host
     }
 
-    pub(crate) fn check_writable(&self) -> Result<(), SwitchedOff> {
+    /// Checks the switch `read-only`, for a caller that writes to the catalog or the stock directly.
+    ///
+    /// # Errors
+    /// If it is enabled.
+    pub fn check_writable(&self) -> Result<(), SwitchedOff> {
         self.0.host.guard.require_default(&Switch::ReadOnly)
     }
 

@@ -93,7 +93,10 @@ async fn serve(
 /// Fills an empty catalog and creates a key.
 async fn fill_demo(modules: &Modules) -> anyhow::Result<ApiKey> {
     let (products, keys) = (&modules.shop.products, modules.ops.auth.keys());
-    demo::fill::fill(products.catalog(), products.stock(), keys).await?;
+    match products.check_writable() {
+        Ok(()) => demo::fill::fill(products.catalog(), products.stock(), keys).await?,
+        Err(error) => tracing::warn!(%error, "cannot fill the demo catalog"),
+    }
     demo::fill::new_key(keys).await
 }
 

@@ -11,6 +11,7 @@ use stanchion_web::auth::{ApiKey, Scope};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
+use crate::revocation::{chunk, open_import};
 use crate::world::{Fetch as _, Options, RENDITION, SOON, World, problem, product};
 
 /// Starts a mitigation for ten minutes. Fields that are `null` are removed.
@@ -169,6 +170,20 @@ async fn writes_that_a_switch_rejects_do_not_lower_the_concurrency_limit() {
         .await;
     }
     assert_eq!(limit().await, before);
+}
+
+#[tokio::test]
+async fn read_only_ends_an_import_that_has_begun() {
+    let world = World::start().await;
+    let key = world.key(&Scope::ALL).await;
+    let mut import = open_import(&world, &key, &["bad"]).await;
+    let _ = import.until("\"line\":1").await;
+    let enable = json!({"switch": "read-only", "enabled": true});
+    assert_eq!(start(&world, &key, "test", enable).await.status(), 200);
+    let line = chunk(&product("A", "active").to_string());
+    import.send(line + "0\r\n\r\n").await;
+    let _ = import.until("/problems/switched-off").await;
+    assert_eq!(world.catalog.statuses(&["A"]).await.unwrap(), [None]);
 }
 
 #[tokio::test]

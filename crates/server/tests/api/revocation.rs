@@ -16,12 +16,12 @@ fn id(key: &str) -> Uuid {
     key.parse::<ApiKey>().unwrap().id
 }
 
-fn chunk(line: &str) -> String {
+pub(crate) fn chunk(line: &str) -> String {
     format!("{:x}\r\n{line}\n\r\n", line.len() + 1)
 }
 
 /// Starts an import with these lines, and leaves it open.
-async fn open_import(world: &World, key: &str, lines: &[&str]) -> Raw {
+pub(crate) async fn open_import(world: &World, key: &str, lines: &[&str]) -> Raw {
     let mut raw = Raw::connect(world.address).await;
     let head = format!(
         "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\

@@ -195,7 +195,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
 }
 
 #[tokio::test]
-async fn the_import_command_obeys_read_only() {
+async fn commands_obey_read_only() {
     let directory = directory_with_database().await;
     let mut server = Server::start(serve(directory.path())).await;
     server.key = new_key(stanchion(directory.path()), "ops").await;
@@ -207,6 +207,8 @@ async fn the_import_command_obeys_read_only() {
     server.set_switch("read-only", true).await;
     let complaint = fail(import()).await;
     assert_contains(&complaint, "the switch `read-only`");
+    let demo = Server::demo(directory.path()).await;
+    assert_eq!(demo.json("/v1/products").await["items"], json!([]));
     server.set_switch("read-only", false).await;
     assert_contains(&succeed(import()).await, "1 created");
 }
@@ -222,7 +224,7 @@ async fn servers_do_not_wait_for_an_interrupted_import() {
         .start();
     let change = async || {
         server
-            .put("/v1/switches/search", &json!({"enabled": true}))
+            .put("/v1/switches/search", json!({"enabled": true}))
             .await
     };
     let is_known = async || {

@@ -13,6 +13,7 @@ use stanchion_catalog::{
 };
 use stanchion_web::body::{self, BodyError};
 use stanchion_web::extract::{Parameters, boolean, once, require_media_type, unknown};
+use stanchion_web::guard::SwitchedOff;
 use stanchion_web::problem::{NestedProblem, Problem, ProblemKind, ProblemSchema};
 use tokio::sync::mpsc;
 use tokio_util::io::StreamReader;
@@ -160,16 +161,19 @@ fn end(outcome: Outcome) -> ImportLine {
 }
 
 fn problem(cause: &ImportFailure) -> Problem {
-    match cause {
-        ImportFailure::Input(error) => match error.get_ref().and_then(|inner| inner.downcast_ref())
-        {
-            Some(BodyError(problem)) => problem.clone(),
-            None if error.kind() == ErrorKind::InvalidData => {
-                Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(cause.to_string())
-            }
-            None => Problem::new(ProblemKind::INTERNAL),
-        },
-        ImportFailure::Catalog(error) => from_catalog(error),
+    let error = match cause {
+        ImportFailure::Input(error) => error,
+        ImportFailure::Catalog(error) => return from_catalog(error),
+    };
+    let inner = error.get_ref();
+    if let Some(BodyError(problem)) = inner.and_then(|inner| inner.downcast_ref()) {
+        problem.clone()
+    } else if let Some(refusal) = inner.and_then(|inner| inner.downcast_ref::<SwitchedOff>()) {
+        refusal.clone().into()
+    } else if error.kind() == ErrorKind::InvalidData {
+        Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(cause.to_string())
+    } else {
+        Problem::new(ProblemKind::INTERNAL)
     }
 }
 
