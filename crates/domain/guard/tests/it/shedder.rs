@@ -10,7 +10,11 @@ type Waiting<'a> = BoxFuture<'a, Result<Slot<'a>, Overloaded>>;
 
 fn shedder() -> (Shedder, ManualClock) {
     let (clock, time) = Clock::manual(Timestamp::default());
-    (Shedder::new(&ShedderConfig::default(), clock), time)
+    let config = ShedderConfig {
+        max_lists: 6,
+        ..ShedderConfig::default()
+    };
+    (Shedder::new(&config, clock), time)
 }
 
 /// Sends requests of one client until one is rejected.
