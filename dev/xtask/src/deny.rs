@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::metadata::Metadata;
 use crate::shell;
-use crate::test::Need;
+use crate::test::CARGO_DENY;
 
 /// Checks that need only the lock file and the downloaded packages.
 const OFFLINE: &[&str] = &["bans", "licenses", "sources"];
@@ -23,7 +23,7 @@ pub(crate) fn advisories() -> anyhow::Result<()> {
 /// Installs cargo-deny and returns its path.
 fn install() -> anyhow::Result<std::path::PathBuf> {
     let tools = Metadata::load()?.target_directory.join("tools");
-    Need::CargoDeny.provide(&tools)?;
+    CARGO_DENY.provide(&tools)?;
     Ok(tools.join("bin/cargo-deny"))
 }
 
@@ -77,26 +77,16 @@ mod tests {
             let advisory = "```toml\n[advisory]\nid = \"RUSTSEC-2020-0001\"\npackage = \"serde\"\ndate = \"2020-01-01\"\n\
                 [versions]\npatched = [\">= 99.0.0\"]\n```\n\n# A test\n\nText.\n";
             fs::create_dir_all(directory.join("crates/serde")).unwrap();
-            fs::write(
-                directory.join("crates/serde/RUSTSEC-2020-0001.md"),
-                advisory,
-            )
-            .unwrap();
+            let file = directory.join("crates/serde/RUSTSEC-2020-0001.md");
+            fs::write(file, advisory).unwrap();
             for arguments in [
-                &["init", "--quiet", "--initial-branch=main"][..],
-                &["add", "."],
-                &[
-                    "-c",
-                    "user.name=t",
-                    "-c",
-                    "user.email=t@t",
-                    "commit",
-                    "--quiet",
-                    "--message=t",
-                ],
+                "init --quiet --initial-branch=main",
+                "add .",
+                "-c user.name=t -c user.email=t@t commit --quiet --message=t",
             ] {
                 let mut git = Command::new("git");
-                assert!(shell::succeeds(git.args(arguments).current_dir(directory)));
+                git.args(arguments.split(' ')).current_dir(directory);
+                assert!(shell::succeeds(&mut git));
             }
         }
 

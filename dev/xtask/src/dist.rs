@@ -47,16 +47,8 @@ impl Release {
 pub(crate) fn run() -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let release = Release::of(&metadata)?;
-    let mut build = shell::cargo();
-    build.args([
-        "build",
-        "--profile",
-        PROFILE,
-        "--locked",
-        "--package",
-        PACKAGE,
-    ]);
-    shell::run(&mut build)?;
+    let build = format!("build --locked --profile {PROFILE} --package {PACKAGE}");
+    shell::run(&mut shell::cargo(&build))?;
 
     let packages = closure::of(&metadata, PACKAGE, "", &release.host)?;
     let checksums = closure::checksums(&shell::root().join("Cargo.lock"))?;
@@ -101,17 +93,16 @@ fn write_checksums(directory: &Path, files: &[PathBuf]) -> anyhow::Result<String
     let mut sums = String::new();
     for path in files {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        sums.push_str(&format!(
-            "{}  {name}\n",
-            hex(&Sha256::digest(fs::read(path)?))
-        ));
+        sums += &format!("{}  {name}\n", sha256(path)?);
     }
     fs::write(directory.join("SHA256SUMS"), &sums)?;
     Ok(sums)
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+/// Returns the SHA-256 of a file in hexadecimal digits.
+pub(crate) fn sha256(file: &Path) -> anyhow::Result<String> {
+    let hash = Sha256::digest(fs::read(file)?);
+    Ok(hash.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
 /// Default build target of the installed toolchain.

@@ -23,19 +23,12 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             options.target
         );
     }
-    if !shell::succeeds(shell::cargo().args(["fuzz", "--version"])) {
+    if !shell::succeeds(&mut shell::cargo("fuzz --version")) {
         bail!("cargo-fuzz is missing; run: cargo install cargo-fuzz");
     }
-    let mut command = shell::cargo();
+    let mut command = shell::cargo("fuzz run --fuzz-dir dev/fuzz");
     command
-        .args([
-            "fuzz",
-            "run",
-            "--fuzz-dir",
-            "dev/fuzz",
-            &options.target,
-            "--",
-        ])
+        .args([&options.target, "--"])
         .arg(format!("-max_total_time={}", options.seconds))
         // The shared release profile is tuned for a short build.
         .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "3")

@@ -22,11 +22,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     if modified(&its) < modified(&ours) {
         fs::copy(&ours, &its)?;
     }
-    let mut cargo = shell::cargo();
-    cargo
-        .arg(&options.command)
-        .arg("--manifest-path")
-        .arg(lab.join("Cargo.toml"));
+    let mut cargo = shell::cargo(&options.command);
+    cargo.arg("--manifest-path").arg(lab.join("Cargo.toml"));
     // In one build directory, the lab and the server that it measures share their dependencies.
     let target = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| root.join("target").into());
     // `cargo xtask test` installs the brokers there.

@@ -17,7 +17,7 @@ pub(crate) struct Metadata {
     resolve: Resolve,
 }
 
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 pub(crate) struct Package {
     pub(crate) id: String,
     pub(crate) name: String,
@@ -60,14 +60,7 @@ struct EdgeKind {
 
 impl Metadata {
     pub(crate) fn load() -> anyhow::Result<Self> {
-        let mut command = shell::cargo();
-        command.args([
-            "metadata",
-            "--format-version",
-            "1",
-            "--locked",
-            "--all-features",
-        ]);
+        let mut command = shell::cargo("metadata --format-version 1 --locked --all-features");
         let text = shell::output(&mut command)?;
         serde_json::from_str(&text).context("cannot parse the output of cargo metadata")
     }

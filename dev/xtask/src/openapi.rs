@@ -3,14 +3,7 @@
 use crate::shell;
 
 pub(crate) fn run() -> anyhow::Result<()> {
-    let mut command = shell::cargo();
-    command
-        .args(["test", "--locked", "--package", "stanchion"])
-        .args([
-            "--test",
-            "api",
-            "documents::the_document_is_the_one_in_the_repository",
-        ])
-        .env("STANCHION_BLESS", "1");
-    shell::run(&mut command)
+    let mut test = shell::cargo("test --locked --package stanchion --test api");
+    test.arg("documents::the_document_is_the_one_in_the_repository");
+    shell::run(test.env("STANCHION_BLESS", "1"))
 }

@@ -3,9 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use sha2::{Digest as _, Sha256};
-
-use crate::shell;
+use crate::{dist, shell};
 
 const PLUGIN: &str = "protoc-gen-prost";
 const PLUGIN_VERSION: &str = "0.5.0";
@@ -13,8 +11,9 @@ const PLUGIN_VERSION: &str = "0.5.0";
 /// Requires `protoc` with the standard types of Google: the Debian packages `protobuf-compiler` and `libprotobuf-dev`.
 pub(crate) fn run() -> anyhow::Result<()> {
     let tools = shell::root().join("target/tools");
-    let mut install = shell::cargo();
-    install.args(["install", "--locked", "--version", PLUGIN_VERSION, "--root"]);
+    let mut install = shell::cargo(&format!(
+        "install --locked --version {PLUGIN_VERSION} --root"
+    ));
     shell::run(install.arg(&tools).arg(PLUGIN))?;
 
     let (directory, output) = (directory(), tempfile::tempdir()?);
@@ -52,9 +51,7 @@ fn directory() -> PathBuf {
 
 /// First line of the generated file, with the hash of the definition.
 fn header(directory: &Path) -> anyhow::Result<String> {
-    let definition = std::fs::read(directory.join("messages.proto"))?;
-    let hash = Sha256::digest(definition);
-    let hash: String = hash.iter().map(|byte| format!("{byte:02x}")).collect();
+    let hash = dist::sha256(&directory.join("messages.proto"))?;
     Ok(format!(
         "//! Generated from `messages.proto` by `cargo xtask protobuf`. SHA-256: {hash}"
     ))

@@ -11,12 +11,12 @@ pub(crate) fn root() -> &'static Path {
     manifest.ancestors().nth(2).unwrap_or(manifest)
 }
 
-/// A `cargo` command in the root directory, with the environment of a user's shell.
+/// A `cargo` command in the root directory, with the environment of a user's shell. Spaces separate the `arguments`.
 ///
 /// The variables that cargo sets for this binary are removed, because build scripts would run again for each change of them.
-pub(crate) fn cargo() -> Command {
+pub(crate) fn cargo(arguments: &str) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.current_dir(root());
+    command.current_dir(root()).args(arguments.split(' '));
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {

@@ -92,12 +92,9 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     );
     for run in runs {
         eprintln!("soak: {}", run.name);
-        let mut command = shell::cargo();
         let unset = |(name, _): &(&str, &str)| std::env::var_os(name).is_none();
-        command
-            .args(run.arguments.split(' '))
-            .envs(run.environment.iter().copied().filter(unset));
-        shell::run(&mut command)?;
+        let variables = run.environment.iter().copied().filter(unset);
+        shell::run(shell::cargo(run.arguments).envs(variables))?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::Context as _;
 
-pub(crate) use self::needs::Need;
+pub(crate) use self::needs::CARGO_DENY;
 use crate::metadata::Metadata;
 use crate::shell;
 
@@ -79,10 +79,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     };
     let default_build = options.selection();
     if options.suite.all {
-        let mut test = shell::cargo();
-        test.args(["test", "--locked", "--no-fail-fast"])
-            .args(&default_build);
-        shell::run(test.arg("--").args(&options.names))?;
+        let mut test = shell::cargo("test --locked --no-fail-fast");
+        shell::run(test.args(&default_build).arg("--").args(&options.names))?;
     }
     let tools = metadata.target_directory.join("tools");
     for need in needs::of(&packages, !options.suite.servers) {
@@ -90,8 +88,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     }
     let postgres = SharedPostgres::start(&metadata.target_directory)?;
     let nextest = |action: &str, build: &[&str]| {
-        let mut command = shell::cargo();
-        command.args(["nextest", action, "--locked"]).args(build);
+        let mut command = shell::cargo(&format!("nextest {action} --locked"));
+        command.args(build);
         needs::add_to(&mut command, &tools).env("STANCHION_TEST_POSTGRES", &postgres.directory);
         command
     };
@@ -146,15 +144,8 @@ struct SharedPostgres {
 
 impl SharedPostgres {
     fn start(target: &Path) -> anyhow::Result<Self> {
-        let mut build = shell::cargo();
-        shell::run(build.args([
-            "test",
-            "--locked",
-            "--quiet",
-            "--no-run",
-            "--package",
-            "stanchion-testkit",
-        ]))?;
+        let mut build = shell::cargo("test --locked --quiet --no-run --package stanchion-testkit");
+        shell::run(&mut build)?;
         let mut process = Command::new(target.join("debug/private-postgres"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -134,7 +134,8 @@ fn unpack(release: &Release, directory: &Path) -> anyhow::Result<PathBuf> {
 
 /// Copies the binary that `cargo test --workspace` builds into `directory`. `cargo build` would compile all crates again.
 fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<PathBuf> {
-    shell::run(shell::cargo().args(["test", "--workspace", "--locked", "--quiet", "--no-run"]))?;
+    let mut build = shell::cargo("test --workspace --locked --quiet --no-run");
+    shell::run(&mut build)?;
     fs::copy(
         metadata.target_directory.join("debug/stanchion"),
         directory.join("stanchion"),
@@ -146,9 +147,8 @@ fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<Pa
 ///
 /// It uses the profile of the archive, because another one would compile all crates again.
 fn check_cargo_run(binary: &Path) -> anyhow::Result<()> {
-    let mut cargo = shell::cargo();
-    let by_cargo =
-        shell::output(cargo.args(["run", "--profile", PROFILE, "--locked", "--", "--version"]))?;
+    let mut cargo = shell::cargo(&format!("run --profile {PROFILE} --locked -- --version"));
+    let by_cargo = shell::output(&mut cargo)?;
     let by_name = shell::output(Command::new(binary).arg("--version"))?;
     ensure!(
         by_cargo == by_name,

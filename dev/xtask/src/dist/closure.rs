@@ -17,18 +17,9 @@ pub(super) fn of<'a>(
     features: &str,
     target: &str,
 ) -> anyhow::Result<Vec<&'a Package>> {
-    let mut tree = shell::cargo();
-    tree.args([
-        "tree",
-        "--locked",
-        "--package",
-        package,
-        "--features",
-        features,
-        "--edges",
-        "normal",
-    ])
-    .args(["--target", target, "--prefix", "none", "--format", "{p}"]);
+    let mut tree = shell::cargo("tree --locked --edges normal --prefix none --format {p}");
+    tree.args(["--package", package, "--features", features]);
+    tree.args(["--target", target]);
     let linked = parse_tree(&shell::output(&mut tree)?);
     let mut packages: Vec<&Package> = metadata
         .packages

@@ -89,30 +89,35 @@ fn collect(directory: &Path, paths: &mut Vec<PathBuf>) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use tempfile::TempDir;
+
     use super::*;
 
-    fn package(name: &str, directory: &std::path::Path, license: Option<&str>) -> Package {
+    /// Returns a package directory with one file.
+    fn with_file(path: &str, text: &str) -> TempDir {
+        let directory = TempDir::new().unwrap();
+        let path = directory.path().join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+        directory
+    }
+
+    fn package(name: &str, directory: &TempDir, license: Option<&str>) -> Package {
         Package {
-            id: name.to_owned(),
             name: name.to_owned(),
             version: "1.0.0".to_owned(),
             license: license.map(str::to_owned),
-            manifest_path: directory.join("Cargo.toml"),
-            dependencies: Vec::new(),
+            manifest_path: directory.path().join("Cargo.toml"),
             source: Some("registry".to_owned()),
+            ..Package::default()
         }
     }
 
     #[test]
     fn a_text_that_two_packages_carry_is_listed_once_under_both() {
-        let directory = tempfile::tempdir().unwrap();
-        fs::write(
-            directory.path().join("LICENSE-MIT"),
-            "Permission is granted\n",
-        )
-        .unwrap();
-        let one = package("one", directory.path(), Some("MIT/Apache-2.0"));
-        let two = package("two", directory.path(), Some("MIT"));
+        let directory = with_file("LICENSE-MIT", "Permission is granted\n");
+        let one = package("one", &directory, Some("MIT/Apache-2.0"));
+        let two = package("two", &directory, Some("MIT"));
         let list = String::from_utf8(list(&[&one, &two]).unwrap()).unwrap();
         assert!(
             list.contains("one 1.0.0: MIT OR Apache-2.0\ntwo 1.0.0: MIT\n"),
@@ -123,36 +128,21 @@ mod tests {
     }
 
     #[test]
-    fn the_license_of_a_c_library_in_a_subdirectory_is_listed() {
-        let directory = tempfile::tempdir().unwrap();
-        fs::create_dir_all(directory.path().join("vendor/library")).unwrap();
-        fs::write(
-            directory.path().join("vendor/library/COPYING"),
-            "Keep this notice",
-        )
-        .unwrap();
-        let package = package("library-sys", directory.path(), Some("MIT"));
-        let list = String::from_utf8(list(&[&package]).unwrap()).unwrap();
-        assert!(list.contains("Keep this notice"), "{list}");
-    }
-
-    #[test]
-    fn a_file_name_in_british_spelling_is_found() {
-        let directory = tempfile::tempdir().unwrap();
-        fs::write(directory.path().join("LICENCE.md"), "Keep this notice").unwrap();
-        let package = package("british", directory.path(), Some("MIT"));
-        assert_eq!(texts_of(&package).unwrap(), ["Keep this notice"]);
+    fn the_license_of_a_c_library_and_a_file_name_in_british_spelling_are_found() {
+        for path in ["vendor/library/COPYING", "LICENCE.md"] {
+            let directory = with_file(path, "Keep this notice");
+            let package = package("library-sys", &directory, Some("MIT"));
+            assert_eq!(texts_of(&package).unwrap(), ["Keep this notice"]);
+            let list = String::from_utf8(list(&[&package]).unwrap()).unwrap();
+            assert!(list.contains("Keep this notice"), "{list}");
+        }
     }
 
     #[test]
     fn a_package_without_a_license_is_refused() {
         let directory = tempfile::tempdir().unwrap();
-        let nameless = package("nameless", directory.path(), None);
-        assert!(
-            list(&[&nameless])
-                .unwrap_err()
-                .to_string()
-                .contains("nameless")
-        );
+        let nameless = package("nameless", &directory, None);
+        let error = list(&[&nameless]).unwrap_err();
+        assert!(error.to_string().contains("nameless"));
     }
 }

@@ -45,12 +45,7 @@ fn check_document(file: &File, known: &Known) -> Vec<Violation> {
     for (index, line) in file.text.lines().enumerate() {
         if line.trim_start().starts_with("```") {
             in_block = !in_block;
-            continue;
-        }
-        if !in_block {
-            continue;
-        }
-        if let Some(what) = problem(line, known) {
+        } else if in_block && let Some(what) = problem(line, known) {
             violations.push(Violation::new(format!("{}:{}", file.path, index + 1), what));
         }
     }

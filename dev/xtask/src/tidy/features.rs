@@ -60,10 +60,8 @@ fn sql_drivers_of_the_limiter() -> anyhow::Result<Vec<Violation>> {
 
 /// Lists the packages of a build, each with its features. `conformance` is omitted, because it only adds tests.
 fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
-    let mut tree = shell::cargo();
-    tree.args([
-        "tree", "--locked", "--prefix", "none", "--format", "{p} {f}",
-    ]);
+    let mut tree = shell::cargo("tree --locked --prefix none");
+    tree.args(["--format", "{p} {f}"]);
     // The tree would merge the features of a package that both a macro and the binary use.
     tree.arg("--edges=no-proc-macro");
     let text = shell::output(tree.args(selection))?;

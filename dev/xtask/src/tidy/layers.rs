@@ -102,16 +102,12 @@ mod tests {
 
     fn violations(name: &str, imports: &str, kind: Option<&str>) -> Vec<String> {
         let package = Package {
-            id: name.to_owned(),
             name: name.to_owned(),
-            version: "0.1.0".to_owned(),
-            license: None,
-            manifest_path: "Cargo.toml".into(),
             dependencies: vec![Dependency {
                 name: imports.to_owned(),
                 kind: kind.map(str::to_owned),
             }],
-            source: None,
+            ..Package::default()
         };
         shown(&check([&package].into_iter()))
     }
@@ -134,53 +130,34 @@ mod tests {
     }
 
     #[test]
-    fn a_dependency_up_the_layers_is_a_violation() {
-        let found = violations("stanchion-store", "stanchion-catalog", None);
-        assert_eq!(found.len(), 1);
-        assert!(found[0].contains("imports stanchion-catalog"), "{found:?}");
-        assert_eq!(
-            violations("stanchion-kernel", "stanchion-store", Some("dev")).len(),
-            1
-        );
-        assert_eq!(
-            violations("stanchion-web", "stanchion", Some("build")).len(),
-            1
-        );
-    }
-
-    #[test]
-    fn domain_crates_do_not_import_each_other() {
-        let found = violations("stanchion-stock", "stanchion-cache", None);
-        assert!(found[0].contains("a module joins"), "{found:?}");
-    }
-
-    #[test]
-    fn web_knows_no_feature() {
-        for feature in ["stanchion-catalog", "stanchion-jobs", "stanchion-shop"] {
-            assert_eq!(violations("stanchion-web", feature, None).len(), 1);
+    fn each_forbidden_dependency_is_one_violation_with_its_reason() {
+        let (dev, build) = (Some("dev"), Some("build"));
+        for (name, imports, kind, reason) in [
+            (
+                "store",
+                "stanchion-catalog",
+                None,
+                "imports stanchion-catalog",
+            ),
+            ("kernel", "stanchion-store", dev, "dependencies go"),
+            ("web", "stanchion", build, "dependencies go"),
+            ("stock", "stanchion-cache", None, "a module joins"),
+            ("web", "stanchion-catalog", None, "only modules"),
+            ("web", "stanchion-jobs", None, "only modules"),
+            ("web", "stanchion-shop", None, "dependencies go"),
+            ("store", TESTKIT, None, "dev-dependency only"),
+            ("testkit", "stanchion-sim", None, "nothing may import"),
+            ("news", "serde", None, "has no layer"),
+        ] {
+            let found = violations(&format!("stanchion-{name}"), imports, kind);
+            assert!(found.len() == 1 && found[0].contains(reason), "{found:?}");
         }
     }
 
     #[test]
-    fn testkit_is_for_tests() {
+    fn tests_may_import_testkit_but_not_the_simulations() {
         assert_eq!(violations("stanchion-store", TESTKIT, Some("dev")), [""; 0]);
-        assert_eq!(violations("stanchion-store", TESTKIT, None).len(), 1);
-    }
-
-    #[test]
-    fn nothing_imports_the_simulations() {
-        assert_eq!(
-            violations("stanchion-testkit", "stanchion-sim", None).len(),
-            1
-        );
-        assert_eq!(
-            violations("stanchion", "stanchion-sim", Some("dev")).len(),
-            1
-        );
-    }
-
-    #[test]
-    fn a_new_crate_must_be_given_a_layer() {
-        assert_eq!(violations("stanchion-news", "serde", None).len(), 1);
+        let found = violations("stanchion", "stanchion-sim", Some("dev"));
+        assert_eq!(found.len(), 1);
     }
 }

@@ -30,12 +30,8 @@ pub(super) fn divide(text: &str) -> Parts {
         let (kind, length) = next(rest, before);
         let (chunk, after) = rest.split_at(length);
         let blank = blanked(chunk);
-        parts
-            .code
-            .push_str(if kind == Kind::Code { chunk } else { &blank });
-        parts
-            .comments
-            .push_str(if kind == Kind::Comment { chunk } else { &blank });
+        parts.code += if kind == Kind::Code { chunk } else { &blank };
+        parts.comments += if kind == Kind::Comment { chunk } else { &blank };
         if kind == Kind::Text {
             parts.strings.push((line, inside(chunk).to_owned()));
         }

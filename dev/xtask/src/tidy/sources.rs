@@ -65,12 +65,8 @@ fn banned_code(file: &File, parts: &Parts, violations: &mut Vec<Violation>) {
         for (at, _) in parts.code.match_indices(word) {
             let begins = parts.code[..at].chars().next_back();
             if begins.is_none_or(|before| !before.is_alphanumeric() && before != '_') {
-                violations.push(at_line(
-                    file,
-                    &parts.code,
-                    at,
-                    &format!("`{}`: {why}", word.trim()),
-                ));
+                let what = format!("`{}`: {why}", word.trim());
+                violations.push(at_line(file, &parts.code, at, &what));
             }
         }
     }
@@ -147,30 +143,24 @@ mod tests {
             found[0].starts_with("crates/a/src/x.rs:2: `todo!`"),
             "{found:?}"
         );
-        assert_eq!(violations("a.rs", "#[ignore]\nfn f() {}").len(), 1);
-        assert_eq!(violations("a.rs", "#[ignore = \"needs Redis\"]"), [""; 0]);
-        assert_eq!(violations("a.rs", "unsafe { f() }").len(), 1);
-        assert_eq!(violations("a.rs", "unsafe fn f() {}").len(), 1);
     }
 
     #[test]
-    fn words_in_comments_and_literals_are_no_code() {
-        assert_eq!(
-            violations("a.rs", "// todo! unsafe \nlet a = \"todo!\";"),
-            [""; 0]
-        );
-        assert_eq!(violations("a.rs", "my_todo!();"), [""; 0]);
-    }
-
-    #[test]
-    fn uncompiled_blocks_are_found() {
-        assert_eq!(violations("a.rs", "//! ```ignore\n//! x\n//! ```").len(), 1);
-        assert_eq!(
-            violations("a.rs", "/// ```rust,ignore\n/// x\n/// ```").len(),
-            1
-        );
+    fn banned_code_and_uncompiled_blocks_are_found_but_no_words_in_comments_and_literals() {
+        for (text, count) in [
+            ("#[ignore]\nfn f() {}", 1),
+            ("#[ignore = \"needs Redis\"]", 0),
+            ("unsafe { f() }", 1),
+            ("unsafe fn f() {}", 1),
+            ("// todo! unsafe \nlet a = \"todo!\";", 0),
+            ("my_todo!();", 0),
+            ("//! ```ignore\n//! x\n//! ```", 1),
+            ("/// ```rust,ignore\n/// x\n/// ```", 1),
+            ("/// ```no_run\n/// x\n/// ```", 0),
+        ] {
+            assert_eq!(violations("a.rs", text).len(), count, "{text}");
+        }
         assert_eq!(violations("crates/a/README.md", "```ignore\n```").len(), 1);
-        assert_eq!(violations("a.rs", "/// ```no_run\n/// x\n/// ```"), [""; 0]);
     }
 
     #[test]

@@ -1,19 +1,17 @@
 //! The demo server that receives the example commands.
 
-use std::io::{BufRead as _, BufReader, Read};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use stanchion_kernel::Clock;
+use tempfile::NamedTempFile;
 
-const START: Duration = Duration::from_secs(30);
-const GLANCE: Duration = Duration::from_millis(20);
-const STOP: Duration = Duration::from_secs(30);
+/// Longest wait for the start, and for the stop.
+const TIMEOUT: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(20);
 const KEY_START: &str = "stn_";
 
 /// A demo server in its own directory. It is killed on drop.
@@ -23,8 +21,8 @@ pub(super) struct Server {
     pub(super) address: String,
     /// The admin key from the server's output.
     pub(super) key: String,
-    lines: Receiver<String>,
-    seen: Arc<Mutex<String>>,
+    /// Standard output and standard error.
+    log: NamedTempFile,
 }
 
 impl Server {
@@ -34,63 +32,53 @@ impl Server {
     }
 
     fn start_on(address: &str, binary: &Path, directory: &Path) -> anyhow::Result<Self> {
-        let mut child = Command::new(binary)
+        let log = NamedTempFile::new()?;
+        let child = Command::new(binary)
             .args(["serve", "--demo", "--listen", address])
             .current_dir(directory)
             .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
+            .stdout(log.as_file().try_clone()?)
+            .stderr(log.as_file().try_clone()?)
             .spawn()
             .with_context(|| binary.display().to_string())?;
-        let (sender, lines) = channel();
-        let seen = Arc::default();
-        forward(child.stdout.take(), sender.clone(), &seen);
-        forward(child.stderr.take(), sender, &seen);
         let mut server = Self {
             child,
             address: address.to_owned(),
             key: String::new(),
-            lines,
-            seen,
+            log,
         };
-        server.wait_until_ready()?;
+        server.wait_for("no admin key or no listener", |server| {
+            let (has_ended, output) = (server.child.try_wait()?.is_some(), server.output());
+            ensure!(!has_ended, "the server ended before it was ready\n{output}");
+            let mut lines = output.split_inclusive('\n').filter(|it| it.ends_with('\n'));
+            server.key = lines.find_map(key_of).unwrap_or_default().to_owned();
+            Ok(!server.key.is_empty() && TcpStream::connect(address).is_ok())
+        })?;
         Ok(server)
     }
 
-    fn wait_until_ready(&mut self) -> anyhow::Result<()> {
+    /// Polls a condition. `failure` describes the state at the timeout.
+    #[expect(clippy::disallowed_methods, reason = "a pause between two polls")]
+    fn wait_for(
+        &mut self,
+        failure: &str,
+        is_done: impl Fn(&mut Self) -> anyhow::Result<bool>,
+    ) -> anyhow::Result<()> {
         let clock = Clock::system();
-        let start = clock.monotonic();
-        loop {
-            let listens = || TcpStream::connect(&self.address).is_ok();
-            if !self.key.is_empty() && listens() {
-                return Ok(());
+        let deadline = clock.monotonic() + TIMEOUT;
+        while !is_done(self)? {
+            if clock.monotonic() >= deadline {
+                bail!("{failure} after {TIMEOUT:?}\n{}", self.output());
             }
-            match self.lines.recv_timeout(GLANCE) {
-                Ok(line) => {
-                    if let Some(key) = key_of(&line) {
-                        key.clone_into(&mut self.key);
-                    }
-                }
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => {
-                    bail!("the server ended before it was ready\n{}", self.output())
-                }
-            }
-            let waited = clock.monotonic().saturating_sub(start);
-            ensure!(
-                waited < START,
-                "no admin key or no listener after {START:?}\n{}",
-                self.output()
-            );
+            std::thread::sleep(POLL);
         }
+        Ok(())
     }
 
     /// The output of the server so far.
     pub(super) fn output(&self) -> String {
-        self.seen
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        let bytes = std::fs::read(self.log.path()).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 
     /// Stops the server as Ctrl-C does and expects exit status 0.
@@ -102,25 +90,10 @@ impl Server {
             "the server was gone before it was stopped\n{}",
             self.output()
         );
-        let clock = Clock::system();
-        let start = clock.monotonic();
-        // The channel closes when the process has closed both outputs.
-        loop {
-            let waited = clock.monotonic().saturating_sub(start);
-            match self.lines.recv_timeout(STOP.saturating_sub(waited)) {
-                Ok(_) => {}
-                Err(RecvTimeoutError::Disconnected) => break,
-                Err(RecvTimeoutError::Timeout) => {
-                    bail!("still runs {STOP:?} after Ctrl-C\n{}", self.output())
-                }
-            }
-        }
-        let status = self.child.wait()?;
-        ensure!(
-            status.success(),
-            "the server ended with {status}\n{}",
-            self.output()
-        );
+        let has_ended = |server: &mut Self| Ok(server.child.try_wait()?.is_some());
+        self.wait_for("the server ignores Ctrl-C", has_ended)?;
+        let (status, output) = (self.child.wait()?, self.output());
+        ensure!(status.success(), "the server ended with {status}\n{output}");
         Ok(())
     }
 }
@@ -136,24 +109,6 @@ impl Drop for Server {
 /// Returns a loopback address whose port is free.
 pub(super) fn free_address() -> anyhow::Result<String> {
     Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
-}
-
-fn forward(
-    pipe: Option<impl Read + Send + 'static>,
-    sender: Sender<String>,
-    seen: &Arc<Mutex<String>>,
-) {
-    let Some(pipe) = pipe else { return };
-    let seen = Arc::clone(seen);
-    std::thread::spawn(move || {
-        for line in BufReader::new(pipe).lines().map_while(Result::ok) {
-            seen.lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .extend([line.as_str(), "\n"]);
-            // The pipe must be read even if the receiver is gone, because the server would block otherwise.
-            let _receiver_gone = sender.send(line);
-        }
-    });
 }
 
 fn key_of(line: &str) -> Option<&str> {

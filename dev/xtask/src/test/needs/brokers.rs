@@ -1,4 +1,4 @@
-//! Installation of the message brokers, each into its own directory of the tools, and of the clients in their examples.
+//! Installation of the message brokers, each into its own directory of the tools, and of MongoDB for their examples.
 
 use std::fs;
 use std::path::Path;
@@ -6,16 +6,13 @@ use std::process::Command;
 
 use anyhow::ensure;
 
-use super::{Need, is_in_path, provide_module, provide_node_package, provide_packages};
+use super::{JDK, MAVEN, is_in_path};
 use crate::shell;
 
-pub(super) const KAFKA: &str = include_str!("kafka.xml");
-pub(super) const ELASTICMQ: &str = include_str!("elasticmq.xml");
 /// Package of conda-forge. Debian 12 has version 3.10, which lacks the default delivery limit that the tests check.
 const RABBITMQ: &str = "rabbitmq-server=4.*";
 /// Package of conda-forge. Debian has none.
 const MONGODB: &str = "mongodb=8.*";
-const NODE_PACKAGES: [&str; 3] = ["@aws-sdk/client-sqs@3", "mongodb@6", "standardwebhooks@1"];
 
 pub(super) fn provide_rabbitmq(tools: &Path) -> anyhow::Result<()> {
     let prefix = tools.join("rabbitmq");
@@ -27,15 +24,7 @@ pub(super) fn provide_rabbitmq(tools: &Path) -> anyhow::Result<()> {
     provide_conda(&prefix, RABBITMQ)
 }
 
-pub(super) fn provide_event_clients(tools: &Path) -> anyhow::Result<()> {
-    provide_module("pika", "pika==1.*", tools)?;
-    provide_module("standardwebhooks", "standardwebhooks==1.*", tools)
-}
-
-pub(super) fn provide_examples(tools: &Path) -> anyhow::Result<()> {
-    for package in NODE_PACKAGES {
-        provide_node_package(package, tools)?;
-    }
+pub(super) fn provide_mongodb(tools: &Path) -> anyhow::Result<()> {
     let prefix = tools.join("mongodb");
     if !prefix.exists() && is_in_path("mongod") {
         return Ok(());
@@ -58,10 +47,10 @@ fn provide_conda(prefix: &Path, package: &str) -> anyhow::Result<()> {
 
 /// Downloads the dependencies of a Maven project into the directory `name`.
 pub(super) fn provide_jars(name: &str, project: &str, tools: &Path) -> anyhow::Result<()> {
-    Need::Jdk.provide(tools)?;
+    JDK.provide(tools)?;
     let directory = tools.join(name);
     provide_directory(&directory, project, || {
-        provide_packages(&["mvn"], &["maven"])?;
+        MAVEN.provide(tools)?;
         fs::create_dir_all(&directory)?;
         fs::write(directory.join("pom.xml"), project)?;
         let mut maven = Command::new("mvn");
