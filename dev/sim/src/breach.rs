@@ -1,3 +1,5 @@
+use std::fmt::Debug;
+
 /// A broken promise.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("seed {seed}: {what}\n{tail}")]
@@ -11,4 +13,14 @@ pub struct Breach {
 }
 
 /// Number of events in [`Breach::tail`].
-pub(crate) const TAIL: usize = 40;
+const TAIL: usize = 40;
+
+impl Breach {
+    /// Describes a failure that is visible after the first `end` events.
+    pub(crate) fn after(seed: u64, what: String, events: &[impl Debug], end: usize) -> Self {
+        let end = end.min(events.len());
+        let line = |at: usize| format!("{at:4} {:?}\n", events[at]);
+        let tail = (end.saturating_sub(TAIL)..end).map(line).collect();
+        Self { seed, what, tail }
+    }
+}

@@ -39,4 +39,9 @@ impl Dice {
     pub(crate) fn millis(&self, low: u64, high: u64) -> Duration {
         Duration::from_millis(self.between(low, high))
     }
+
+    /// Returns whole milliseconds from zero to `longest`.
+    pub(crate) fn up_to(&self, longest: Duration) -> Duration {
+        self.millis(0, longest.as_millis() as u64)
+    }
 }

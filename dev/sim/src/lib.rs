@@ -9,4 +9,11 @@ mod recorder;
 pub mod stock;
 mod time;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 pub use breach::Breach;
+
+/// Locks a mutex, also after a panic, because that panic is the failure to report.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -14,7 +14,7 @@ mod weather;
 mod world;
 mod wrong;
 
-pub use history::{Call, Event, History, Outcome, Part, Purpose, Rule};
+pub use history::{Call, Event, History, Outcome, Part, Purpose};
 pub use oracle::check;
 pub use simulation::{Simulation, Store};
 pub use wrong::Wrong;

@@ -1,20 +1,31 @@
 //! Simulated time. Tokio's paused time jumps to the next timer, and all simulated clocks follow it.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use tokio::time::Instant;
 
+use crate::lock;
+
 /// Start of each simulation: 2026-01-01.
 const START: Timestamp = Timestamp::from_micros(1_767_225_600_000_000);
 
+/// Runs a simulation on one thread. Waiting takes no real time.
+pub(crate) fn on_paused_time<T>(simulation: impl Future<Output = T>) -> T {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    let runtime = builder.enable_time().start_paused(true).build();
+    runtime
+        .expect("a runtime without I/O always starts")
+        .block_on(simulation)
+}
+
 /// Time of a simulation, with all its clocks.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct Time {
     began: Instant,
     database: Clock,
-    clocks: Arc<Mutex<Clocks>>,
+    clocks: Mutex<Clocks>,
 }
 
 #[derive(Debug)]
@@ -52,8 +63,7 @@ impl DriftingClock {
 
     fn advance(&mut self, by: Duration) {
         let before = self.passed / TRUE_SPEED;
-        let by_us = u64::try_from(by.as_micros()).unwrap_or(u64::MAX);
-        self.passed += by_us * self.speed;
+        self.passed += micros(by) * self.speed;
         let more = self.passed / TRUE_SPEED - before;
         self.clock.advance(Duration::from_micros(more));
     }
@@ -74,20 +84,15 @@ impl Time {
         Self {
             began: Instant::now(),
             database,
-            clocks: Arc::new(Mutex::new(clocks)),
+            clocks: Mutex::new(clocks),
         }
-    }
-
-    /// Creates a clock with an offset in microseconds.
-    pub(crate) fn clock(&self, ahead_us: i64) -> Clock {
-        self.clock_at(ahead_us, TRUE_SPEED).0
     }
 
     /// Creates a clock with an offset in microseconds and a speed.
     pub(crate) fn clock_at(&self, ahead_us: i64, speed: u64) -> (Clock, ClockId) {
         let start = self.now().as_micros() + ahead_us;
         let (clock, manual) = Clock::manual(Timestamp::from_micros(start));
-        let mut clocks = self.clocks();
+        let mut clocks = lock(&self.clocks);
         clocks.all.push(DriftingClock::new(manual, speed));
         (clock, ClockId(clocks.all.len() - 1))
     }
@@ -96,7 +101,7 @@ impl Time {
     pub(crate) fn step(&self, clock: &Clock, id: ClockId, by_us: i64) {
         self.catch_up();
         let to = Timestamp::from_micros(clock.now().as_micros() + by_us);
-        self.clocks().all[id.0].clock.step_wall(to);
+        lock(&self.clocks).all[id.0].clock.step_wall(to);
     }
 
     /// Time since the start.
@@ -121,18 +126,17 @@ impl Time {
     /// Advances all clocks to tokio's time.
     pub(crate) fn catch_up(&self) {
         let elapsed = self.began.elapsed();
-        let mut clocks = self.clocks();
+        let mut clocks = lock(&self.clocks);
         let behind = elapsed.saturating_sub(clocks.shown);
         if !behind.is_zero() {
             clocks.shown = elapsed;
-            clocks
-                .all
-                .iter_mut()
-                .for_each(|clock| clock.advance(behind));
+            for clock in &mut clocks.all {
+                clock.advance(behind);
+            }
         }
     }
+}
 
-    fn clocks(&self) -> MutexGuard<'_, Clocks> {
-        self.clocks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+pub(crate) fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

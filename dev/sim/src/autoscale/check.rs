@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use super::history::{History, Moment};
 use super::profile::CHANGES;
-use crate::breach::{Breach, TAIL};
+use crate::Breach;
 
 /// Highest ratio of the number of workers to the demand.
 const OVERSHOOT: f64 = 1.2;
@@ -32,11 +32,11 @@ pub fn check(history: &History) -> Result<(), Breach> {
 /// There are at most 1.2 times as many workers as the highest demand so far, rounded up.
 fn overshoot(history: &History) -> Result<(), Breach> {
     let mut most: f64 = 1.0;
-    for (at, moment) in history.moments.iter().enumerate() {
+    for moment in &history.moments {
         most = most.max(moment.steady + moment.extra);
         if f64::from(moment.wanted) > (OVERSHOOT * most).ceil() {
             let what = format!("{} workers where {most:.1} were needed", moment.wanted);
-            return Err(breach(history, at, what));
+            return breach(history, moment, what);
         }
     }
     Ok(())
@@ -53,7 +53,7 @@ fn settles(history: &History) -> Result<(), Breach> {
             if f64::from(moment.wanted) > most && moment.extra < 1.0 {
                 let (wanted, steady) = (moment.wanted, moment.steady);
                 let what = format!("still {wanted} workers where {steady:.1} are needed");
-                return Err(breach(history, place(history, moment), what));
+                return breach(history, moment, what);
             }
         }
     }
@@ -63,14 +63,14 @@ fn settles(history: &History) -> Result<(), Breach> {
 /// A backlog that needs at least one more worker, and a tenth more than the arrivals, is drained in time.
 fn drains(history: &History) -> Result<(), Breach> {
     let mut since = None;
-    for (at, moment) in history.moments.iter().enumerate() {
+    for moment in &history.moments {
         let is_behind = moment.extra > 1.0 + moment.steady / 10.0;
         let began = *since.get_or_insert(moment.at);
         if !is_behind {
             since = None;
         } else if moment.at - began > history.drain + SLACK {
             let what = format!("{} jobs have waited since {began:?}", moment.backlog);
-            return Err(breach(history, at, what));
+            return breach(history, moment, what);
         }
     }
     Ok(())
@@ -79,15 +79,13 @@ fn drains(history: &History) -> Result<(), Breach> {
 /// No worker is stopped while it runs a job. This holds only for workers that run one job at a time: several running jobs may
 /// need fewer workers than they are spread over.
 fn interrupts(history: &History) -> Result<(), Breach> {
-    let mut moments = history.moments.iter();
-    let interrupted = moments.position(|moment| moment.interrupted > 0);
-    match interrupted.filter(|_| history.slots == 1) {
-        Some(at) => {
+    for moment in &history.moments {
+        if moment.interrupted > 0 && history.slots == 1 {
             let what = "a worker was stopped while it ran a job".to_owned();
-            Err(breach(history, at, what))
+            return breach(history, moment, what);
         }
-        None => Ok(()),
     }
+    Ok(())
 }
 
 /// Between two changes of the load, the number of workers changes its direction at most [`TURNS`] times.
@@ -96,7 +94,7 @@ fn oscillation(history: &History) -> Result<(), Breach> {
         for (swing, most) in [(2, TURNS), (1, SMALL_TURNS)] {
             if let Some(moment) = turns(phase, swing).nth(most) {
                 let what = "the number of workers oscillates".to_owned();
-                return Err(breach(history, place(history, moment), what));
+                return breach(history, moment, what);
             }
         }
     }
@@ -132,17 +130,7 @@ fn phases(history: &History) -> impl Iterator<Item = &[Moment]> {
     (0..3).map(move |phase| &history.moments[bounds[phase]..bounds[phase + 1]])
 }
 
-fn place(history: &History, moment: &Moment) -> usize {
-    let before = |other: &Moment| other.at < moment.at;
-    history.moments.partition_point(before)
-}
-
-fn breach(history: &History, at: usize, what: String) -> Breach {
-    let from = at.saturating_sub(TAIL);
-    let tail = history.moments[from..=at].iter();
-    Breach {
-        seed: history.seed,
-        what,
-        tail: tail.map(|moment| format!("{moment:?}\n")).collect(),
-    }
+fn breach(history: &History, moment: &Moment, what: String) -> Result<(), Breach> {
+    let end = history.moments.partition_point(|it| it.at <= moment.at);
+    Err(Breach::after(history.seed, what, &history.moments, end))
 }

@@ -1,7 +1,5 @@
 use std::time::Duration;
 
-use crate::recorder::digest;
-
 /// State of a simulation at a moment, once per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Moment {
@@ -32,12 +30,4 @@ pub struct History {
     pub slots: u32,
     /// Time in which a backlog is to be drained.
     pub drain: Duration,
-}
-
-impl History {
-    /// Returns a hash of all moments.
-    #[must_use]
-    pub fn digest(&self) -> u64 {
-        digest(&self.moments)
-    }
 }

@@ -38,7 +38,7 @@ impl Simulation {
     /// Runs the simulation.
     #[must_use]
     pub fn run(self) -> History {
-        let mut run = Run::new(self);
+        let mut run = Run::new(self.seed, self.profile, self.wrong);
         let mut scaler = Autoscaler::new(run.rules);
         let mut load = Load::default();
         let mut moments = Vec::new();
@@ -67,12 +67,7 @@ impl Simulation {
 }
 
 impl Run {
-    fn new(simulation: Simulation) -> Self {
-        let Simulation {
-            seed,
-            profile,
-            wrong,
-        } = simulation;
+    fn new(seed: u64, profile: Profile, wrong: Option<Wrong>) -> Self {
         let dice = Dice::new(seed);
         let (slots, mean) = match profile {
             Profile::Long => (1, dice.millis(300_000, 600_000)),
@@ -114,14 +109,14 @@ impl Run {
             }
             jobs += 1;
         }
-        self.workers.enqueue(jobs);
+        self.workers.waiting += jobs;
         jobs
     }
 
     /// Returns the load as the autoscaler sees it.
     fn measured(&self, load: Load) -> Load {
         let load = Load {
-            backlog: self.workers.backlog(),
+            backlog: self.workers.waiting,
             in_flight: self.workers.in_flight(),
             ..load
         };
@@ -130,7 +125,7 @@ impl Run {
 
     fn wanted(&self, said: u32) -> u32 {
         let running = u32::try_from(self.workers.wanted()).unwrap_or(u32::MAX);
-        let backlog = self.workers.backlog();
+        let backlog = self.workers.waiting;
         self.wrong
             .map_or(said, |wrong| wrong.wanted(said, running, backlog))
             .min(self.rules.max)
@@ -138,7 +133,7 @@ impl Run {
 
     fn moment(&self, at: Duration, wanted: u32, interrupted: u64) -> Moment {
         let slots = f64::from(self.rules.slots);
-        let (service_s, backlog) = (self.run_time.mean.as_secs_f64(), self.workers.backlog());
+        let (service_s, backlog) = (self.run_time.mean.as_secs_f64(), self.workers.waiting);
         let drain_s = self.rules.drain.as_secs_f64();
         Moment {
             at,

@@ -16,7 +16,8 @@ pub(super) struct Workers {
     slots: usize,
     run_time: RunTime,
     workers: Vec<Worker>,
-    waiting: u64,
+    /// Number of waiting jobs.
+    pub(super) waiting: u64,
     /// Number of jobs that dead workers held, with the time at which their leases expire.
     held: Vec<(Duration, u64)>,
 }
@@ -60,15 +61,6 @@ impl Workers {
             waiting: 0,
             held: Vec::new(),
         }
-    }
-
-    pub(super) fn enqueue(&mut self, jobs: u64) {
-        self.waiting += jobs;
-    }
-
-    /// Returns the number of waiting jobs.
-    pub(super) fn backlog(&self) -> u64 {
-        self.waiting
     }
 
     /// Returns the number of jobs that workers hold, including dead workers whose leases have not expired.

@@ -84,8 +84,8 @@ async fn partition(world: &World) {
 }
 
 fn cut_off(world: &World) {
-    let most = u64::try_from(world.setup.tick.as_millis()).unwrap_or(1);
-    let (silent, look) = (world.dice.millis(0, most), world.dice.millis(0, most));
+    let (dice, tick) = (&world.dice, world.setup.tick);
+    let (silent, look) = (dice.up_to(tick), dice.up_to(tick));
     world.time.catch_up();
     world.pair().cut(world.time.elapsed(), silent, look);
 }
@@ -102,7 +102,7 @@ async fn promote(world: &World, why: &'static str) {
 /// Steps the wall clocks of the nodes within the configured difference.
 pub(super) async fn stepping(world: Arc<World>, done: Arc<AtomicBool>) {
     let dice = &world.dice;
-    let most = i64::try_from(world.setup.clock_error.as_micros() / 2).unwrap_or_default();
+    let most_us = (world.setup.clock_error / 2).as_micros() as u64;
     let mut ahead = [0_i64; 2];
     loop {
         world.time.pass(dice.millis(100, 1500)).await;
@@ -110,14 +110,9 @@ pub(super) async fn stepping(world: Arc<World>, done: Arc<AtomicBool>) {
             return;
         }
         let node = dice.index(2);
-        let to = i64::try_from(dice.between(0, u64::try_from(most).unwrap_or(0)));
-        let by_us = to.unwrap_or_default() - ahead[node];
+        let by_us = dice.between(0, most_us).cast_signed() - ahead[node];
         ahead[node] += by_us;
-        let (clock, hand) = {
-            let pair = world.pair();
-            let (clock, hand) = pair.clock(node);
-            (clock.clone(), hand)
-        };
+        let (clock, hand) = world.pair().clock(node);
         world.time.step(&clock, hand, by_us);
         let at = world.time.elapsed();
         world.recorder.record(Event::Stepped { at, by_us });

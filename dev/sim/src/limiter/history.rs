@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::recorder::{self, Recorder as Of};
+use stanchion_limiter::Limit;
 
 /// All events of a simulation.
 #[derive(Debug)]
@@ -10,22 +10,11 @@ pub struct History {
     /// The seed.
     pub seed: u64,
     /// Limits of the buckets.
-    pub rules: Vec<Rule>,
+    pub limits: Vec<Limit>,
     /// Speed of the fastest clock of a node, in millionths; at least one million. Buckets fill by the clock of a node.
     pub fastest: u64,
-    /// Whether there were no faults.
-    pub is_calm: bool,
     /// Events in order.
     pub events: Vec<Event>,
-}
-
-/// Limit of a bucket.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rule {
-    /// Tokens of a full bucket.
-    pub burst: u64,
-    /// Tokens per second.
-    pub rate: u64,
 }
 
 /// An event.
@@ -115,20 +104,3 @@ pub enum Outcome {
     /// The store could not be reached.
     Failed,
 }
-
-impl History {
-    /// Hash of the history.
-    #[must_use]
-    pub fn digest(&self) -> u64 {
-        recorder::digest(self)
-    }
-
-    /// The last `count` of the first `end` events, one per line.
-    #[must_use]
-    pub fn until(&self, end: usize, count: usize) -> String {
-        recorder::lines(&self.events, end, count)
-    }
-}
-
-/// Recorder of events.
-pub(super) type Recorder = Of<Event>;

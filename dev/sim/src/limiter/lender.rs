@@ -1,6 +1,6 @@
 //! Connection of a server to the store, over an unreliable network.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -11,6 +11,7 @@ use stanchion_limiter::operation::{Operation, Response};
 use tokio_util::sync::CancellationToken;
 
 use super::world::World;
+use crate::lock;
 
 /// Probability in permille that a server looks up the primary after a failure.
 const LOOKS_AGAIN: u64 = 700;
@@ -81,10 +82,6 @@ impl SimLender {
             *lock(&self.view) = elected;
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[async_trait]

@@ -12,6 +12,7 @@ use stanchion_limiter::operation::{BucketRef, DurableBuckets, Operation, Respons
 use super::Store;
 use super::setup::Setup;
 use super::wrong::Wrong;
+use crate::time::micros;
 
 /// Epoch of a node: the identity of its replication, and its start on the node's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -306,8 +307,4 @@ impl Kept {
         }
         self.loans.retain(|loan| loan.ends_us > at_us);
     }
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

@@ -6,8 +6,8 @@ use stanchion_limiter::conformance::{Admission, History as Admissions};
 use stanchion_limiter::{Limit, Rate};
 
 use super::history::{Call, Event, History, Outcome, Purpose};
-use crate::breach::{Breach, TAIL};
-use crate::time::TRUE_SPEED;
+use crate::Breach;
+use crate::time::{TRUE_SPEED, micros};
 
 /// Smallest used part of the available tokens, in percent.
 const USED: u64 = 95;
@@ -19,18 +19,14 @@ const PARTS: u64 = 1_000_000;
 /// # Errors
 /// The first broken promise.
 pub fn check(history: &History) -> Result<(), Breach> {
-    judge(history).map_err(|(at, what)| Breach {
-        seed: history.seed,
-        what,
-        tail: history.until(at, TAIL),
-    })
+    judge(history).map_err(|(at, what)| Breach::after(history.seed, what, &history.events, at))
 }
 
 /// Number of events after which the error is visible, and its description.
 type Found = (usize, String);
 
 fn judge(history: &History) -> Result<(), Found> {
-    for bucket in 0..history.rules.len() {
+    for bucket in 0..history.limits.len() {
         admits_no_more_than_the_limit(history, bucket)?;
     }
     for (at, event) in history.events.iter().enumerate() {
@@ -48,6 +44,11 @@ fn judge(history: &History) -> Result<(), Found> {
     Ok(())
 }
 
+fn burst_and_rate(history: &History, bucket: usize) -> (u64, u64) {
+    let limit = &history.limits[bucket];
+    (limit.burst(), limit.rate().tokens())
+}
+
 fn calls(history: &History) -> impl Iterator<Item = (usize, &Call)> {
     let events = history.events.iter().enumerate();
     events.filter_map(|(at, event)| match event {
@@ -58,9 +59,8 @@ fn calls(history: &History) -> impl Iterator<Item = (usize, &Call)> {
 
 /// Checks the limit of a bucket over all servers and time windows.
 fn admits_no_more_than_the_limit(history: &History, bucket: usize) -> Result<(), Found> {
-    let rule = history.rules[bucket];
-    let rate = Rate::per_second(rule.rate * PARTS);
-    let limit = Limit::new("bucket", rate, rule.burst * PARTS);
+    let (burst, rate) = burst_and_rate(history, bucket);
+    let limit = Limit::new("bucket", Rate::per_second(rate * PARTS), burst * PARTS);
     let limit = limit.expect("the simulation uses small limits");
     let clock = NodeClock::of(history);
     let admissions = Admissions::default();
@@ -80,7 +80,7 @@ fn admits_no_more_than_the_limit(history: &History, bucket: usize) -> Result<(),
     let in_window = calls(history).filter(|(_, call)| clock.latest(call.decided) <= excess.until);
     let last = in_window.map(|(at, _)| at).max().unwrap_or_default();
     let found = format!(
-        "bucket {bucket}, {rule:?}, admitted {} too many between {:?} and {:?} on the clock of the fastest node",
+        "bucket {bucket}, burst {burst}, {rate}/s, admitted {} too many between {:?} and {:?} on the clock of the fastest node",
         excess.tokens.div_ceil(PARTS),
         excess.since,
         excess.until
@@ -124,8 +124,7 @@ impl NodeClock {
     }
 
     fn time(&self, moment: Duration, counts: impl Fn(&(Duration, Duration)) -> bool) -> Duration {
-        let us = u64::try_from(moment.as_micros()).unwrap_or(u64::MAX);
-        let elapsed = Duration::from_micros((us * self.speed).div_ceil(TRUE_SPEED));
+        let elapsed = Duration::from_micros((micros(moment) * self.speed).div_ceil(TRUE_SPEED));
         let steps = self.steps.iter().filter(|step| counts(step));
         elapsed + 2 * steps.map(|(_, by)| *by).sum::<Duration>()
     }
@@ -148,17 +147,16 @@ fn uses_what_there_is(
     since: Duration,
     until: Duration,
 ) -> Result<(), String> {
-    let rule = history.rules[bucket];
+    let (burst, rate) = burst_and_rate(history, bucket);
     let wanted = calls(history).filter(|(_, call)| call.purpose == Purpose::Demand);
     let admitted = wanted.filter(|(_, call)| call.outcome == Outcome::Admitted);
     let costs = admitted.map(|(_, call)| call.parts.iter().map(|part| part.cost).sum::<u64>());
     let admitted: u64 = costs.sum();
-    let time_us = u64::try_from((until - since).as_micros()).unwrap_or(u64::MAX);
-    let there = rule.burst + rule.rate * time_us / 1_000_000;
+    let there = burst + rate * micros(until - since) / 1_000_000;
     if admitted * 100 >= there * USED {
         return Ok(());
     }
     Err(format!(
-        "bucket {bucket}, {rule:?}, admitted {admitted} of {there} between {since:?} and {until:?}"
+        "bucket {bucket}, burst {burst}, {rate}/s, admitted {admitted} of {there} between {since:?} and {until:?}"
     ))
 }

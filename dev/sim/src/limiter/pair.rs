@@ -10,7 +10,7 @@ use stanchion_limiter::operation::{Operation, Response};
 use super::node::{Data, Kept, Node, NodeEpoch};
 use super::setup::Setup;
 use super::wrong::Wrong;
-use crate::time::ClockId;
+use crate::time::{ClockId, micros};
 
 /// Index of a node.
 pub(super) type Which = usize;
@@ -18,8 +18,8 @@ pub(super) type Which = usize;
 #[derive(Debug)]
 pub(super) struct Pair {
     members: [Member; 2],
-    /// Replication from the primary to the replica, if there is one.
-    link: Option<Link>,
+    /// Changes in transit from the primary to the replica, in order; `None` without a replica.
+    link: Option<VecDeque<Effect>>,
     /// Primary according to the Sentinels.
     elected: Which,
     /// The next identity.
@@ -38,12 +38,6 @@ struct Member {
     is_primary: bool,
     /// Moment on its wall clock from which it refuses writes.
     writes_until_us: Option<u64>,
-}
-
-/// Replicated changes in transit, in order.
-#[derive(Debug)]
-struct Link {
-    effects: VecDeque<Effect>,
 }
 
 #[derive(Debug)]
@@ -78,7 +72,7 @@ impl Pair {
             elected: 0,
             identities: 0,
             wrong: setup.wrong,
-            tick_us: u64::try_from(setup.tick.as_micros()).unwrap_or(u64::MAX),
+            tick_us: micros(setup.tick),
         };
         pair.make_primary(0);
         pair.follow(1);
@@ -89,9 +83,9 @@ impl Pair {
         self.elected
     }
 
-    pub(super) fn clock(&self, which: Which) -> (&Clock, ClockId) {
+    pub(super) fn clock(&self, which: Which) -> (Clock, ClockId) {
         let member = &self.members[which];
-        (&member.clock, member.hand)
+        (member.clock.clone(), member.hand)
     }
 
     /// Handles a request at a moment of true time. Its changes reach the replica after `lag`.
@@ -123,8 +117,8 @@ impl Pair {
                 let bucket = data.buckets.get(&key)?.clone();
                 Some((key, bucket))
             };
-            let before = link.effects.back().map_or(now, |last| last.due);
-            link.effects.push_back(Effect {
+            let before = link.back().map_or(now, |last| last.due);
+            link.push_back(Effect {
                 due: before.max(now + lag),
                 epoch: data.epoch,
                 buckets: changed.into_iter().filter_map(copy).collect(),
@@ -140,12 +134,10 @@ impl Pair {
         let Some(link) = &mut self.link else {
             return;
         };
-        while link.effects.front().is_some_and(|effect| effect.due <= now) {
-            if let Some(effect) = link.effects.pop_front() {
-                let data = &mut self.members[follower].node.data;
-                data.epoch = effect.epoch;
-                data.buckets.extend(effect.buckets);
-            }
+        while let Some(effect) = link.pop_front_if(|effect| effect.due <= now) {
+            let data = &mut self.members[follower].node.data;
+            data.epoch = effect.epoch;
+            data.buckets.extend(effect.buckets);
         }
     }
 
@@ -156,9 +148,9 @@ impl Pair {
         self.link = None;
         let tick = self.tick_us;
         let member = &mut self.members[self.elected];
-        let heard_us = wall_us(&member.clock).saturating_sub(us(silent).min(tick - 1));
+        let heard_us = wall_us(&member.clock).saturating_sub(micros(silent).min(tick - 1));
         let missing_us = (heard_us / tick + 2) * tick;
-        let look_us = us(look) % tick;
+        let look_us = micros(look) % tick;
         let until_us = (missing_us.saturating_sub(look_us)).div_ceil(tick) * tick + look_us;
         member.writes_until_us = Some(until_us);
     }
@@ -208,8 +200,7 @@ impl Pair {
         member.is_up = true;
         member.is_primary = false;
         self.members[self.elected].writes_until_us = None;
-        let effects = VecDeque::new();
-        self.link = Some(Link { effects });
+        self.link = Some(VecDeque::new());
     }
 
     fn make_primary(&mut self, which: Which) {
@@ -222,8 +213,4 @@ impl Pair {
 
 fn wall_us(clock: &Clock) -> u64 {
     u64::try_from(clock.now().as_micros()).unwrap_or_default()
-}
-
-fn us(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

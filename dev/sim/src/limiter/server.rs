@@ -1,6 +1,6 @@
 //! Servers, with or without leases, and their faults.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
@@ -11,6 +11,8 @@ use tokio_util::sync::CancellationToken;
 use super::history::{Call, Event, Outcome, Part, Purpose};
 use super::lender::SimLender;
 use super::world::World;
+
+use crate::lock;
 
 #[derive(Debug)]
 pub(super) struct Servers {
@@ -60,12 +62,12 @@ impl Servers {
             Leased::new(Arc::clone(&lender) as _, config, clock, ids)
                 .expect("a configuration within its bounds")
         });
-        self.up()[number] = Some(Server { lender, leased });
+        lock(&self.up)[number] = Some(Server { lender, leased });
     }
 
     /// Crashes a server. Its calls never finish.
     pub(super) fn crash(&self, number: usize) {
-        if let Some(server) = self.up()[number].take() {
+        if let Some(server) = lock(&self.up)[number].take() {
             self.world.fault("server crashed");
             server.lender.life.cancel();
         }
@@ -155,11 +157,8 @@ impl Servers {
         changed: Option<&Limit>,
     ) -> Result<Vec<Decision>, LimiterError> {
         server.lender.awake().await;
-        let checks: Result<Vec<_>, _> = parts
-            .iter()
-            .map(|part| self.world.setup.check(part, changed))
-            .collect();
-        let checks = checks?;
+        let check = |part| self.world.setup.check(part, changed);
+        let checks = parts.iter().map(check).collect::<Result<Vec<_>, _>>()?;
         match &server.leased {
             Some(leased) => leased.check(&checks).await,
             None => server.lender.check(&checks).await,
@@ -167,10 +166,6 @@ impl Servers {
     }
 
     fn server(&self, number: usize) -> Option<Server> {
-        self.up()[number].clone()
-    }
-
-    fn up(&self) -> MutexGuard<'_, Vec<Option<Server>>> {
-        self.up.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.up)[number].clone()
     }
 }

@@ -6,7 +6,7 @@ use stanchion_limiter::lease::Terms;
 use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 
 use super::Store;
-use super::history::{Part, Rule};
+use super::history::Part;
 use super::wrong::Wrong;
 use crate::dice::Dice;
 
@@ -33,13 +33,12 @@ pub(super) struct Setup {
 }
 
 /// Buckets: index of the limit, and key. The first limit is leased, the second one is too small for leases.
-const BUCKETS: [(usize, &str); 3] = [(0, "a"), (0, "b"), (1, "a")];
+pub(super) const BUCKETS: [(usize, &str); 3] = [(0, "a"), (0, "b"), (1, "a")];
 
 impl Setup {
     pub(super) fn of(dice: &Dice, store: Store, wrong: Option<Wrong>) -> Self {
-        let count = *dice.pick(&[1, 2, 2, 3, 3, 4, 5, 8]);
-        let servers = u16::try_from(count).ok().and_then(NonZeroU16::new);
-        let servers = servers.unwrap_or(NonZeroU16::MIN);
+        let servers = NonZeroU16::new(*dice.pick(&[1, 2, 2, 3, 3, 4, 5, 8])).expect("not zero");
+        let count = u64::from(servers.get());
         let lifetime = Duration::from_millis(*dice.pick(&[200, 500, 1000]));
         let terms = Terms {
             servers: ServerCount::new(servers),
@@ -82,31 +81,13 @@ impl Setup {
 
     /// Time after which every lease has expired and every bucket is full, on any clock.
     pub(super) fn recovery(&self) -> Duration {
-        let fill = self.limits.iter().map(|limit| {
-            let shape = limit.shape();
-            shape.time_for(limit.burst(), 0)
-        });
-        let fill = fill.max().unwrap_or_default();
+        let fill = |limit: &Limit| limit.shape().time_for(limit.burst(), 0);
+        let fill = self.limits.iter().map(fill).max().unwrap_or_default();
         (self.terms.lifetime + fill).mul_f64(1.05) + self.reply_within
-    }
-
-    pub(super) fn buckets() -> usize {
-        BUCKETS.len()
     }
 
     pub(super) fn limit(&self, bucket: usize) -> &Limit {
         &self.limits[BUCKETS[bucket].0]
-    }
-
-    pub(super) fn rules(&self) -> Vec<Rule> {
-        let rule = |bucket| {
-            let limit = self.limit(bucket);
-            Rule {
-                burst: limit.burst(),
-                rate: limit.rate().tokens(),
-            }
-        };
-        (0..BUCKETS.len()).map(rule).collect()
     }
 
     pub(super) fn check<'a>(

@@ -9,10 +9,11 @@ use super::client::{Demand, crashing, pausing, tending, working};
 use super::failover::{failing_over, stepping};
 use super::history::{Event, History, Outcome, Part, Purpose};
 use super::server::Servers;
-use super::setup::Setup;
+use super::setup::{BUCKETS, Setup};
 use super::world::World;
 use super::wrong::Wrong;
 use crate::dice::Dice;
+use crate::time::on_paused_time;
 
 /// Time after which all delayed messages have arrived.
 const ARRIVED: Duration = Duration::from_secs(2);
@@ -50,12 +51,7 @@ impl Simulation {
     /// When the limiter panics.
     #[must_use]
     pub fn run(self) -> History {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build()
-            .expect("a runtime without I/O needs nothing of the machine");
-        runtime.block_on(self.play())
+        on_paused_time(self.play())
     }
 
     async fn play(self) -> History {
@@ -74,11 +70,11 @@ impl Simulation {
             demand(&servers).await;
         }
         changes(&servers).await;
+        let limits = (0..BUCKETS.len()).map(|bucket| world.setup.limit(bucket).clone());
         History {
             seed: self.seed,
-            rules: world.setup.rules(),
+            limits: limits.collect(),
             fastest: world.fastest,
-            is_calm,
             events: world.recorder.take(),
         }
     }
@@ -132,7 +128,7 @@ async fn quiet(servers: &Servers) {
     world.recorder.record(Event::Quiet);
     check_all(servers, Purpose::Life).await;
     world.time.pass(recovery).await;
-    for bucket in 0..Setup::buckets() {
+    for bucket in 0..BUCKETS.len() {
         let cost = world.setup.limit(bucket).burst();
         let parts = vec![Part { bucket, cost }];
         let server = world.dice.index(world.setup.servers);
@@ -142,7 +138,7 @@ async fn quiet(servers: &Servers) {
 
 async fn check_all(servers: &Servers, purpose: Purpose) {
     for server in 0..servers.world.setup.servers {
-        for bucket in 0..Setup::buckets() {
+        for bucket in 0..BUCKETS.len() {
             let parts = vec![Part { bucket, cost: 1 }];
             servers.call(server, purpose, parts).await;
         }
@@ -187,10 +183,10 @@ async fn demand(servers: &Arc<Servers>) {
 /// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the rule that the oracle checks.
 async fn changes(servers: &Servers) {
     let (world, dice) = (&servers.world, &servers.world.dice);
-    let bucket = dice.index(Setup::buckets());
+    let bucket = dice.index(BUCKETS.len());
     let (first, server) = (world.setup.limit(bucket), dice.index(world.setup.servers));
     let elected = world.pair().elected();
-    let clock = world.pair().clock(elected).0.clone();
+    let clock = world.pair().clock(elected).0;
     let ahead = world.setup.clock_error;
     let mut history = LimitHistory::new(clock.now(), first.shape());
     for seconds in [1000, 1, 30, 2] {

@@ -1,14 +1,16 @@
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use stanchion_kernel::Clock;
 use stanchion_limiter::operation::{Operation, Response};
 use tokio::sync::oneshot;
 
-use super::history::{Event, Recorder};
+use super::history::Event;
 use super::pair::{Pair, Refusal, Which};
 use super::setup::Setup;
 use super::weather::Weather;
 use crate::dice::Dice;
+use crate::lock;
+use crate::recorder::Recorder;
 use crate::time::{ClockId, TRUE_SPEED, Time};
 
 /// State that all servers share: nodes, network, time and randomness.
@@ -16,7 +18,7 @@ use crate::time::{ClockId, TRUE_SPEED, Time};
 pub(super) struct World {
     pub(super) time: Time,
     pub(super) dice: Dice,
-    pub(super) recorder: Recorder,
+    pub(super) recorder: Recorder<Event>,
     pub(super) weather: Weather,
     pub(super) setup: Setup,
     /// Speed of the fastest clock of a node, at least that of true time.
@@ -40,7 +42,7 @@ impl World {
         let pair = Pair::new(&setup, clocks);
         Self {
             weather: Weather::of(&dice),
-            recorder: Recorder::default(),
+            recorder: Recorder::new(),
             fastest: speeds.into_iter().fold(TRUE_SPEED, u64::max),
             pair: Mutex::new(pair),
             reach: Mutex::new(vec![[true; 2]; setup.servers]),
@@ -51,7 +53,7 @@ impl World {
     }
 
     pub(super) fn pair(&self) -> MutexGuard<'_, Pair> {
-        self.pair.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.pair)
     }
 
     /// Clock for a new server.
@@ -72,16 +74,12 @@ impl World {
     }
 
     pub(super) fn reaches(&self, server: usize, node: Which) -> bool {
-        self.reach()[server][node]
+        lock(&self.reach)[server][node]
     }
 
     /// Changes the nodes that each server can reach.
     pub(super) fn set_reach(&self, reach: impl Fn() -> [bool; 2]) {
-        self.reach().iter_mut().for_each(|one| *one = reach());
-    }
-
-    fn reach(&self) -> MutexGuard<'_, Vec<[bool; 2]>> {
-        self.reach.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.reach).iter_mut().for_each(|one| *one = reach());
     }
 
     /// Sends a request, possibly twice. The response can be late or missing.
@@ -111,12 +109,10 @@ impl World {
         if !self.reaches(server, node) || self.strikes(self.weather.lost_request, "lost request") {
             return;
         }
-        let most = u64::try_from(self.setup.longest_lag.as_millis()).unwrap_or(1);
-        let lag = self.dice.millis(0, most);
-        let response = {
-            let mut pair = self.pair();
-            pair.respond(node, operation, self.time.elapsed(), lag)
-        };
+        let lag = self.dice.up_to(self.setup.longest_lag);
+        let response = self
+            .pair()
+            .respond(node, operation, self.time.elapsed(), lag);
         if self.strikes(self.weather.lost_response, "lost response") {
             return;
         }
@@ -124,8 +120,7 @@ impl World {
         if !self.reaches(server, node) {
             return;
         }
-        let mut mailbox = mailbox.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(sender) = mailbox.take() {
+        if let Some(sender) = lock(mailbox).take() {
             // The caller may have given up.
             drop(sender.send(response));
         }

@@ -1,7 +1,7 @@
 //! A server's stock backend, which reaches the database over a slow and lossy network.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,8 +13,9 @@ use stanchion_stock::{Finding, Outcome, Reservation, StockRow};
 use stanchion_store::{StoreError, Transaction};
 use tokio_util::sync::CancellationToken;
 
+use crate::lock;
 use crate::stock::Wrong;
-use crate::stock::database::{Database, Held, Seen, Writing};
+use crate::stock::database::{Database, Held, Seen};
 use crate::stock::fault_rates::FaultRates;
 use crate::stock::history::{Decision, Event};
 
@@ -55,8 +56,7 @@ impl SimStore {
     fn fault(&self, permille: u64, what: &'static str) -> bool {
         let happens = self.faults.happens(&self.database.dice, permille);
         if happens {
-            let server = self.server;
-            self.database.recorder.record(Event::Fault { server, what });
+            self.database.record_fault(self.server, what);
         }
         happens
     }
@@ -73,6 +73,14 @@ impl SimStore {
         Ok(())
     }
 
+    /// Sends one statement that takes no lock, and waits for its result.
+    async fn query<T>(&self, statement: impl FnOnce(&Database) -> T) -> Result<T, StoreError> {
+        self.alive(self.arrive()).await?;
+        let result = statement(&self.database);
+        self.alive(self.travel()).await;
+        Ok(result)
+    }
+
     fn distorted(&self, batch: &Batch) -> Batch {
         let mut batch = batch.clone();
         match self.database.wrong {
@@ -84,7 +92,7 @@ impl SimStore {
     }
 
     fn decided(&self, mut seen: Seen, batch: &Batch) -> (Vec<Outcome>, Plan, Vec<Decision>) {
-        if self.database.wrong == Some(Wrong::AsksTheServersClock) {
+        if self.database.is(Wrong::AsksTheServersClock) {
             seen.view.now = self.clock.now();
         }
         let (outcomes, plan) = decide(seen.view.clone(), batch);
@@ -107,7 +115,7 @@ impl SimStore {
         if plan.is_empty() {
             self.record(decisions);
         } else if let Some(task) = tokio::task::try_id() {
-            self.undecided().insert(task, decisions);
+            lock(&self.undecided).insert(task, decisions);
         }
         self.travel().await;
         Ok(view)
@@ -115,7 +123,7 @@ impl SimStore {
 
     async fn write(&self, plan: Plan) -> Result<(), StoreError> {
         let task = tokio::task::try_id();
-        let decisions = task.and_then(|task| self.undecided().remove(&task));
+        let decisions = task.and_then(|task| lock(&self.undecided).remove(&task));
         self.arrive().await?;
         let mut held = Held::default();
         let skus: Vec<String> = plan.rows.iter().map(|(_, row)| row.sku.clone()).collect();
@@ -123,12 +131,7 @@ impl SimStore {
         self.database.prepare(&mut held, &plan).await?;
         self.travel().await;
         let decisions = decisions.unwrap_or_default();
-        self.commit(Writing {
-            plan,
-            held,
-            decisions,
-        })
-        .await
+        self.commit(plan, held, decisions).await
     }
 
     async fn settle(&self, batch: &Batch) -> Result<Vec<Outcome>, StoreError> {
@@ -143,19 +146,19 @@ impl SimStore {
             self.travel().await;
             self.database.prepare(&mut held, &plan).await?;
             self.travel().await;
-            self.commit(Writing {
-                plan,
-                held,
-                decisions,
-            })
-            .await?;
+            self.commit(plan, held, decisions).await?;
         }
         self.travel().await;
         Ok(outcomes)
     }
 
     /// Sends a commit and waits for its response. The database finishes the commit even if the caller goes away.
-    async fn commit(&self, writing: Writing) -> Result<(), StoreError> {
+    async fn commit(
+        &self,
+        plan: Plan,
+        held: Held,
+        decisions: Vec<Decision>,
+    ) -> Result<(), StoreError> {
         if self.fault(self.faults.conflict, "conflict") {
             return Err(StoreError::Conflict("a fault".to_owned()));
         }
@@ -163,7 +166,7 @@ impl SimStore {
             return Err(lost());
         }
         let late = self.fault(self.faults.late_commit, "late commit");
-        let hasty = self.database.wrong == Some(Wrong::RespondsBeforeCommit);
+        let hasty = self.database.is(Wrong::RespondsBeforeCommit);
         let dice = &self.database.dice;
         if hasty && dice.permille(100) {
             return Ok(());
@@ -176,7 +179,7 @@ impl SimStore {
         let database = Arc::clone(&self.database);
         let commit = tokio::spawn(async move {
             database.time.pass(delay).await;
-            database.commit(writing);
+            database.commit(plan, held, decisions);
         });
         if late {
             return Err(lost());
@@ -240,12 +243,6 @@ impl SimStore {
         self.travel().await;
         Ok(rows)
     }
-
-    fn undecided(&self) -> std::sync::MutexGuard<'_, BTreeMap<tokio::task::Id, Vec<Decision>>> {
-        self.undecided
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 fn lost() -> StoreError {
@@ -293,17 +290,14 @@ impl StockStore for SimStore {
     }
 
     async fn locked_by_others(&self, skus: Vec<String>) -> Result<Vec<RowLock>, StoreError> {
-        let find = async {
-            self.arrive().await?;
-            let locked = self.database.locked(skus);
+        self.query(|database| {
+            let locked = database.locked(skus);
             if !locked.is_empty() {
-                let (server, what) = (self.server, "locked row");
-                self.database.recorder.record(Event::Fault { server, what });
+                database.record_fault(self.server, "locked row");
             }
-            self.travel().await;
-            Ok(locked)
-        };
-        self.alive(find).await
+            locked
+        })
+        .await
     }
 
     async fn reservation(
@@ -311,31 +305,16 @@ impl StockStore for SimStore {
         _tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
-        let read = async {
-            self.arrive().await?;
-            let found = self.database.reservation(id);
-            self.travel().await;
-            Ok(found)
-        };
-        self.alive(read).await
+        self.query(|database| database.reservation(id)).await
     }
 
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError> {
-        let read = async {
-            self.arrive().await?;
-            let due = self.database.due(&search);
-            self.travel().await;
-            Ok(due)
-        };
-        self.alive(read).await
+        self.query(|database| database.due(&search)).await
     }
 
     async fn prune_requests(&self) -> Result<u64, StoreError> {
-        let pruned = async {
-            self.arrive().await?;
-            Ok(self.database.prune())
-        };
-        self.alive(pruned).await
+        self.alive(self.arrive()).await?;
+        Ok(self.database.prune())
     }
 
     /// The oracle does the audit.

@@ -8,7 +8,7 @@ mod seen;
 mod tables;
 mod taking;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_kernel::Uuid;
@@ -19,8 +19,10 @@ use stanchion_stock::{Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 
 use crate::dice::Dice;
+use crate::lock;
+use crate::recorder::Recorder;
 use crate::stock::Wrong;
-use crate::stock::history::{Decision, Event, Left, Recorder};
+use crate::stock::history::{Decision, Event, Left};
 use crate::time::Time;
 pub(crate) use locks::Held;
 pub(crate) use seen::Seen;
@@ -30,34 +32,30 @@ use tables::{Tables, scope};
 pub(crate) struct Database {
     pub(crate) time: Time,
     pub(crate) dice: Dice,
-    pub(crate) recorder: Recorder,
+    pub(crate) recorder: Recorder<Event>,
     pub(crate) wrong: Option<Wrong>,
     locks: locks::Locks,
     tables: Mutex<Tables>,
 }
 
-/// A transaction before its commit.
-#[derive(Debug)]
-pub(crate) struct Writing {
-    pub(crate) plan: Plan,
-    pub(crate) held: Held,
-    pub(crate) decisions: Vec<Decision>,
-}
-
 impl Database {
-    pub(crate) fn new(time: Time, dice: Dice, recorder: Recorder, wrong: Option<Wrong>) -> Self {
+    pub(crate) fn new(dice: Dice, wrong: Option<Wrong>) -> Self {
         Self {
-            time,
+            time: Time::begin(),
             dice,
-            recorder,
+            recorder: Recorder::new(),
             wrong,
             locks: locks::Locks::default(),
             tables: Mutex::default(),
         }
     }
 
-    fn is(&self, wrong: Wrong) -> bool {
+    pub(crate) fn is(&self, wrong: Wrong) -> bool {
         self.wrong == Some(wrong)
+    }
+
+    pub(crate) fn record_fault(&self, server: usize, what: &'static str) {
+        self.recorder.record(Event::Fault { server, what });
     }
 
     /// Reads the values of a batch without locks, in several statements.
@@ -66,13 +64,13 @@ impl Database {
         self.time.pass(self.dice.millis(0, 2)).await;
         seen.known = self.recorder.position();
         let now = self.time.now();
-        seen.view.known = self.tables().known(batch, now);
+        seen.view.known = lock(&self.tables).known(batch, now);
         self.time.pass(self.dice.millis(0, 2)).await;
         if !batch.reservations().is_empty() {
             seen.reservations = self.recorder.position();
             seen.at = self.time.now();
             seen.view.now = seen.at;
-            seen.view.reservations = self.tables().reservations_of(batch);
+            seen.view.reservations = lock(&self.tables).reservations_of(batch);
         }
         seen
     }
@@ -98,7 +96,7 @@ impl Database {
     fn see(&self, batch: &Batch) -> Seen {
         let at = self.time.now();
         let position = self.recorder.position();
-        let tables = self.tables();
+        let tables = lock(&self.tables);
         let view = View {
             now: at,
             rows: tables.rows_of(&batch.skus()),
@@ -149,26 +147,15 @@ impl Database {
             self.locks.lock(held, format!("key {key}"), None).await?;
         }
         self.time.catch_up();
-        let outside = self.is(Wrong::KeepsKeysOutside);
-        let without_keys = outside.then(|| Plan {
-            outcomes: Vec::new(),
-            ..plan.clone()
-        });
-        let plan = without_keys.as_ref().unwrap_or(plan);
-        self.tables().check(plan, self.wrong)
+        lock(&self.tables).check(plan, self.wrong)
     }
 
     /// Commits a transaction.
-    pub(crate) fn commit(self: &Arc<Self>, writing: Writing) {
-        let Writing {
-            mut plan,
-            held,
-            decisions,
-        } = writing;
+    pub(crate) fn commit(self: &Arc<Self>, mut plan: Plan, held: Held, decisions: Vec<Decision>) {
         if self.is(Wrong::KeepsKeysOutside) {
             self.keep_later(&mut plan);
         }
-        let rows = self.tables().write(plan, self.wrong);
+        let rows = lock(&self.tables).write(plan, self.wrong);
         let now = self.time.now();
         for mut decision in decisions {
             decision.ended = now;
@@ -186,7 +173,7 @@ impl Database {
         let database = Arc::clone(self);
         tokio::spawn(async move {
             database.time.pass(database.dice.millis(5, 40)).await;
-            database.tables().keep(outcomes, until, None);
+            lock(&database.tables).keep(outcomes, until, None);
         });
     }
 
@@ -224,7 +211,7 @@ impl Database {
         self.prepare(&mut held, &plan).await?;
         // This statement fails on an expired key, too.
         let key = command.key.as_ref();
-        if key.is_some_and(|key| self.tables().has_key(key)) {
+        if key.is_some_and(|key| lock(&self.tables).has_key(key)) {
             return Err(StoreError::Duplicate("the key exists".to_owned()));
         }
         let decision = Decision {
@@ -238,46 +225,38 @@ impl Database {
             rows: Vec::new(),
         };
         self.time.pass(self.dice.millis(0, 4)).await;
-        self.commit(Writing {
-            plan,
-            held,
-            decisions: vec![decision],
-        });
+        self.commit(plan, held, vec![decision]);
         Ok(Some(made))
     }
 
     pub(crate) fn row(&self, sku: &str) -> Option<StockRow> {
-        self.tables().rows.get(sku).cloned()
+        lock(&self.tables).rows.get(sku).cloned()
     }
 
     pub(crate) fn rows_of(&self, skus: &[String]) -> Vec<StockRow> {
-        self.tables().rows_of(skus)
+        lock(&self.tables).rows_of(skus)
     }
 
     pub(crate) fn reservation(&self, id: Uuid) -> Option<Reservation> {
-        self.tables().reservations.get(&id).cloned()
+        lock(&self.tables).reservations.get(&id).cloned()
     }
 
     pub(crate) fn due(&self, search: &DueSearch) -> Vec<Reservation> {
         let now = self.time.now();
-        self.tables().due(now, search)
+        lock(&self.tables).due(now, search)
     }
 
     pub(crate) fn prune(&self) -> u64 {
         let now = self.time.now();
-        self.tables().prune(now)
+        lock(&self.tables).prune(now)
     }
 
     pub(crate) fn left(&self) -> Left {
-        let tables = self.tables();
+        let tables = lock(&self.tables);
         Left {
             rows: tables.rows.values().cloned().collect(),
             reservations: tables.reservations.values().cloned().collect(),
             movements: tables.movements.clone(),
         }
-    }
-
-    fn tables(&self) -> MutexGuard<'_, Tables> {
-        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

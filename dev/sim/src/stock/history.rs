@@ -7,8 +7,6 @@ use stanchion_stock::command::Command;
 use stanchion_stock::{Lines, Movement, Outcome, Reservation, StockError, StockRow, Strategy};
 use stanchion_store::idempotency::IdempotencyKey;
 
-use crate::recorder::{self, Recorder as Of};
-
 /// The events of a simulation, and the final content of the database.
 #[derive(Debug)]
 pub struct History {
@@ -61,12 +59,7 @@ pub enum Event {
         /// The existing rows.
         rows: Vec<StockRow>,
     },
-    /// A server crashed.
-    Crashed {
-        /// The number of the server.
-        server: usize,
-    },
-    /// A fault of a backend.
+    /// A fault of a server or of its backend.
     Fault {
         /// The number of the server.
         server: usize,
@@ -161,26 +154,3 @@ pub enum Response {
     /// No response: the server or the connection failed, or the client gave up.
     Nothing,
 }
-
-impl History {
-    /// A hash of the whole history.
-    #[must_use]
-    pub fn digest(&self) -> u64 {
-        recorder::digest(self)
-    }
-
-    /// The last events, one per line.
-    #[must_use]
-    pub fn tail(&self, count: usize) -> String {
-        self.until(self.events.len(), count)
-    }
-
-    /// The last of the first `end` events, one per line.
-    #[must_use]
-    pub fn until(&self, end: usize, count: usize) -> String {
-        recorder::lines(&self.events, end, count)
-    }
-}
-
-/// The recorder of events.
-pub(crate) type Recorder = Of<Event>;

@@ -5,7 +5,7 @@ mod ledger;
 mod model;
 mod responses;
 
-use crate::breach::{Breach, TAIL};
+use crate::Breach;
 use crate::stock::history::{Decision, Event, History};
 use model::Model;
 
@@ -14,11 +14,8 @@ use model::Model;
 /// # Errors
 /// The first broken promise.
 pub fn check(history: &History) -> Result<(), Breach> {
-    judge(history).map_err(|Found { at, what }| Breach {
-        seed: history.seed,
-        what,
-        tail: history.until(at, TAIL),
-    })
+    judge(history)
+        .map_err(|Found { at, what }| Breach::after(history.seed, what, &history.events, at))
 }
 
 /// A broken promise, and the number of events that show it.

@@ -1,7 +1,7 @@
 //! Servers on the same database, and the connections of clients to them.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
@@ -9,10 +9,12 @@ use stanchion_stock::{Adjust, Reserve, SetLowStock, Stock, StockConfig, StockErr
 use tokio_util::sync::CancellationToken;
 
 use crate::dice::Dice;
+use crate::lock;
 use crate::stock::backend::SimStore;
 use crate::stock::database::Database;
 use crate::stock::fault_rates::FaultRates;
 use crate::stock::history::{Change, Event, Request, Response};
+use crate::time::TRUE_SPEED;
 
 /// Largest clock skew of a server, in microseconds.
 const SKEW_US: u32 = 60_000_000;
@@ -51,7 +53,7 @@ impl Servers {
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.up().len()
+        lock(&self.up).len()
     }
 
     pub(crate) fn dice(&self) -> &Dice {
@@ -62,7 +64,7 @@ impl Servers {
     pub(crate) fn start(&self, number: usize) {
         let skew = self.dice().between(0, 2 * u64::from(SKEW_US));
         let ahead_us = i64::try_from(skew).unwrap_or_default() - i64::from(SKEW_US);
-        let clock = self.database.time.clock(ahead_us);
+        let (clock, _) = self.database.time.clock_at(ahead_us, TRUE_SPEED);
         let life = CancellationToken::new();
         let backend = SimStore {
             database: Arc::clone(&self.database),
@@ -75,14 +77,13 @@ impl Servers {
         let ids = Ids::new(clock.clone(), self.dice().fork());
         let (entropy, config) = (self.dice().fork(), self.config.clone());
         let stock = Stock::over(Arc::new(backend), ids, clock, entropy, config);
-        self.up()[number] = Some(Server { stock, life });
+        lock(&self.up)[number] = Some(Server { stock, life });
     }
 
     /// Crashes a server with all its work in progress.
     pub(crate) fn crash(&self, number: usize) {
-        if let Some(server) = self.up()[number].take() {
-            let crashed = Event::Crashed { server: number };
-            self.database.recorder.record(crashed);
+        if let Some(server) = lock(&self.up)[number].take() {
+            self.database.record_fault(number, "crash");
             server.life.cancel();
         }
     }
@@ -102,7 +103,7 @@ impl Servers {
             strategy,
             request: request.clone(),
         });
-        let server = self.up()[number].clone();
+        let server = lock(&self.up)[number].clone();
         let response = match server {
             Some(server) => served(&server, request, strategy, patience).await,
             None => Response::Nothing,
@@ -120,7 +121,7 @@ impl Servers {
 
     /// Lets a server end expired reservations.
     pub(crate) async fn sweep(&self, number: usize, limit: u32) -> Result<usize, StockError> {
-        let server = self.up()[number].clone();
+        let server = lock(&self.up)[number].clone();
         let Some(server) = server else {
             return Ok(0);
         };
@@ -132,10 +133,6 @@ impl Servers {
         let swept = server.life.run_until_cancelled(work).await;
         self.database.time.catch_up();
         swept.unwrap_or(Ok(0))
-    }
-
-    fn up(&self) -> MutexGuard<'_, Vec<Option<Server>>> {
-        self.up.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -162,12 +159,9 @@ async fn served(
 }
 
 async fn serve(stock: &Stock, request: Request) -> Response {
-    let Request {
-        operation,
-        change,
-        key,
-    } = request;
-    let reservation = match change {
+    let row = |result: Result<_, _>| result.map_or_else(Response::Error, Response::Row);
+    let (operation, key) = (request.operation, request.key);
+    let reservation = match request.change {
         Change::Reserve { lines, ttl_us } => {
             let ttl = Some(Duration::from_micros(ttl_us));
             stock.reserve(Reserve { lines, ttl, key }, None).await
@@ -186,7 +180,7 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 if_version,
                 key,
             };
-            return respond(stock.adjust(adjust, None).await.map(Response::Row));
+            return row(stock.adjust(adjust, None).await);
         }
         Change::SetLowStock { sku, threshold } => {
             let set = SetLowStock {
@@ -194,12 +188,8 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 threshold,
                 key,
             };
-            return respond(stock.set_low_stock(set, None).await.map(Response::Row));
+            return row(stock.set_low_stock(set, None).await);
         }
     };
-    respond(reservation.map(Response::Reservation))
-}
-
-fn respond(response: Result<Response, StockError>) -> Response {
-    response.unwrap_or_else(Response::Error)
+    reservation.map_or_else(Response::Error, Response::Reservation)
 }

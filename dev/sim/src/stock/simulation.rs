@@ -10,10 +10,10 @@ use crate::stock::Wrong;
 use crate::stock::client::{Client, crashing, locking, sweeping};
 use crate::stock::database::{Database, Held};
 use crate::stock::fault_rates::FaultRates;
-use crate::stock::history::{Event, History, Recorder};
+use crate::stock::history::{Event, History};
 use crate::stock::server::Servers;
 use crate::stock::workload::Workload;
-use crate::time::Time;
+use crate::time::on_paused_time;
 
 /// The SKU of the locked row in [`Simulation::run_beside_a_locked_row`].
 pub const LOCKED_SKU: &str = "A";
@@ -64,12 +64,7 @@ impl Simulation {
 
     /// Plays a scenario on paused time, and then lets all reservations end.
     fn play(self, scenario: impl AsyncFnOnce(Dice) -> Client) -> History {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build()
-            .expect("a runtime without I/O always starts");
-        runtime.block_on(async {
+        on_paused_time(async {
             let client = scenario(Dice::new(self.seed)).await;
             quiet(&client).await;
             let database = &client.servers.database;
@@ -83,8 +78,7 @@ impl Simulation {
 
     /// A client of one to three new servers on a new database.
     fn client(self, dice: &Dice, faults: FaultRates, config: StockConfig) -> Client {
-        let (time, recorder) = (Time::begin(), Recorder::default());
-        let database = Arc::new(Database::new(time, dice.clone(), recorder, self.wrong));
+        let database = Arc::new(Database::new(dice.clone(), self.wrong));
         let count = 1 + dice.index(3);
         Client {
             servers: Arc::new(Servers::new(database, Arc::new(faults), config, count)),

@@ -1,14 +1,15 @@
 //! The requests of clients.
 
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use stanchion_kernel::Uuid;
 use stanchion_stock::{Line, Lines, Reservation};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::dice::Dice;
+use crate::lock;
 use crate::stock::history::{Change, Request, Response};
 
 /// The SKUs that may get a row. `NO_SKU` never gets one.
@@ -78,27 +79,20 @@ impl Workload {
 
     /// Another request under the same key.
     pub(crate) fn under_the_same_key(&self, request: &Request) -> Request {
-        let mut key = request.key.clone();
-        if let Some(key) = &mut key {
+        let mut other = request.clone();
+        if let Some(key) = &mut other.key {
             key.fingerprint[31] ^= 1;
         }
-        let change = match &request.change {
-            Change::Reserve { ttl_us, .. } => Change::Reserve {
-                lines: self.lines(),
-                ttl_us: *ttl_us,
-            },
-            Change::Adjust { .. } => self.adjust(),
-            other => other.clone(),
-        };
-        Request {
-            operation: request.operation,
-            change,
-            key,
+        match &mut other.change {
+            Change::Reserve { lines, .. } => *lines = self.lines(),
+            Change::Adjust { .. } => other.change = self.adjust(),
+            _ => {}
         }
+        other
     }
 
     pub(crate) fn remember(&self, response: &Response) {
-        let mut known = self.known();
+        let mut known = lock(&self.known);
         match response {
             Response::Reservation(reservation) => known.holds.push(reservation.clone()),
             Response::Row(row) => {
@@ -108,15 +102,11 @@ impl Workload {
         }
     }
 
-    fn request(&self, change: Change, keyed: bool) -> Request {
+    fn request(&self, mut change: Change, keyed: bool) -> Request {
         let operation = self.operations.fetch_add(1, Ordering::SeqCst);
-        let change = match change {
-            Change::Reserve { lines, ttl_us } => Change::Reserve {
-                lines,
-                ttl_us: ttl_us + operation,
-            },
-            other => other,
-        };
+        if let Change::Reserve { ttl_us, .. } = &mut change {
+            *ttl_us += operation;
+        }
         let key = keyed.then(|| key(operation, &change));
         Request {
             operation,
@@ -160,13 +150,13 @@ impl Workload {
         };
         let sku = self.sku();
         let demands = self.dice.permille(400);
-        let known = self.known().versions.get(&sku).copied();
+        let known = lock(&self.known).versions.get(&sku).copied();
         adjust(&sku, delta, known.filter(|_| demands))
     }
 
     /// One of the latest known reservations, or sometimes an unknown id.
     fn hold(&self) -> (Uuid, Option<Lines>) {
-        let known = self.known();
+        let known = lock(&self.known);
         if known.holds.is_empty() || self.dice.permille(20) {
             return (Uuid::from_u128(7), None);
         }
@@ -182,12 +172,8 @@ impl Workload {
     /// One line, or several with existing rows. There is no request with several missing rows, because another command of its batch
     /// might add one of them, and the oracle could not check the response.
     fn lines(&self) -> Lines {
-        let known: Vec<&str> = {
-            let known = self.known();
-            let skus = self.skus.iter().copied();
-            skus.filter(|sku| known.versions.contains_key(*sku))
-                .collect()
-        };
+        let is_known = |sku: &&str| lock(&self.known).versions.contains_key(*sku);
+        let known: Vec<&str> = self.skus.iter().copied().filter(is_known).collect();
         let mut skus = vec![*self.dice.pick(&self.skus)];
         if known.contains(&skus[0]) {
             let more = known
@@ -212,10 +198,6 @@ impl Workload {
     fn small(&self, low: i64, high: i64) -> i64 {
         let (low, high) = (low.unsigned_abs(), high.unsigned_abs());
         i64::try_from(self.dice.between(low, high)).unwrap_or(1)
-    }
-
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,5 +1,8 @@
+use std::fmt::Debug;
 use std::num::NonZeroUsize;
 use std::ops::Range;
+
+use stanchion_sim::Breach;
 
 fn number(variable: &str) -> Option<u64> {
     let text = std::env::var(variable).ok()?;
@@ -25,4 +28,26 @@ pub(crate) fn on_each(seeds: Range<u64>, judge: impl Fn(u64) + Sync) {
             scope.spawn(move || seeds.for_each(judge));
         }
     });
+}
+
+/// Panics with a breach, and with the way to repeat it.
+#[track_caller]
+pub(crate) fn assert_no_breach(checked: Result<(), Breach>) {
+    if let Err(breach) = checked {
+        panic!(
+            "{breach}\nSTANCHION_SIM_SEED={} runs only this seed",
+            breach.seed
+        );
+    }
+}
+
+/// Asserts that each seed always has the same history, and another one than the seed before it.
+pub(crate) fn assert_reproducible<T: Debug>(seeds: Range<u64>, run: impl Fn(u64) -> T) {
+    let mut previous = String::new();
+    for seed in seeds {
+        let [first, second] = [run(seed), run(seed)].map(|history| format!("{history:?}"));
+        assert_eq!(first, second);
+        assert_ne!(first, previous);
+        previous = first;
+    }
 }

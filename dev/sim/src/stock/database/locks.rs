@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_store::StoreError;
@@ -34,7 +34,7 @@ impl Locks {
         if held.0.contains_key(&name) {
             return Ok(());
         }
-        let lock = Arc::clone(self.all().entry(name.clone()).or_default());
+        let lock = Arc::clone(crate::lock(&self.0).entry(name.clone()).or_default());
         let timeout = timeout.unwrap_or(LOCK_TIMEOUT);
         let guard = tokio::time::timeout(timeout, Arc::clone(&lock.mutex).lock_owned())
             .await
@@ -46,13 +46,9 @@ impl Locks {
 
     /// The number of the transaction that holds a lock; `None` if it is free.
     pub(super) fn holder(&self, name: &str) -> Option<i64> {
-        let locks = self.all();
+        let locks = crate::lock(&self.0);
         let lock = locks.get(name)?;
         let is_locked = lock.mutex.try_lock().is_err();
         is_locked.then(|| lock.holders.load(Ordering::SeqCst))
-    }
-
-    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Arc<Lock>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

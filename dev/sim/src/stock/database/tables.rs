@@ -106,7 +106,8 @@ impl Tables {
             let request = self.requests.get(&scope(&known.key));
             request.is_some_and(|request| request.until > plan.now)
         };
-        if made || plan.outcomes.iter().any(live) {
+        let checks_keys = wrong != Some(Wrong::KeepsKeysOutside);
+        if made || (checks_keys && plan.outcomes.iter().any(live)) {
             return Err(StoreError::Duplicate("a key or an id exists".to_owned()));
         }
         Ok(())

@@ -70,17 +70,9 @@ fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String>
     let kinds = movements
         .iter()
         .filter(|one| one.reservation == Some(reservation.id));
-    let mut kinds: Vec<&str> = kinds.map(|one| one.kind.as_str()).collect();
-    kinds.sort_unstable();
-    let lines = reservation.lines.len();
-    let made = std::iter::repeat_n(MovementKind::Reserved.as_str(), lines);
-    let mut expected: Vec<&str> = std::iter::repeat_n(kind.as_str(), lines)
-        .chain(made)
-        .collect();
-    expected.sort_unstable();
-    require_equal(
-        &format!("the kinds of movements of {reservation:?}"),
-        &kinds,
-        &expected,
-    )
+    let kinds: Vec<MovementKind> = kinds.map(|one| one.kind).collect();
+    // The movements are in the order of their commits.
+    let expected = [MovementKind::Reserved, kind].map(|it| vec![it; reservation.lines.len()]);
+    let what = format!("the kinds of movements of {reservation:?}");
+    require_equal(&what, &kinds, &expected.concat())
 }

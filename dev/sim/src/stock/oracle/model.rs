@@ -29,16 +29,6 @@ struct First {
     until: Timestamp,
 }
 
-impl First {
-    fn again(&self, key: &IdempotencyKey) -> Outcome {
-        if self.fingerprint == key.fingerprint {
-            self.outcome.clone()
-        } else {
-            Outcome::Refused(Refusal::KeyReused)
-        }
-    }
-}
-
 type Decided<T> = Result<T, Refusal>;
 
 impl Model {
@@ -54,12 +44,13 @@ impl Model {
         let Some(key) = &command.key else {
             return self.act(at, &command.action);
         };
-        if let Some(first) = self
-            .responses
-            .get(&name(key))
-            .filter(|first| first.until > at)
+        if let Some(first) = self.responses.get(&name(key))
+            && first.until > at
         {
-            let again = first.again(key);
+            let again = match first.fingerprint == key.fingerprint {
+                true => first.outcome.clone(),
+                false => Outcome::Refused(Refusal::KeyReused),
+            };
             if first.until > decision.ended || again == *told {
                 return again;
             }

@@ -43,8 +43,10 @@ fn check_response(
     history: &History,
     request: &Request,
     response: &Response,
-    between: (usize, usize),
+    (since, until): (usize, usize),
 ) -> Result<(), &'static str> {
+    let meanwhile = &history.events[since..until];
+    let mut outcomes = outcomes(meanwhile, since, request);
     let was_decided = match response {
         Response::Nothing => true,
         Response::Error(StockError::Refused(Refusal::NoReservation { id })) => {
@@ -54,28 +56,11 @@ fn check_response(
                 Err("the reservation exists")
             };
         }
-        Response::Error(StockError::Refused(refusal)) => decided(
-            history,
-            request,
-            between,
-            |outcome| matches!(outcome, Outcome::Refused(decided) if decided == refusal),
-        ),
-        Response::Reservation(response) => decided(history, request, between, |outcome| {
-            matches!(outcome, Outcome::Reserved(decided) | Outcome::Settled(decided)
-                if decided == response)
-        }),
-        Response::Row(response) => decided(
-            history,
-            request,
-            between,
-            |outcome| matches!(outcome, Outcome::Changed(decided) if decided == response),
-        ),
-        Response::Error(StockError::Contended { rows: response }) => {
-            let (since, until) = between;
-            let mut events = history.events[since..until].iter();
-            events.any(|event| matches!(event, Event::Read { rows, .. } if rows == response))
-        }
-        Response::Error(error) => return is_expected(error),
+        Response::Error(StockError::Refused(refusal)) => outcomes.any(|it| matches!(it, Outcome::Refused(decided) if decided == refusal)),
+Response::Reservation(response) => outcomes.any(|it| matches!(it, Outcome::Reserved(decided) | Outcome::Settled(decided) if decided == response)),
+Response::Row(response) => outcomes.any(|it| matches!(it, Outcome::Changed(decided) if decided == response)),
+Response::Error(StockError::Contended { rows: response }) => meanwhile.iter().any(|event| matches!(event, Event::Read { rows, .. } if rows == response)),
+Response::Error(error) => return is_expected(error),
     };
     if was_decided {
         Ok(())
@@ -95,19 +80,18 @@ fn is_expected(error: &StockError) -> Result<(), &'static str> {
     }
 }
 
-fn decided(
-    history: &History,
+/// Lists the outcomes for a request that took effect after the position `since`.
+fn outcomes<'a>(
+    events: &'a [Event],
+    since: usize,
     request: &Request,
-    (since, until): (usize, usize),
-    is_response: impl Fn(&Outcome) -> bool,
-) -> bool {
-    let meanwhile = history.events[since..until].iter();
-    let decisions = meanwhile.filter_map(|event| match event {
+) -> impl Iterator<Item = &'a Outcome> {
+    let decisions = events.iter().filter_map(move |event| match event {
         Event::Decided(decision) if decision.position > since => Some(decision),
         _ => None,
     });
-    let mut decided = decisions.flat_map(|decision| &decision.decided);
-    decided.any(|(command, outcome)| is_response(outcome) && is_of(command, request))
+    let decided = decisions.flat_map(|decision| &decision.decided);
+    decided.filter_map(|(command, outcome)| is_of(command, request).then_some(outcome))
 }
 
 fn names(request: &Request, reservation: &stanchion_kernel::Uuid) -> bool {
@@ -126,16 +110,8 @@ pub(super) fn is_of(command: &Command, request: &Request) -> bool {
 fn is_key_of(key: Option<&IdempotencyKey>, request: &Request) -> bool {
     match (key, &request.key) {
         (Some(key), Some(asked)) => {
-            let of_key = |key: &IdempotencyKey| {
-                let IdempotencyKey {
-                    caller,
-                    route,
-                    key,
-                    fingerprint,
-                } = key.clone();
-                (caller, route, key, fingerprint)
-            };
-            of_key(key) == of_key(asked)
+            (&key.caller, &key.route, &key.key, key.fingerprint)
+                == (&asked.caller, &asked.route, &asked.key, asked.fingerprint)
         }
         // The ledger adds an internal key to changes without an id.
         (Some(key), None) => key.route == "internal",

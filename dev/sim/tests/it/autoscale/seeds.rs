@@ -1,21 +1,24 @@
-use stanchion_sim::autoscale::{Profile, Simulation, check};
+use stanchion_sim::autoscale::{History, Profile, Simulation, Wrong, check};
 
-use crate::seeds::seeds;
+use crate::seeds::{assert_reproducible, seeds};
 
 /// Number of seeds for each profile.
 const SEEDS: u64 = 40;
+
+pub(super) fn run(seed: u64, profile: Profile, wrong: Option<Wrong>) -> History {
+    Simulation {
+        seed,
+        profile,
+        wrong,
+    }
+    .run()
+}
 
 #[test]
 fn the_workers_follow_every_load_without_overshoot_or_oscillation() {
     for seed in seeds(SEEDS) {
         for profile in Profile::ALL {
-            let history = Simulation {
-                seed,
-                profile,
-                wrong: None,
-            }
-            .run();
-            if let Err(breach) = check(&history) {
+            if let Err(breach) = check(&run(seed, profile, None)) {
                 panic!("{profile:?} {breach}\nSTANCHION_SIM_SEED={seed} runs it alone");
             }
         }
@@ -25,16 +28,6 @@ fn the_workers_follow_every_load_without_overshoot_or_oscillation() {
 #[test]
 fn the_same_seed_has_the_same_workers() {
     for profile in Profile::ALL {
-        let run = |seed| {
-            Simulation {
-                seed,
-                profile,
-                wrong: None,
-            }
-            .run()
-            .digest()
-        };
-        assert_eq!(run(1), run(1));
-        assert_ne!(run(1), run(2));
+        assert_reproducible(1..3, |seed| run(seed, profile, None));
     }
 }

@@ -6,17 +6,10 @@ const SEEDS: u64 = 300;
 #[test]
 fn the_oracle_detects_every_wrong_limiter_within_a_few_seeds() {
     for defect in Wrong::ALL {
-        let mut seeds = 0..SEEDS;
-        let is_detected = seeds.any(|seed| {
-            let simulation = Simulation {
-                seed,
-                store: defect.store(),
-                wrong: Some(defect),
-            };
-            check(&simulation.run()).is_err()
-        });
+        let (store, wrong) = (defect.store(), Some(defect));
+        let is_detected = |seed| check(&Simulation { seed, store, wrong }.run()).is_err();
         assert!(
-            is_detected,
+            (0..SEEDS).any(is_detected),
             "{defect:?} was not detected with {SEEDS} seeds"
         );
     }

@@ -1,6 +1,8 @@
 use std::collections::BTreeSet;
 
-use stanchion_sim::limiter::{Event, Outcome, Simulation, Store};
+use stanchion_sim::limiter::{Event, Outcome, Store};
+
+use super::seeds::run;
 
 /// Number of seeds within which every listed event must happen.
 const SEEDS: u64 = 120;
@@ -32,12 +34,7 @@ fn the_seeds_cover_all_events() {
         } else {
             Store::Redis
         };
-        let simulation = Simulation {
-            seed,
-            store,
-            wrong: None,
-        };
-        for event in &simulation.run().events {
+        for event in &run(seed, store).events {
             met.extend(match event {
                 Event::Fault(what) => Some(*what),
                 Event::Promoted { why, .. } => Some(*why),

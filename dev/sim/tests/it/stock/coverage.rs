@@ -47,7 +47,6 @@ fn the_seeds_cover_all_events() {
         for event in &(Simulation { seed, wrong: None }).run().events {
             match event {
                 Event::Fault { what, .. } => met.extend([*what]),
-                Event::Crashed { .. } => met.extend(["crash"]),
                 Event::Answered { response, .. } => met.extend(answered(response)),
                 Event::Requested { request, .. } => met.extend(asked(&request.change)),
                 Event::Decided(decision) => met.extend(decided(decision)),

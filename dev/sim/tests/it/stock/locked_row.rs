@@ -5,7 +5,7 @@ use stanchion_sim::stock::{
 };
 use stanchion_stock::StockError;
 
-use crate::seeds::{on_each, seeds};
+use crate::seeds::{assert_no_breach, on_each, seeds};
 
 /// Number of seeds in a test run.
 const SEEDS: u64 = 100;
@@ -14,9 +14,7 @@ const SEEDS: u64 = 100;
 fn a_row_that_another_client_has_locked_delays_only_its_own_sku() {
     on_each(seeds(SEEDS), |seed| {
         let history = Simulation { seed, wrong: None }.run_beside_a_locked_row();
-        if let Err(breach) = check(&history) {
-            panic!("{breach}\nSTANCHION_SIM_SEED={seed} runs only this seed");
-        }
+        assert_no_breach(check(&history));
         let mut requests = BTreeMap::new();
         let mut rejected = 0;
         for event in &history.events {
