@@ -51,32 +51,16 @@ fn convert<const FROM: usize, const TO: usize>(
 
 fn apply_profile(raster: &Raster, profile: &[u8]) -> Option<Raster> {
     let profile = ColorProfile::new_from_slice(profile).ok()?;
-    let (space, from, to, channels) = match raster.channels {
-        Channels::Gray => (
-            DataColorSpace::Gray,
-            Layout::Gray,
-            Layout::Rgb,
-            Channels::Rgb,
-        ),
-        Channels::GrayAlpha => (
-            DataColorSpace::Gray,
-            Layout::GrayAlpha,
-            Layout::Rgba,
-            Channels::Rgba,
-        ),
-        Channels::Rgb => (DataColorSpace::Rgb, Layout::Rgb, Layout::Rgb, Channels::Rgb),
-        Channels::Rgba => (
-            DataColorSpace::Rgb,
-            Layout::Rgba,
-            Layout::Rgba,
-            Channels::Rgba,
-        ),
-        Channels::Cmyk => (
-            DataColorSpace::Cmyk,
-            Layout::Rgba,
-            Layout::Rgb,
-            Channels::Rgb,
-        ),
+    let (space, from) = match raster.channels {
+        Channels::Gray => (DataColorSpace::Gray, Layout::Gray),
+        Channels::GrayAlpha => (DataColorSpace::Gray, Layout::GrayAlpha),
+        Channels::Rgb => (DataColorSpace::Rgb, Layout::Rgb),
+        Channels::Rgba => (DataColorSpace::Rgb, Layout::Rgba),
+        Channels::Cmyk => (DataColorSpace::Cmyk, Layout::Rgba),
+    };
+    let (to, channels) = match raster.channels.has_alpha() {
+        true => (Layout::Rgba, Channels::Rgba),
+        false => (Layout::Rgb, Channels::Rgb),
     };
     if profile.color_space != space {
         return None;

@@ -129,19 +129,6 @@ pub enum ErrorClass {
     Internal,
 }
 
-impl ErrorClass {
-    /// Returns the HTTP status.
-    #[must_use]
-    pub fn status(self) -> u16 {
-        match self {
-            Self::TooLarge => 413,
-            Self::UnsupportedType => 415,
-            Self::Unprocessable => 422,
-            Self::Internal => 500,
-        }
-    }
-}
-
 impl MediaError {
     /// Returns the class of the error.
     #[must_use]

@@ -79,8 +79,7 @@ impl Hasher {
 /// Name of a stored file: one path segment of ASCII letters, digits, `-` and `.`.
 ///
 /// The name shows whether the file is an original. Originals are private, because their metadata can contain a location.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Key {
     /// An original: `o-` and the hash of its bytes.
     Original(ContentHash),
@@ -125,20 +124,6 @@ impl FromStr for Key {
             .find(|encoding| encoding.extension() == extension)
             .ok_or(InvalidKey)?;
         Ok(Self::Rendition(hash.parse()?, encoding))
-    }
-}
-
-impl From<Key> for String {
-    fn from(key: Key) -> Self {
-        key.to_string()
-    }
-}
-
-impl TryFrom<String> for Key {
-    type Error = InvalidKey;
-
-    fn try_from(text: String) -> Result<Self, InvalidKey> {
-        text.parse()
     }
 }
 

@@ -22,10 +22,8 @@ pub const PREFIX_BYTES: usize = 1 << 20;
 /// Result of the reader for one format.
 struct Header {
     size: Size,
-    bit_depth: u8,
     channels: crate::Channels,
     progressive: bool,
-    animated: bool,
     orientation: Orientation,
     decoder_memory: DecoderMemory,
 }
@@ -55,10 +53,8 @@ pub(crate) fn probe(
         format,
         width: header.size.width,
         height: header.size.height,
-        bit_depth: header.bit_depth,
         channels: header.channels,
         progressive: header.progressive,
-        animated: header.animated,
         orientation: header.orientation,
         memory_bytes: 0,
     };

@@ -37,20 +37,9 @@ impl Raster {
     fn turned<const N: usize>(self, orientation: Orientation) -> Self {
         let (columns, rows) = (self.size.width as usize, self.size.height as usize);
         let (source, _) = self.pixels.as_chunks::<N>();
-        let column = |x: usize| {
-            if orientation.reads_leftwards() {
-                columns - 1 - x
-            } else {
-                x
-            }
-        };
-        let row = |y: usize| {
-            if orientation.reads_upwards() {
-                rows - 1 - y
-            } else {
-                y
-            }
-        };
+        let index = |at, length, is_reversed| if is_reversed { length - 1 - at } else { at };
+        let column = |x: usize| index(x, columns, orientation.reads_leftwards());
+        let row = |y: usize| index(y, rows, orientation.reads_upwards());
         let mut pixels = Vec::with_capacity(self.pixels.len());
         if orientation.transposes() {
             for x in (0..columns).map(column) {
@@ -145,6 +134,14 @@ impl Downscaler {
         if self.rows.is_multiple_of(self.divisor) || self.rows == self.stored.height {
             self.flush();
         }
+    }
+
+    /// Adds all rows of a decoded image.
+    pub(crate) fn push_all(&mut self, pixels: &[u8]) {
+        let row_bytes = self.stored.width as usize * self.channels.count();
+        pixels
+            .chunks_exact(row_bytes)
+            .for_each(|row| self.push(row));
     }
 
     fn add(&mut self, row: &[u8]) {

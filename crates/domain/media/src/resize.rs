@@ -10,22 +10,19 @@ use crate::{Channels, Light, MediaError, Size};
 ///
 /// Only the needed pixel types are used, because the library is compiled again for each type.
 pub(crate) fn resize(raster: &Raster, size: Size, light: Light) -> Result<Raster, MediaError> {
-    let mut pixels = vec![0; bytes(size, raster.channels)];
+    let mut pixels = vec![0; size.pixels() as usize * raster.channels.count()];
     match (light, raster.channels) {
         (Light::Gamma, Channels::Rgba) => resize_stored::<U8x4>(raster, size, &mut pixels)?,
         (Light::Gamma, _) => resize_stored::<U8x3>(raster, size, &mut pixels)?,
         (Light::Linear, channels) => {
-            let image = resize_linear(raster, size)?;
-            let stored = image.pixels().iter().map(|pixel| pixel.0);
-            store(stored, channels, &mut pixels);
+            let (image, count) = (resize_linear(raster, size)?, channels.count());
+            for (stored, linear) in pixels.chunks_exact_mut(count).zip(image.pixels()) {
+                stored.copy_from_slice(&light::curve().stored(linear.0)[..count]);
+            }
         }
     }
     Raster::new(size, raster.channels, pixels)
         .ok_or_else(|| MediaError::failed("the resized image has a wrong size"))
-}
-
-fn bytes(size: Size, channels: Channels) -> usize {
-    size.width as usize * size.height as usize * channels.count()
 }
 
 /// Resizes stored values from one buffer into another without a copy.
@@ -61,20 +58,6 @@ fn resize_linear(raster: &Raster, size: Size) -> Result<TypedImage<'static, U16x
     let base = base.map_err(MediaError::failed)?;
     convolve(&base, &mut image, raster.channels)?;
     Ok(image)
-}
-
-/// Converts linear light to stored values. Opacity is dropped if `channels` has none.
-fn store(light: impl Iterator<Item = [u16; 4]>, channels: Channels, pixels: &mut [u8]) {
-    let stored = light.map(|pixel| light::curve().stored(pixel));
-    if channels == Channels::Rgba {
-        for (four, pixel) in pixels.as_chunks_mut::<4>().0.iter_mut().zip(stored) {
-            *four = pixel;
-        }
-    } else {
-        for (three, pixel) in pixels.as_chunks_mut::<3>().0.iter_mut().zip(stored) {
-            three.copy_from_slice(&pixel[..3]);
-        }
-    }
 }
 
 fn convolve<P: PixelTrait>(

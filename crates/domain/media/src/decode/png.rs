@@ -1,10 +1,10 @@
 use std::borrow::Cow;
 use std::io::{Cursor, ErrorKind};
 
-use png::{Decoder, DecodingError, Limits, Reader, Transformations};
+use png::{Decoder, DecodingError, Limits, Transformations};
 
 use super::Decoded;
-use crate::raster::{Downscaler, Raster};
+use crate::raster::Downscaler;
 use crate::{Channels, Format, ImageInfo, MediaError};
 
 /// Memory limit of the decoder for rows and the decompressed color profile.
@@ -38,14 +38,16 @@ pub(super) fn decode(
     }
     let profile = reader.info().icc_profile.as_ref().map(|it| it.to_vec());
     let mut downscaler = Downscaler::new(probed.stored(), divisor, channels);
-    let raster = if probed.progressive {
-        decode_interlaced(&mut reader, probed, downscaler)?
+    if probed.progressive {
+        let mut pixels = vec![0; probed.stored().pixels() as usize * channels.count()];
+        reader.next_frame(&mut pixels).map_err(decode_error)?;
+        downscaler.push_all(&pixels);
     } else {
         while let Some(row) = reader.next_row().map_err(decode_error)? {
             downscaler.push(row.data());
         }
-        downscaler.finish(Format::Png)?
-    };
+    }
+    let raster = downscaler.finish(Format::Png)?;
     Ok(Decoded { raster, profile })
 }
 
@@ -63,20 +65,6 @@ fn with_end(bytes: &[u8]) -> Cow<'_, [u8]> {
         }
     }
     [&bytes[..bytes.len() - rest.len()], END].concat().into()
-}
-
-fn decode_interlaced(
-    reader: &mut Reader<Cursor<&[u8]>>,
-    probed: &ImageInfo,
-    mut downscaler: Downscaler,
-) -> Result<Raster, MediaError> {
-    let row_bytes = probed.width as usize * probed.channels.count();
-    let mut pixels = vec![0; row_bytes * probed.height as usize];
-    reader.next_frame(&mut pixels).map_err(decode_error)?;
-    pixels
-        .chunks_exact(row_bytes)
-        .for_each(|row| downscaler.push(row));
-    downscaler.finish(Format::Png)
 }
 
 fn decode_error(error: DecodingError) -> MediaError {

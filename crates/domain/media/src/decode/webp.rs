@@ -27,13 +27,10 @@ pub(super) fn decode(
             "its headers contradict each other",
         ));
     }
-    let row_bytes = probed.width as usize * channels.count();
-    let mut pixels = vec![0; row_bytes * probed.height as usize];
+    let mut pixels = vec![0; probed.stored().pixels() as usize * channels.count()];
     decoder.read_image(&mut pixels).map_err(decode_error)?;
     let mut downscaler = Downscaler::new(probed.stored(), divisor, channels);
-    pixels
-        .chunks_exact(row_bytes)
-        .for_each(|row| downscaler.push(row));
+    downscaler.push_all(&pixels);
     drop(pixels);
     decoder.set_memory_limit(PROFILE_BYTES);
     Ok(Decoded {

@@ -35,14 +35,10 @@ pub struct ImageInfo {
     pub width: u32,
     /// Stored rows.
     pub height: u32,
-    /// Bits of a stored channel, or of an index into a palette.
-    pub bit_depth: u8,
     /// Channels of a decoded pixel.
     pub channels: Channels,
     /// `true` for a progressive JPEG, an interlaced PNG and an interlaced GIF.
     pub progressive: bool,
-    /// `true` if the image has more than one frame.
-    pub animated: bool,
     /// Orientation. It can be wrong if only a prefix was probed.
     pub orientation: Orientation,
     /// Upper bound of the memory for rendering, including the original.

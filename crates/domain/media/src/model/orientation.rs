@@ -3,7 +3,7 @@
 pub enum Orientation {
     /// 1: as stored.
     #[default]
-    Upright,
+    Upright = 1,
     /// 2: left and right are exchanged.
     Mirrored,
     /// 3: half a turn.
@@ -41,7 +41,7 @@ impl Orientation {
     /// Returns whether rows become columns.
     #[must_use]
     pub fn transposes(self) -> bool {
-        u8::from(self) >= 5
+        self as u8 >= 5
     }
 
     /// Returns whether the stored columns are read from right to left.
@@ -58,20 +58,5 @@ impl Orientation {
             self,
             Self::Inverted | Self::Flipped | Self::Clockwise | Self::Transverse
         )
-    }
-}
-
-impl From<Orientation> for u8 {
-    fn from(orientation: Orientation) -> Self {
-        match orientation {
-            Orientation::Upright => 1,
-            Orientation::Mirrored => 2,
-            Orientation::Inverted => 3,
-            Orientation::Flipped => 4,
-            Orientation::Transposed => 5,
-            Orientation::Clockwise => 6,
-            Orientation::Transverse => 7,
-            Orientation::Counterclockwise => 8,
-        }
     }
 }

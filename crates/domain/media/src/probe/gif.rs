@@ -14,7 +14,6 @@ const INTERLACED: u8 = 0x40;
 struct Blocks {
     frames: u32,
     interlaced: bool,
-    bits: u8,
 }
 
 pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, MediaError> {
@@ -25,10 +24,7 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Heade
     };
     let [packed, _background, _ratio] = cursor.array()?;
     cursor.skip(table_bytes(packed))?;
-    let mut blocks = Blocks {
-        bits: (packed & 7) + 1,
-        ..Blocks::default()
-    };
+    let mut blocks = Blocks::default();
     let mut parts = Counter::parts(Format::Gif, "extensions", limits.parts);
     let mut frames = Counter::frames(limits.frames);
     loop {
@@ -47,10 +43,8 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Heade
     }
     Ok(Header {
         size: check_size(size, limits)?,
-        bit_depth: blocks.bits,
         channels: Channels::Rgba,
         progressive: blocks.interlaced,
-        animated: blocks.frames > 1,
         orientation: Orientation::Upright,
         decoder_memory: DecoderMemory::Pixels(1),
     })

@@ -53,10 +53,8 @@ pub(super) fn read(cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, M
     }
     Ok(Header {
         size: frame.size,
-        bit_depth: 8,
         channels: frame.channels,
         progressive: frame.progressive,
-        animated: false,
         orientation: segments.orientation.unwrap_or_default(),
         decoder_memory: DecoderMemory::Planes {
             bytes: frame.plane_bytes(),

@@ -1,6 +1,6 @@
 //! Upper bound of the memory for rendering, calculated from the known buffers.
 
-use crate::{Channels, Format, ImageInfo, Light, Recipe, scale};
+use crate::{Format, ImageInfo, Light, Recipe, scale};
 
 /// Memory that does not depend on the size of the image: tables of decoders and encoders, and a color profile.
 const FIXED_BYTES: u64 = 12_000_000;
@@ -64,11 +64,4 @@ pub(super) fn needed(
     };
     let rendering = (base + rendition) * colors + resizing.max(rendition * encoder);
     FIXED_BYTES + file_bytes + decoding.max(converting).max(rendering)
-}
-
-impl DecoderMemory {
-    /// Memory of a decoder that keeps all decoded pixels.
-    pub(super) fn whole(channels: Channels) -> Self {
-        Self::Pixels(channels.count() as u64)
-    }
 }

@@ -15,7 +15,6 @@ struct Chunks {
     color: u8,
     interlaced: bool,
     transparent: bool,
-    animated: bool,
     orientation: Option<Orientation>,
     pixel_bytes: u64,
 }
@@ -66,7 +65,6 @@ fn first(cursor: &mut Cursor<'_>, limits: &ImageLimits) -> Result<Chunks, MediaE
         color,
         interlaced: interlace == 1,
         transparent: false,
-        animated: false,
         orientation: None,
         pixel_bytes: 0,
     })
@@ -110,7 +108,6 @@ fn next(
             if frames > limits.frames {
                 return Err(MediaError::TooManyFrames { max: limits.frames });
             }
-            chunks.animated = frames > 1;
         }
         _ => {}
     }
@@ -141,13 +138,11 @@ impl Chunks {
         }
         Ok(Header {
             size: self.size,
-            bit_depth: self.bit_depth,
             channels,
             progressive: self.interlaced,
-            animated: self.animated,
             orientation: self.orientation.unwrap_or_default(),
             decoder_memory: if self.interlaced {
-                DecoderMemory::whole(channels)
+                DecoderMemory::Pixels(channels.count() as u64)
             } else {
                 DecoderMemory::Row
             },

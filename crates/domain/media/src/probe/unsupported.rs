@@ -22,22 +22,14 @@ const SIGNATURES: [(&[u8], &str); 13] = [
 
 /// Returns the error for a file that is not JPEG, PNG, WebP or GIF. It names the format if it is known.
 pub(super) fn error(bytes: &[u8]) -> MediaError {
-    if bytes.get(4..8) == Some(b"ftyp") {
-        return unsupported(container_name(bytes));
-    }
+    let container = (bytes.get(4..8) == Some(b"ftyp")).then(|| container_name(bytes));
     let known = SIGNATURES
         .iter()
         .find(|(signature, _)| bytes.starts_with(signature))
         .map(|&(_, name)| name);
-    match known.or_else(|| text_name(bytes)) {
-        Some(name) => unsupported(name),
+    match container.or(known).or_else(|| text_name(bytes)) {
+        Some(name) => MediaError::UnsupportedFormat { name: name.into() },
         None => MediaError::UnknownFormat,
-    }
-}
-
-fn unsupported(name: &str) -> MediaError {
-    MediaError::UnsupportedFormat {
-        name: name.to_owned(),
     }
 }
 

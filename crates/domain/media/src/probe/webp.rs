@@ -33,14 +33,12 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Heade
     };
     Ok(Header {
         size: chunks.size,
-        bit_depth: 8,
         channels: if chunks.alpha {
             Channels::Rgba
         } else {
             Channels::Rgb
         },
         progressive: false,
-        animated: chunks.animated,
         orientation: chunks.orientation.unwrap_or_default(),
         decoder_memory: DecoderMemory::Pixels(if chunks.animated {
             ANIMATED_BYTES

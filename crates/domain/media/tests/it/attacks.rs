@@ -1,32 +1,27 @@
 //! Rejection of harmful, damaged and unsupported files.
 
-use stanchion_media::{Encoding, ErrorClass, Extent, Format, MediaError, Pipeline};
+use flate2::Compression;
+use stanchion_media::{Encoding, ErrorClass, Extent, Format, JpegCodec, MediaError, Pipeline};
 use stanchion_testkit::assert_matches;
 
-use crate::samples::{
-    DecodedImage, animated_webp, coded, extended_webp, gif, interlaced_png, jpeg, jpeg_with, png,
-    png_by_hand, push_chunk, renditions, scene, transparent_webp, webp, with_chunk, zlib,
-};
+use crate::samples::*;
 
 fn rejected(image: &[u8]) -> MediaError {
     Pipeline::default().probe(image, Extent::Whole).unwrap_err()
 }
 
-/// Position of the frame header of a baseline JPEG.
-fn frame_header(jpeg: &[u8]) -> usize {
-    let is_marker = |window: &[u8]| window == [0xff, 0xc0];
-    jpeg.windows(2).position(is_marker).unwrap()
+/// Returns a small baseline JPEG with other bytes at an offset in its frame header.
+fn jpeg_declaring(offset: usize, bytes: &[u8]) -> Vec<u8> {
+    let mut image = jpeg(16, 16);
+    let start = find(&image, &[0xff, 0xc0]).unwrap() + offset;
+    image[start..][..bytes.len()].copy_from_slice(bytes);
+    image
 }
 
 fn samples() -> Vec<(Format, Vec<u8>)> {
     vec![
         (Format::Jpeg, jpeg(300, 200)),
-        (
-            Format::Jpeg,
-            jpeg_with(&scene(300, 200), 300, 200, |encoder| {
-                encoder.set_progressive(true);
-            }),
-        ),
+        (Format::Jpeg, progressive_jpeg(300, 200)),
         (Format::Png, png(300, 200)),
         (Format::Png, interlaced_png(30, 20)),
         (Format::Webp, webp(300, 200)),
@@ -38,21 +33,17 @@ fn samples() -> Vec<(Format, Vec<u8>)> {
 
 #[test]
 fn a_truncated_image_is_rejected() {
-    let pipeline = Pipeline::default();
-    for (expected, image) in samples() {
+    for (format, image) in samples() {
         for eighths in (1..8).filter(|eighths| image.len() * eighths / 8 >= 12) {
             let cut = &image[..image.len() * eighths / 8];
-            let error = pipeline.probe(cut, Extent::Whole).unwrap_err();
-            assert!(
-                matches!(error, MediaError::Truncated { format } if format == expected),
-                "{eighths}/8: {error}"
-            );
+            let error = rejected(cut);
+            assert_eq!(error, MediaError::Truncated { format }, "{eighths}/8");
             assert_eq!(error.class(), ErrorClass::Unprocessable);
         }
         // The last chunk of a PNG contains no pixels.
-        let end = if expected == Format::Png { 12 } else { 0 };
+        let end = if format == Format::Png { 12 } else { 0 };
         let shorter = &image[..image.len() - end - 3];
-        assert!(pipeline.probe(shorter, Extent::Whole).is_err());
+        rejected(shorter);
     }
 }
 
@@ -60,75 +51,47 @@ fn a_truncated_image_is_rejected() {
 fn a_truncated_image_with_an_end_marker_is_rejected_or_partly_rendered() {
     let image = jpeg(300, 200);
     let closed = [&image[..image.len() / 2], &[0xff, 0xd9]].concat();
-    for codec in [
-        stanchion_media::JpegCodec::Rust,
-        stanchion_media::JpegCodec::Turbojpeg,
-    ] {
-        let mut pipeline = Pipeline::default();
-        pipeline.recipe.jpeg_codec = codec;
-        match pipeline.render(&closed, Encoding::Jpeg) {
+    for codec in [JpegCodec::Rust, JpegCodec::Turbojpeg] {
+        match with_codec(codec).render(&closed, Encoding::Jpeg) {
             Ok(rendered) => assert_eq!(rendered.len(), 2),
             Err(MediaError::InvalidRecipe { .. }) => assert!(!codec.is_built()),
             Err(error) => assert_eq!(error.class(), ErrorClass::Unprocessable),
         }
     }
     let pixels = [&[0][..], &[9; 900]].concat();
-    let few = png_by_hand(
-        300,
-        200,
-        [8, 2, 0, 0, 0],
-        &[(b"IDAT", zlib(&pixels.repeat(100)))],
-    );
+    let few = png_declaring(300, 200, &pixels.repeat(100));
     assert!(Pipeline::default().render(&few, Encoding::Jpeg).is_err());
 }
 
 #[test]
 fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() {
-    let mut lying_jpeg = jpeg(16, 16);
-    let frame = frame_header(&lying_jpeg);
-    lying_jpeg[frame + 5..frame + 9].copy_from_slice(&[0xea, 0x60, 0xea, 0x60]);
-    let lying_png = png_by_hand(60_000, 60_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
+    let lying_jpeg = jpeg_declaring(5, &[0xea, 0x60, 0xea, 0x60]);
+    let lying_png = png_declaring(60_000, 60_000, &[]);
     let lying_webp = extended_webp(0, 60_000, 60_000, &[(b"VP8 ", coded(&webp(16, 16)))]);
     let mut lying_gif = gif(16, 16, 1);
     lying_gif[6..10].copy_from_slice(&[0x60, 0xea, 0x60, 0xea]);
     for image in [lying_jpeg, lying_png, lying_webp, lying_gif] {
         for extent in [Extent::Prefix, Extent::Whole] {
             let error = Pipeline::default().probe(&image, extent).unwrap_err();
-            assert_matches!(
-                error,
-                MediaError::TooManyPixels {
-                    width: 60_000,
-                    height: 60_000,
-                    max: 50_000_000
-                }
-            );
+            let (width, height, max) = (60_000, 60_000, 50_000_000);
+            assert_eq!(error, MediaError::TooManyPixels { width, height, max });
         }
     }
 }
 
 #[test]
 fn a_side_of_zero_pixels_is_rejected() {
-    let empty = png_by_hand(0, 10, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
+    let empty = png_declaring(0, 10, &[]);
     assert_matches!(rejected(&empty), MediaError::SideLength { width: 0, .. });
-    let mut no_lines = jpeg(16, 16);
-    let frame = frame_header(&no_lines);
-    no_lines[frame + 5..frame + 7].copy_from_slice(&[0, 0]);
-    assert_matches!(
-        rejected(&no_lines),
-        MediaError::SideLength { height: 0, .. }
-    );
+    let error = rejected(&jpeg_declaring(5, &[0, 0]));
+    assert_matches!(error, MediaError::SideLength { height: 0, .. });
 }
 
 #[test]
 fn more_than_50_megapixels_are_rejected() {
-    let image = png_by_hand(16_000, 16_000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[]))]);
-    assert_matches!(
-        rejected(&image),
-        MediaError::TooManyPixels {
-            max: 50_000_000,
-            ..
-        }
-    );
+    let (width, height, max) = (16_000, 16_000, 50_000_000);
+    let error = rejected(&png_declaring(width, height, &[]));
+    assert_eq!(error, MediaError::TooManyPixels { width, height, max });
 }
 
 #[test]
@@ -142,15 +105,13 @@ fn more_than_25_megabytes_are_rejected_as_too_large() {
             max_bytes: 25_000_000
         }
     );
-    assert_eq!(error.class().status(), 413);
+    assert_eq!(error.class(), ErrorClass::TooLarge);
 }
 
 #[test]
 fn a_file_that_is_too_small_for_its_pixels_is_rejected() {
-    let mut small = jpeg(16, 16);
-    let frame = frame_header(&small);
-    small[frame + 5..frame + 9].copy_from_slice(&[0x17, 0x70, 0x1f, 0x40]);
-    let small_png = png_by_hand(8000, 6000, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(&[0; 100]))]);
+    let small = jpeg_declaring(5, &[0x17, 0x70, 0x1f, 0x40]);
+    let small_png = png_declaring(8000, 6000, &[0; 100]);
     for image in [small, small_png] {
         assert_matches!(
             rejected(&image),
@@ -165,10 +126,8 @@ fn a_file_that_is_too_small_for_its_pixels_is_rejected() {
 
 #[test]
 fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
-    let text = || (b"tEXt", b"Comment\0x".to_vec());
-    let pixels = (b"IDAT", zlib(&[0; 4]));
-    let mut chunks: Vec<(&[u8; 4], Vec<u8>)> = (0..10_001).map(|_| text()).collect();
-    chunks.push((pixels.0, pixels.1.clone()));
+    let mut chunks = vec![(b"tEXt", b"Comment\0x".to_vec()); 10_001];
+    chunks.push((b"IDAT", zlib(&[0; 4])));
     let deep = png_by_hand(1, 1, [8, 2, 0, 0, 0], &chunks);
     assert_matches!(
         rejected(&deep),
@@ -177,43 +136,20 @@ fn too_many_text_chunks_are_rejected_and_others_are_not_decompressed() {
 
     // Text chunks that become a thousand times larger when they are decompressed.
     let bomb = [&b"Comment\0\0"[..], &deflated_zeros(40_000_000)].concat();
-    let image = png_by_hand(
-        1,
-        1,
-        [8, 2, 0, 0, 0],
-        &[
-            (b"zTXt", bomb.clone()),
-            (b"iTXt", bomb),
-            (pixels.0, pixels.1),
-        ],
-    );
-    let rendered = renditions(&image, Encoding::Jpeg);
-    assert_eq!(rendered.len(), 1);
+    let image = with_chunk(&png_declaring(1, 1, &[0; 4]), b"iTXt", &bomb);
+    let image = with_chunk(&image, b"zTXt", &bomb);
+    assert_eq!(renditions(&image, Encoding::Jpeg).len(), 1);
 }
 
-/// Returns compressed zeros, taken from the pixels of a PNG.
-fn deflated_zeros(count: u32) -> Vec<u8> {
-    let png = crate::samples::png_of(
-        &vec![0; count as usize],
-        count / 10_000,
-        10_000,
-        png::ColorType::Grayscale,
-        png::BitDepth::Eight,
-        |encoder| {
-            encoder.set_compression(png::Compression::High);
-        },
-    );
-    let start = png.windows(4).position(|window| window == b"IDAT").unwrap();
-    let length = u32::from_be_bytes(png[start - 4..start].try_into().unwrap()) as usize;
-    png[start + 4..start + 4 + length].to_vec()
+fn deflated_zeros(count: usize) -> Vec<u8> {
+    deflated(&vec![0; count], Compression::best())
 }
 
 #[test]
 fn a_color_profile_that_is_too_large_when_decompressed_is_ignored() {
     let bomb = [&b"profile\0\0"[..], &deflated_zeros(100_000_000)].concat();
     let image = with_chunk(&png(30, 20), b"iCCP", &bomb);
-    let rendered = renditions(&image, Encoding::Jpeg);
-    assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 6.0);
+    assert!(widest(&image).distance_from_scene() < 6.0);
 }
 
 #[test]
@@ -277,7 +213,7 @@ fn pixels_with_another_size_than_the_header_are_rejected() {
 
 #[test]
 fn a_frame_cannot_enlarge_its_canvas_beyond_the_limits() {
-    let image = crate::samples::gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
+    let image = gif_of(2, 2, &[0; 4], 1, |frame| frame.left = u16::MAX);
     assert_matches!(
         rejected(&image),
         MediaError::SideLength { width: 65_537, .. }
@@ -311,13 +247,10 @@ fn an_unsupported_format_is_rejected_with_its_name() {
         ("JPEG XL", b"\xff\x0aaaaaaaaaaaa"),
         ("ZIP", b"PK\x03\x04aaaaaaaaa"),
     ];
-    for (expected, bytes) in named {
-        let error = rejected(bytes);
-        assert!(
-            matches!(&error, MediaError::UnsupportedFormat { name } if name == expected),
-            "{error}"
-        );
-        assert_eq!(error.class().status(), 415);
+    for (name, bytes) in named {
+        let (name, error) = (name.to_owned(), rejected(bytes));
+        assert_eq!(error, MediaError::UnsupportedFormat { name });
+        assert_eq!(error.class(), ErrorClass::UnsupportedType);
     }
     assert_eq!(rejected(b"hello, this is text"), MediaError::UnknownFormat);
     assert_eq!(rejected(b""), MediaError::UnknownFormat);
@@ -325,20 +258,13 @@ fn an_unsupported_format_is_rejected_with_its_name() {
 
 #[test]
 fn an_unsupported_feature_of_jpeg_is_rejected_with_its_name() {
-    let change = |marker: u8, precision: u8| {
-        let mut image = jpeg(16, 16);
-        let frame = frame_header(&image);
-        image[frame + 1] = marker;
-        image[frame + 4] = precision;
-        rejected(&image)
-    };
     for (marker, precision, expected) in [
         (0xc3, 8, "lossless"),
         (0xc9, 8, "arithmetic"),
         (0xc5, 8, "hierarchical"),
         (0xc1, 12, "12 bits"),
     ] {
-        let error = change(marker, precision);
+        let error = rejected(&jpeg_declaring(1, &[marker, 0, 17, precision]));
         assert!(
             matches!(&error, MediaError::Unsupported { reason, .. } if reason.contains(expected)),
             "{error}"
@@ -358,7 +284,7 @@ fn a_file_with_two_formats_is_treated_as_the_format_of_its_first_bytes() {
     push_chunk(&mut both, b"IDAT", b"PK\x03\x04");
     both.extend(b"PK\x05\x06");
     for rendered in renditions(&both, Encoding::Jpeg) {
-        assert!(!rendered.bytes.windows(2).any(|window| window == b"PK"));
+        assert_eq!(find(&rendered.bytes, b"PK"), None);
     }
 }
 

@@ -3,19 +3,13 @@
 use std::path::PathBuf;
 
 use jpeg_encoder::{Encoder, ImageBuffer, JpegColorType};
-use stanchion_media::{Encoding, Extent, JpegCodec, Pipeline};
+use stanchion_media::{Encoding, Extent};
 
 use crate::renditions::assert_shows_scene;
-use crate::samples::{
-    DecodedImage, coded, color, extended_webp, gif, interlaced_png, jpeg, png, png_by_hand,
-    push_chunk, renditions, webp, zlib,
-};
+use crate::samples::*;
 
 fn position(image: &[u8], marker: u8) -> usize {
-    image
-        .windows(2)
-        .position(|two| two == [0xff, marker])
-        .unwrap()
+    find(image, &[0xff, marker]).unwrap()
 }
 
 /// The scene with red, green and blue as its three components.
@@ -136,10 +130,7 @@ fn a_still_webp_needs_nothing_after_its_pixels() {
 fn images_with_two_known_halves_keep_their_colors() {
     let halves = [[200, 120, 40], [40, 120, 200]];
     let pixels = halves.map(|half| half.repeat(32)).concat().repeat(32);
-    let mut images = vec![(
-        PathBuf::new(),
-        crate::samples::jpeg_with(&pixels, 64, 32, |_| {}),
-    )];
+    let mut images = vec![(PathBuf::new(), jpeg_with(&pixels, 64, 32, |_| {}))];
     let directory =
         std::env::var_os("STANCHION_DATA").map(|data| PathBuf::from(data).join("images/odd"));
     for entry in directory.into_iter().flat_map(std::fs::read_dir).flatten() {
@@ -149,15 +140,15 @@ fn images_with_two_known_halves_keep_their_colors() {
         }
     }
     for (path, image) in images {
-        for codec in [JpegCodec::Rust, JpegCodec::default()] {
-            let mut pipeline = Pipeline::default();
+        for mut pipeline in pipelines() {
+            let codec = pipeline.recipe.jpeg_codec;
             pipeline.probe(&image, Extent::Whole).unwrap();
-            (pipeline.recipe.jpeg_codec, pipeline.recipe.widths) = (codec, vec![64]);
+            pipeline.recipe.widths = vec![64];
             let decoded = DecodedImage::of(&pipeline.render(&image, Encoding::Jpeg).unwrap()[0]);
             for (quarter, half) in [1, 3].into_iter().zip(halves) {
                 let found = decoded.at(decoded.width * quarter / 4, decoded.height / 2);
                 assert!(
-                    crate::samples::distance(found, &half) < 6.0,
+                    distance(found, &half) < 6.0,
                     "{path:?}, {codec:?}: {found:?}"
                 );
             }

@@ -1,17 +1,20 @@
 //! Names of stored files.
 
 use stanchion_media::{
-    ContentHash, Encoding, Hasher, JpegCodec, Key, Light, Pipeline, Recipe, RenderTask, Rendition,
-    Size,
+    ContentHash, Encoding, Hasher, JpegCodec, Key, Light, Recipe, RenderTask, Rendition, Size,
 };
 
-use crate::samples::jpeg;
+use crate::samples::{jpeg, renditions, with_codec};
 
 fn recipe() -> Recipe {
-    Recipe {
-        jpeg_codec: JpegCodec::Rust,
-        ..Recipe::default()
-    }
+    with_codec(JpegCodec::Rust).recipe
+}
+
+/// Returns the key of a JPEG rendition after a change of the recipe.
+fn key_after(change: fn(&mut Recipe)) -> Key {
+    let mut recipe = recipe();
+    change(&mut recipe);
+    recipe.key(&ContentHash::of(b"an original"), &rendition(Encoding::Jpeg))
 }
 
 fn rendition(encoding: Encoding) -> Rendition {
@@ -47,34 +50,13 @@ fn every_parameter_that_affects_the_bytes_changes_the_key() {
         recipe().key(&ContentHash::of(b"another"), &jpeg),
         recipe().key(&original, &rendition(Encoding::Webp)),
         recipe().key(&original, &Rendition { width: 601, ..jpeg }),
+        key_after(|it| it.jpeg_quality = 81),
+        key_after(|it| it.background = [255, 255, 254]),
+        key_after(|it| it.light = Light::Linear),
+        key_after(|it| it.headroom_percent = 200),
+        key_after(|it| it.jpeg_codec = JpegCodec::Turbojpeg),
+        key_after(|it| it.widths = vec![1600, 600]),
     ];
-    let changed = [
-        Recipe {
-            jpeg_quality: 81,
-            ..recipe()
-        },
-        Recipe {
-            background: [255, 255, 254],
-            ..recipe()
-        },
-        Recipe {
-            light: Light::Linear,
-            ..recipe()
-        },
-        Recipe {
-            headroom_percent: 200,
-            ..recipe()
-        },
-        Recipe {
-            jpeg_codec: JpegCodec::Turbojpeg,
-            ..recipe()
-        },
-        Recipe {
-            widths: vec![1600, 600],
-            ..recipe()
-        },
-    ];
-    keys.extend(changed.iter().map(|recipe| recipe.key(&original, &jpeg)));
     let all = keys.len();
     keys.sort_unstable();
     keys.dedup();
@@ -83,40 +65,18 @@ fn every_parameter_that_affects_the_bytes_changes_the_key() {
 
 #[test]
 fn other_parameters_do_not_change_the_key() {
-    let original = ContentHash::of(b"an original");
-    let jpeg = rendition(Encoding::Jpeg);
-    let same = [
-        Recipe {
-            widths: vec![1200, 600],
-            ..recipe()
-        },
-        Recipe {
-            webp_quality: 1,
-            ..recipe()
-        },
-    ];
-    for recipe in same {
-        assert_eq!(
-            recipe.key(&original, &jpeg),
-            self::recipe().key(&original, &jpeg)
-        );
-    }
+    let unchanged = key_after(|_| {});
+    assert_eq!(key_after(|it| it.widths = vec![1200, 600]), unchanged);
+    assert_eq!(key_after(|it| it.webp_quality = 1), unchanged);
 }
 
 #[test]
 fn narrower_renditions_do_not_affect_the_bytes() {
     let image = jpeg(1500, 900);
     let render = |widths| {
-        let pipeline = Pipeline {
-            recipe: Recipe { widths, ..recipe() },
-            ..Pipeline::default()
-        };
-        let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
-        rendered
-            .into_iter()
-            .find(|it| it.rendition.width == 1200)
-            .unwrap()
-            .bytes
+        let mut pipeline = with_codec(JpegCodec::Rust);
+        pipeline.recipe.widths = widths;
+        pipeline.render(&image, Encoding::Jpeg).unwrap().remove(0)
     };
     assert_eq!(render(vec![200, 600, 1200]), render(vec![1200]));
 }
@@ -129,8 +89,6 @@ fn a_written_key_can_be_parsed_and_other_strings_are_rejected() {
         recipe().key(&original, &rendition(Encoding::Webp)),
     ] {
         assert_eq!(key.to_string().parse(), Ok(key));
-        let written = serde_json::to_string(&key).unwrap();
-        assert_eq!(serde_json::from_str::<Key>(&written).unwrap(), key);
     }
     let hash = original.to_string();
     let wrong = [
@@ -153,11 +111,7 @@ fn a_written_key_can_be_parsed_and_other_strings_are_rejected() {
 fn only_renditions_are_public() {
     let original = ContentHash::of(b"an original");
     assert!(!Key::Original(original).is_public());
-    assert!(
-        recipe()
-            .key(&original, &rendition(Encoding::Jpeg))
-            .is_public()
-    );
+    assert!(key_after(|_| {}).is_public());
 }
 
 #[test]
@@ -181,14 +135,9 @@ fn a_serialized_task_can_be_read_back() {
 
 #[test]
 fn the_rendered_sizes_match_the_planned_sizes() {
-    let pipeline = Pipeline::default();
     for (width, height) in [(1600, 1200), (900, 1300), (600, 20), (199, 401)] {
-        let planned = pipeline
-            .recipe
-            .renditions(Size { width, height }, Encoding::Jpeg);
-        let rendered = pipeline
-            .render(&jpeg(width, height), Encoding::Jpeg)
-            .unwrap();
+        let planned = recipe().renditions(Size { width, height }, Encoding::Jpeg);
+        let rendered = renditions(&jpeg(width, height), Encoding::Jpeg);
         let rendered: Vec<Rendition> = rendered.iter().map(|it| it.rendition).collect();
         assert_eq!(rendered, planned);
     }

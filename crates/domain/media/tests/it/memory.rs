@@ -4,25 +4,16 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
-use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline, Recipe};
+use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline};
 use stanchion_testkit::assert_matches;
 
-use crate::samples::{
-    animated_webp, gif, interlaced_png, jpeg, jpeg_with, png, png_by_hand, png_of, scene,
-    transparent_webp, webp,
-};
+use crate::samples::*;
 
 const IMAGE: &str = "STANCHION_MEDIA_TEST_IMAGE";
 const PEAK: &str = "peak bytes: ";
 
 fn pipeline() -> Pipeline {
-    Pipeline {
-        recipe: Recipe {
-            jpeg_codec: JpegCodec::Rust,
-            ..Recipe::default()
-        },
-        ..Pipeline::default()
-    }
+    with_codec(JpegCodec::Rust)
 }
 
 /// Returns the largest resident memory of this process so far.
@@ -95,10 +86,7 @@ fn a_baseline_jpeg_of_50_megapixels_needs_less_than_200_megabytes() {
 
 #[test]
 fn no_format_needs_more_memory_than_the_probe_estimates() {
-    let progressive = jpeg_with(&scene(3000, 2000), 3000, 2000, |encoder| {
-        encoder.set_progressive(true);
-    });
-    assert_peak("progressive", &progressive, 120_000_000);
+    assert_peak("progressive", &progressive_jpeg(3000, 2000), 120_000_000);
     assert_peak("png", &png(5000, 3000), 130_000_000);
     assert_peak("interlaced", &interlaced_png(1500, 1000), 60_000_000);
     assert_peak("webp", &webp(3000, 2000), 130_000_000);
@@ -136,14 +124,9 @@ fn noise(bytes: usize) -> Vec<u8> {
 #[test]
 fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
     let rgba = |pixels: &[u8], width, height| {
-        png_of(
-            pixels,
-            width,
-            height,
-            png::ColorType::Rgba,
-            png::BitDepth::Eight,
-            |encoder| encoder.set_compression(png::Compression::Fastest),
-        )
+        png_of(pixels, width, height, png::ColorType::Rgba, |encoder| {
+            encoder.set_compression(png::Compression::Fastest);
+        })
     };
     for (name, image) in [
         (

@@ -2,12 +2,9 @@
 
 use std::path::Path;
 
-use stanchion_media::{Encoding, Extent, Orientation, Pipeline};
+use stanchion_media::{Encoding, Orientation};
 
-use crate::samples::{
-    DecodedImage, coded, color, distance, exif, extended_webp, jpeg_with, plain_png, renditions,
-    scene, with_chunk,
-};
+use crate::samples::*;
 
 /// Returns the stored position of a pixel for its position in the upright image, by the definition in the standard.
 fn stored(orientation: u16, (x, y): (u32, u32), (width, height): (u32, u32)) -> (u32, u32) {
@@ -42,14 +39,16 @@ fn turned(orientation: u16, width: u32, height: u32) -> (Vec<u8>, u32, u32) {
     (pixels, wide, high)
 }
 
+/// Returns a JPEG that is upright with one orientation, and declares the orientation `tag`.
+fn tagged(orientation: u16, tag: u16) -> Vec<u8> {
+    let (pixels, width, height) = turned(orientation, 600, 450);
+    jpeg_with(&pixels, width, height, |encoder| {
+        encoder.add_exif_metadata(&exif(tag)).unwrap();
+    })
+}
+
 fn generated() -> Vec<Vec<u8>> {
-    let one = |orientation| {
-        let (pixels, width, height) = turned(orientation, 600, 450);
-        jpeg_with(&pixels, width, height, |encoder| {
-            encoder.add_exif_metadata(&exif(orientation)).unwrap();
-        })
-    };
-    (1..=8).map(one).collect()
+    (1..=8).map(|tag| tagged(tag, tag)).collect()
 }
 
 /// Returns a landscape in all orientations, from the data set or generated.
@@ -68,20 +67,15 @@ fn landscapes() -> Vec<Vec<u8>> {
 }
 
 fn assert_equal_renditions(images: &[Vec<u8>]) {
-    let pipeline = Pipeline::default();
-    let mut first: Option<DecodedImage> = None;
-    for (index, image) in images.iter().enumerate() {
-        let probed = pipeline.probe(image, Extent::Whole).unwrap();
-        assert_eq!(usize::from(u8::from(probed.orientation)), index + 1);
-        let rendered = pipeline.render(image, Encoding::Jpeg).unwrap();
-        let decoded = DecodedImage::of(rendered.last().unwrap());
-        if let Some(first) = &first {
-            assert_eq!((decoded.width, decoded.height), (first.width, first.height));
-            let distance = distance(&decoded.pixels, &first.pixels);
-            assert!(distance < 4.0, "orientation {}: {distance}", index + 1);
-        } else {
-            first = Some(decoded);
-        }
+    let narrowest =
+        |image: &[u8]| DecodedImage::of(renditions(image, Encoding::Jpeg).last().unwrap());
+    let first = narrowest(&images[0]);
+    for (tag, image) in (1..).zip(images) {
+        assert_eq!(probed(image).orientation as u8, tag);
+        let decoded = narrowest(image);
+        assert_eq!((decoded.width, decoded.height), (first.width, first.height));
+        let distance = distance(&decoded.pixels, &first.pixels);
+        assert!(distance < 4.0, "orientation {tag}: {distance}");
     }
 }
 
@@ -95,8 +89,7 @@ fn generated_orientations_show_the_scene() {
     let images = generated();
     assert_equal_renditions(&images);
     for image in &images {
-        let rendered = renditions(image, Encoding::Jpeg);
-        assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 4.0);
+        assert!(widest(image).distance_from_scene() < 4.0);
     }
 }
 
@@ -104,48 +97,31 @@ fn generated_orientations_show_the_scene() {
 #[should_panic(expected = "orientation 2")]
 fn a_wrong_orientation_is_detected() {
     let mut images = generated();
-    let (pixels, width, height) = turned(4, 600, 450);
-    images[1] = jpeg_with(&pixels, width, height, |encoder| {
-        encoder.add_exif_metadata(&exif(2)).unwrap();
-    });
+    images[1] = tagged(4, 2);
     assert_equal_renditions(&images);
 }
 
 #[test]
 fn the_orientation_of_png_and_webp_is_applied() {
     let (pixels, width, height) = turned(6, 300, 200);
-    let png = plain_png(&pixels, width, height, png::ColorType::Rgb);
+    let png = png_of(&pixels, width, height, png::ColorType::Rgb, |_| {});
     let png = with_chunk(&png, b"eXIf", &exif(6));
-    let webp = webp::Encoder::from_rgb(&pixels, width, height)
-        .encode(90.0)
-        .to_vec();
-    let webp = extended_webp(
-        0x08,
-        width,
-        height,
-        &[(b"VP8 ", coded(&webp)), (b"EXIF", exif(6))],
-    );
-    let pipeline = Pipeline::default();
+    let webp = coded(&webp_of(&pixels, width, height));
+    let webp = extended_webp(0x08, width, height, &[(b"VP8 ", webp), (b"EXIF", exif(6))]);
     for image in [&png, &webp] {
-        let probed = pipeline.probe(image, Extent::Whole).unwrap();
+        let probed = probed(image);
         assert_eq!(probed.orientation, Orientation::Clockwise);
         assert_eq!(
             (probed.upright().width, probed.upright().height),
             (300, 200)
         );
-        let rendered = pipeline.render(image, Encoding::Jpeg).unwrap();
-        assert!(DecodedImage::of(&rendered[0]).distance_from_scene() < 6.0);
+        assert!(widest(image).distance_from_scene() < 6.0);
     }
 }
 
 #[test]
 fn an_invalid_orientation_is_ignored() {
-    let pipeline = Pipeline::default();
     for tag in [0, 9, 0xffff] {
-        let image = jpeg_with(&scene(64, 48), 64, 48, |encoder| {
-            encoder.add_exif_metadata(&exif(tag)).unwrap();
-        });
-        let probed = pipeline.probe(&image, Extent::Whole).unwrap();
-        assert_eq!(probed.orientation, Orientation::Upright);
+        assert_eq!(probed(&tagged(1, tag)).orientation, Orientation::Upright);
     }
 }

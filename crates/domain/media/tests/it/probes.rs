@@ -6,14 +6,7 @@ use stanchion_media::{
 };
 use stanchion_testkit::assert_matches;
 
-use crate::samples::{
-    animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, plain_png, png, png_by_hand,
-    png_of, probed, renditions, scene, transparent_webp, webp, zlib,
-};
-
-fn probe(image: &[u8]) -> ImageInfo {
-    probed(image)
-}
+use crate::samples::*;
 
 #[test]
 fn each_format_is_detected() {
@@ -25,45 +18,27 @@ fn each_format_is_detected() {
         (gif(40, 30, 1), Format::Gif),
     ];
     for (image, format) in images {
-        let probed = probe(&image);
+        let probed = probed(&image);
         assert_eq!(
             (probed.format, probed.width, probed.height),
             (format, 40, 30)
         );
-        assert_eq!(
-            (probed.bit_depth, probed.animated, probed.progressive),
-            (8, false, false)
-        );
+        assert!(!probed.progressive);
     }
 }
 
 #[test]
 fn the_probe_returns_the_channels_of_the_decoded_image() {
     let inks = vec![9; 40 * 30 * 4];
-    let eight = |colors, count: usize| {
-        png_of(
-            &vec![9; 40 * 30 * count],
-            40,
-            30,
-            colors,
-            png::BitDepth::Eight,
-            |_| {},
-        )
-    };
+    let eight = |colors, count: usize| png_of(&inks[..40 * 30 * count], 40, 30, colors, |_| {});
     let palette = |opacities: Option<Vec<u8>>| {
-        png_of(
-            &[0; 20 * 30],
-            40,
-            30,
-            png::ColorType::Indexed,
-            png::BitDepth::Four,
-            |encoder| {
-                encoder.set_palette(vec![1, 2, 3, 4, 5, 6]);
-                if let Some(opacities) = opacities {
-                    encoder.set_trns(opacities);
-                }
-            },
-        )
+        png_of(&[0; 20 * 30], 40, 30, png::ColorType::Indexed, |encoder| {
+            encoder.set_depth(png::BitDepth::Four);
+            encoder.set_palette(vec![1, 2, 3, 4, 5, 6]);
+            if let Some(opacities) = opacities {
+                encoder.set_trns(opacities);
+            }
+        })
     };
     let images = [
         (jpeg(40, 30), Channels::Rgb),
@@ -87,35 +62,21 @@ fn the_probe_returns_the_channels_of_the_decoded_image() {
         (transparent_webp(40, 30), Channels::Rgba),
     ];
     for (image, channels) in images {
-        assert_eq!(probe(&image).channels, channels);
+        assert_eq!(probed(&image).channels, channels);
         renditions(&image, stanchion_media::Encoding::Jpeg);
     }
 }
 
 #[test]
-fn progressive_interlaced_and_animated_images_are_detected() {
-    let progressive = jpeg_with(&scene(40, 30), 40, 30, |encoder| {
-        encoder.set_progressive(true);
-    });
-    assert!(probe(&progressive).progressive);
-    assert!(probe(&interlaced_png(40, 30)).progressive);
-    assert!(probe(&gif(40, 30, 2)).animated);
-    assert!(probe(&animated_webp(40, 30, 2)).animated);
-    let apng = plain_png(&scene(40, 30), 40, 30, png::ColorType::Rgb);
-    let apng = crate::samples::with_chunk(&apng, b"acTL", &[0, 0, 0, 2, 0, 0, 0, 0]);
-    assert!(probe(&apng).animated);
-    assert_eq!(
-        probe(&png_of(
-            &[0; 40 * 30 * 2],
-            40,
-            30,
-            png::ColorType::Grayscale,
-            png::BitDepth::Sixteen,
-            |_| {}
-        ))
-        .bit_depth,
-        16
-    );
+fn progressive_and_interlaced_images_are_detected() {
+    assert!(probed(&progressive_jpeg(40, 30)).progressive);
+    assert!(probed(&interlaced_png(40, 30)).progressive);
+}
+
+#[test]
+fn an_animated_png_is_accepted() {
+    let animated = with_chunk(&png(40, 30), b"acTL", &[0, 0, 0, 2, 0, 0, 0, 0]);
+    assert_eq!(probed(&animated).format, Format::Png);
 }
 
 #[test]
@@ -129,22 +90,15 @@ fn a_prefix_gives_the_result_of_the_whole_or_is_too_short() {
         transparent_webp(400, 300),
         gif(40, 30, 1),
     ] {
-        let whole = probe(&image);
+        let whole = probed(&image);
         let mut known = false;
         for length in 0..image.len().min(2000) {
             match pipeline.probe(&image[..length], Extent::Prefix) {
-                Ok(probed) => {
+                Ok(mut probed) => {
                     known = true;
-                    let memory_bytes = whole.memory_bytes;
-                    assert!(probed.memory_bytes <= memory_bytes);
-                    assert_eq!(
-                        ImageInfo {
-                            memory_bytes,
-                            ..probed
-                        },
-                        whole,
-                        "{length} bytes"
-                    );
+                    assert!(probed.memory_bytes <= whole.memory_bytes);
+                    probed.memory_bytes = whole.memory_bytes;
+                    assert_eq!(probed, whole, "{length} bytes");
                 }
                 Err(MediaError::PrefixTooShort) => assert!(!known, "{length} bytes"),
                 Err(error) => panic!("{length} bytes: {error}"),
@@ -171,10 +125,10 @@ fn a_large_color_profile_fits_into_the_prefix() {
 fn bytes_after_the_end_of_an_image_are_ignored() {
     let mut image = jpeg(40, 30);
     image.extend(b"PK\x03\x04 and a whole archive");
-    assert_eq!(probe(&image).format, Format::Jpeg);
+    assert_eq!(probed(&image).format, Format::Jpeg);
     let mut image = png(40, 30);
     image.extend(b"<script>alert(1)</script>");
-    assert_eq!(probe(&image).format, Format::Png);
+    assert_eq!(probed(&image).format, Format::Png);
 }
 
 #[test]
@@ -183,14 +137,12 @@ fn the_probe_returns_all_properties() {
         format: Format::Jpeg,
         width: 40,
         height: 30,
-        bit_depth: 8,
         channels: Channels::Rgb,
         progressive: false,
-        animated: false,
         orientation: Orientation::Upright,
         memory_bytes: 12_032_157,
     };
-    assert_eq!(probe(&jpeg(40, 30)), expected);
+    assert_eq!(probed(&jpeg(40, 30)), expected);
 }
 
 #[test]
@@ -200,7 +152,6 @@ fn png_of_every_depth_is_supported() {
             .concat()
             .repeat(30);
         let image = png_by_hand(40, 30, [depth, 0, 0, 0, 0], &[(b"IDAT", zlib(&rows))]);
-        assert_eq!(probe(&image).bit_depth, depth);
         renditions(&image, stanchion_media::Encoding::Jpeg);
     }
 }

@@ -1,16 +1,12 @@
 //! Content of renditions.
 
 use jpeg_encoder::{ColorType, SamplingFactor};
-use stanchion_media::{Encoding, ErrorClass, JpegCodec, Light, MediaError, Pipeline, Recipe};
+use stanchion_media::{Encoding, ErrorClass, Light, MediaError, Pipeline, Recipe};
 
-use crate::samples::{
-    DecodedImage, animated_webp, exif, gif, gif_of, half_invisible, interlaced_png, jpeg, jpeg_of,
-    jpeg_with, plain_png, png, png_of, probed, renditions, scene, transparent_webp, webp,
-    with_recipe,
-};
+use crate::samples::*;
 
-fn sizes(pipeline: &Pipeline, image: &[u8], encoding: Encoding) -> Vec<(u32, u32)> {
-    let rendered = pipeline.render(image, encoding).unwrap();
+fn sizes(image: &[u8], encoding: Encoding) -> Vec<(u32, u32)> {
+    let rendered = renditions(image, encoding);
     let decoded = rendered.iter().map(DecodedImage::of);
     decoded
         .map(|decoded| (decoded.width, decoded.height))
@@ -18,24 +14,11 @@ fn sizes(pipeline: &Pipeline, image: &[u8], encoding: Encoding) -> Vec<(u32, u32
 }
 
 pub(crate) fn assert_shows_scene(image: &[u8], tolerance: f64) {
-    let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg];
-    for jpeg_codec in codecs.into_iter().filter(|codec| codec.is_built()) {
-        let mut pipeline = Pipeline::default();
-        pipeline.recipe.jpeg_codec = jpeg_codec;
+    for pipeline in pipelines() {
+        let jpeg_codec = pipeline.recipe.jpeg_codec;
         for encoding in Encoding::ALL {
             for rendered in pipeline.render(image, encoding).unwrap() {
-                let mut decoded = DecodedImage::of(&rendered);
-                if decoded.channels == 4 {
-                    decoded.pixels = decoded
-                        .pixels
-                        .as_chunks::<4>()
-                        .0
-                        .iter()
-                        .flat_map(|it| it[..3].to_vec())
-                        .collect();
-                    decoded.channels = 3;
-                }
-                let distance = decoded.distance_from_scene();
+                let distance = DecodedImage::of(&rendered).distance_from_scene();
                 assert!(
                     distance < tolerance,
                     "{jpeg_codec:?} {:?}: {distance}",
@@ -48,18 +31,16 @@ pub(crate) fn assert_shows_scene(image: &[u8], tolerance: f64) {
 
 #[test]
 fn a_wide_image_has_three_renditions_with_its_proportions() {
-    let pipeline = Pipeline::default();
     let expected = [(1200, 900), (600, 450), (200, 150)];
     for encoding in Encoding::ALL {
-        assert_eq!(sizes(&pipeline, &jpeg(1600, 1200), encoding), expected);
+        assert_eq!(sizes(&jpeg(1600, 1200), encoding), expected);
     }
 }
 
 #[test]
 fn an_image_can_be_longer_than_the_limit_of_webp() {
-    let pipeline = Pipeline::default();
     for encoding in Encoding::ALL {
-        let sizes = |image: Vec<u8>| sizes(&pipeline, &image, encoding);
+        let sizes = |image: Vec<u8>| sizes(&image, encoding);
         assert_eq!(sizes(jpeg(40, 20_000)), [(32, 16_000)]);
         assert_eq!(sizes(png(1, 20_000)), [(1, 16_383)]);
         assert_eq!(sizes(png(20_000, 100)), [(1200, 6), (600, 3), (200, 1)]);
@@ -68,26 +49,21 @@ fn an_image_can_be_longer_than_the_limit_of_webp() {
 
 #[test]
 fn a_small_image_is_not_enlarged() {
-    let pipeline = Pipeline::default();
     assert_eq!(
-        sizes(&pipeline, &jpeg(500, 700), Encoding::Jpeg),
+        sizes(&jpeg(500, 700), Encoding::Jpeg),
         [(500, 700), (200, 280)]
     );
-    assert_eq!(sizes(&pipeline, &png(150, 10), Encoding::Jpeg), [(150, 10)]);
-    assert_eq!(sizes(&pipeline, &png(1, 1), Encoding::Webp), [(1, 1)]);
+    assert_eq!(sizes(&png(150, 10), Encoding::Jpeg), [(150, 10)]);
+    assert_eq!(sizes(&png(1, 1), Encoding::Webp), [(1, 1)]);
 }
 
 #[test]
 fn an_image_with_one_row_or_column_is_supported() {
-    let pipeline = Pipeline::default();
     assert_eq!(
-        sizes(&pipeline, &jpeg(5000, 1), Encoding::Jpeg),
+        sizes(&jpeg(5000, 1), Encoding::Jpeg),
         [(1200, 1), (600, 1), (200, 1)]
     );
-    assert_eq!(
-        sizes(&pipeline, &jpeg(1, 5000), Encoding::Webp),
-        [(1, 5000)]
-    );
+    assert_eq!(sizes(&jpeg(1, 5000), Encoding::Webp), [(1, 5000)]);
 }
 
 #[test]
@@ -102,8 +78,7 @@ fn every_format_shows_the_scene() {
 #[test]
 fn every_kind_of_jpeg_shows_the_scene() {
     let pixels = scene(701, 523);
-    let progressive = jpeg_with(&pixels, 701, 523, |encoder| encoder.set_progressive(true));
-    assert_shows_scene(&progressive, 4.0);
+    assert_shows_scene(&progressive_jpeg(701, 523), 4.0);
     for sampling in [
         SamplingFactor::R_4_4_4,
         SamplingFactor::R_4_2_2,
@@ -132,17 +107,10 @@ fn sixteen_bits_are_converted_to_eight() {
         .iter()
         .flat_map(|&value| [value, 77])
         .collect();
-    assert_shows_scene(
-        &png_of(
-            &deep,
-            300,
-            200,
-            png::ColorType::Rgb,
-            png::BitDepth::Sixteen,
-            |_| {},
-        ),
-        4.0,
-    );
+    let image = png_of(&deep, 300, 200, png::ColorType::Rgb, |encoder| {
+        encoder.set_depth(png::BitDepth::Sixteen);
+    });
+    assert_shows_scene(&image, 4.0);
 }
 
 #[test]
@@ -160,10 +128,7 @@ fn cmyk_with_and_without_the_marker_of_adobe_is_converted() {
         assert_shows_scene(&adobe, 5.0);
     }
     let adobe = jpeg_of(&inks, 300, 200, ColorType::Cmyk, |_| {});
-    let marker = adobe
-        .windows(5)
-        .position(|window| window == b"Adobe")
-        .unwrap();
+    let marker = find(&adobe, b"Adobe").unwrap();
     let plain = [&adobe[..marker - 4], &adobe[marker + 12..]].concat();
     assert_shows_scene(&plain, 5.0);
 }
@@ -174,19 +139,11 @@ fn an_image_with_one_channel_is_grey() {
         .map(|index| u8::try_from(index % 300 * 255 / 300).unwrap())
         .collect();
     let jpeg = jpeg_of(&grey, 300, 200, ColorType::Luma, |_| {});
-    let png = plain_png(&grey, 300, 200, png::ColorType::Grayscale);
+    let png = png_of(&grey, 300, 200, png::ColorType::Grayscale, |_| {});
     for image in [jpeg, png] {
-        let rendered = renditions(&image, Encoding::Jpeg);
-        let decoded = DecodedImage::of(&rendered[0]);
-        for (x, expected) in [(10, 8_u8), (150, 127), (290, 246)] {
-            assert!(
-                decoded
-                    .at(x, 100)
-                    .iter()
-                    .all(|value| value.abs_diff(expected) < 6),
-                "{:?}",
-                decoded.at(x, 100)
-            );
+        let decoded = widest(&image);
+        for (x, expected) in [(10, 8), (150, 127), (290, 246)] {
+            assert_near(decoded.at(x, 100), &[expected; 3], 5);
         }
     }
 }
@@ -202,31 +159,17 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
     let mut pipeline = Pipeline::default();
     pipeline.recipe.background = [0, 0, 250];
     let pixels = half_invisible(400, 300);
-    let png = plain_png(&pixels, 400, 300, png::ColorType::Rgba);
+    let png = png_of(&pixels, 400, 300, png::ColorType::Rgba, |_| {});
     for image in [png, transparent_webp(400, 300)] {
         for light in [Light::Gamma, Light::Linear] {
             pipeline.recipe.light = light;
             let jpeg = pipeline.render(&image, Encoding::Jpeg).unwrap();
             let webp = pipeline.render(&image, Encoding::Webp).unwrap();
             let (jpeg, webp) = (DecodedImage::of(&jpeg[1]), DecodedImage::of(&webp[1]));
-            let near = |decoded: &[u8], expected: &[u8]| {
-                decoded
-                    .iter()
-                    .zip(expected)
-                    .all(|(a, b)| a.abs_diff(*b) < 12)
-            };
-            assert!(near(jpeg.at(20, 75), &[0, 0, 250]), "{:?}", jpeg.at(20, 75));
-            assert!(
-                near(jpeg.at(180, 75), &[200, 0, 0]),
-                "{:?}",
-                jpeg.at(180, 75)
-            );
+            assert_near(jpeg.at(20, 75), &[0, 0, 250], 11);
+            assert_near(jpeg.at(180, 75), &[200, 0, 0], 11);
             assert_eq!(webp.at(20, 75)[3], 0);
-            assert!(
-                near(webp.at(180, 75), &[200, 0, 0, 255]),
-                "{:?}",
-                webp.at(180, 75)
-            );
+            assert_near(webp.at(180, 75), &[200, 0, 0, 255], 11);
             // The invisible green does not tint the edge.
             assert!(
                 (90..110).all(|x| jpeg.at(x, 75)[1] < 40),
@@ -239,9 +182,7 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
 #[test]
 fn a_small_frame_has_its_position_on_the_canvas() {
     let indices = vec![5; 100 * 50];
-    let mut small = gif_of(100, 50, &indices, 1, |frame| {
-        (frame.left, frame.top) = (0, 0);
-    });
+    let mut small = gif_of(100, 50, &indices, 1, |_| {});
     // Change the size of the canvas to 200 × 150 and the position of the frame to 60, 40.
     small[6..10].copy_from_slice(&[200, 0, 150, 0]);
     let frame = small.iter().position(|&byte| byte == 0x2c).unwrap();
@@ -258,18 +199,15 @@ fn a_small_frame_has_its_position_on_the_canvas() {
 fn the_scale_of_the_decoder_hardly_changes_the_result() {
     let image = jpeg(2725, 2225);
     let render = |headroom_percent| {
-        let recipe = Recipe {
-            widths: vec![720],
-            headroom_percent,
-            ..Recipe::default()
-        };
-        let pipeline = with_recipe(recipe);
+        let mut pipeline = Pipeline::default();
+        pipeline.recipe.widths = vec![720];
+        pipeline.recipe.headroom_percent = headroom_percent;
         let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
         let decoded = DecodedImage::of(&rendered[0]);
         assert_eq!((decoded.width, decoded.height), (720, 588));
         decoded.pixels
     };
-    assert!(crate::samples::distance(&render(175), &render(400)) < 2.0);
+    assert!(distance(&render(175), &render(400)) < 2.0);
 }
 
 #[test]
@@ -277,15 +215,12 @@ fn linear_light_keeps_the_brightness_of_fine_lines() {
     let lines: Vec<u8> = (0..300_u32)
         .flat_map(|_| (0..400_u32).flat_map(|x| [if x % 2 == 0 { 255 } else { 0 }; 3]))
         .collect();
-    let image = plain_png(&lines, 400, 300, png::ColorType::Rgb);
+    let image = png_of(&lines, 400, 300, png::ColorType::Rgb, |_| {});
     let brightness = |light| {
-        let recipe = Recipe {
-            widths: vec![200],
-            light,
-            headroom_percent: 400,
-            ..Recipe::default()
-        };
-        let pipeline = with_recipe(recipe);
+        let mut pipeline = Pipeline::default();
+        pipeline.recipe.widths = vec![200];
+        pipeline.recipe.light = light;
+        pipeline.recipe.headroom_percent = 400;
         let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
         DecodedImage::of(&rendered[0]).at(100, 75)[0]
     };
@@ -301,20 +236,8 @@ fn renditions_contain_no_metadata() {
             .add_app_segment(13, b"Photoshop and a name".to_vec())
             .unwrap();
     });
-    assert!(image.windows(4).any(|window| window == b"GPS!"));
-    for encoding in Encoding::ALL {
-        for rendered in renditions(&image, encoding) {
-            for mark in [&b"GPS!"[..], b"Exif", b"EXIF", b"Photoshop", b"http:"] {
-                assert!(
-                    !rendered
-                        .bytes
-                        .windows(mark.len())
-                        .any(|window| window == mark),
-                    "{mark:?}"
-                );
-            }
-        }
-    }
+    assert!(find(&image, b"GPS!").is_some());
+    assert_removed(&image, &[b"GPS!", b"Exif", b"EXIF", b"Photoshop", b"http:"]);
 }
 
 #[test]
@@ -356,12 +279,9 @@ fn chrominance_is_the_mean_of_neighbouring_pixels() {
         let at = |x, y| if stripe(x, y) % 2 == 0 { red } else { blue };
         let rows = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
         let pixels: Vec<u8> = rows.flat_map(|(x, y)| at(x, y)).collect();
-        let depth = png::BitDepth::Eight;
-        let image = png_of(&pixels, width, height, png::ColorType::Rgb, depth, |_| {});
-        let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg];
-        for jpeg_codec in codecs.into_iter().filter(|codec| codec.is_built()) {
-            let mut pipeline = Pipeline::default();
-            pipeline.recipe.jpeg_codec = jpeg_codec;
+        let image = png_of(&pixels, width, height, png::ColorType::Rgb, |_| {});
+        for pipeline in pipelines() {
+            let jpeg_codec = pipeline.recipe.jpeg_codec;
             let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
             let decoded = DecodedImage::of(&rendered[0]);
             let sum = |channel: usize| {

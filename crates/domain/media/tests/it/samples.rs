@@ -1,10 +1,13 @@
 //! Images for the tests, made by independent encoders or byte by byte.
 
 use std::borrow::Cow;
-use std::io::Cursor;
+use std::io::{Cursor, Write as _};
 
+use flate2::write::ZlibEncoder;
+use flate2::{Compression, Crc};
 use jpeg_encoder::{ColorType, Encoder, SamplingFactor};
-use stanchion_media::{EncodedRendition, Encoding, Extent, ImageInfo, Pipeline, Recipe};
+use png::ColorType::Rgb;
+use stanchion_media::{EncodedRendition, Encoding, Extent, ImageInfo, JpegCodec, Pipeline};
 
 /// Pixels of a scene without symmetry: red increases to the right, green increases downwards, and one corner is blue.
 pub(crate) fn scene(width: u32, height: u32) -> Vec<u8> {
@@ -29,6 +32,11 @@ pub(crate) fn color(x: u32, y: u32, width: u32, height: u32) -> [u8; 3] {
 
 pub(crate) fn jpeg(width: u32, height: u32) -> Vec<u8> {
     jpeg_with(&scene(width, height), width, height, |_| {})
+}
+
+pub(crate) fn progressive_jpeg(width: u32, height: u32) -> Vec<u8> {
+    let pixels = scene(width, height);
+    jpeg_with(&pixels, width, height, |it| it.set_progressive(true))
 }
 
 pub(crate) fn jpeg_with(
@@ -71,21 +79,20 @@ pub(crate) fn exif(orientation: u16) -> Vec<u8> {
 }
 
 pub(crate) fn png(width: u32, height: u32) -> Vec<u8> {
-    plain_png(&scene(width, height), width, height, png::ColorType::Rgb)
+    png_of(&scene(width, height), width, height, Rgb, |_| {})
 }
 
+/// Encodes a PNG. It has eight bits for each channel, unless `set` changes that.
 pub(crate) fn png_of(
     data: &[u8],
     width: u32,
     height: u32,
     colors: png::ColorType,
-    depth: png::BitDepth,
     set: impl FnOnce(&mut png::Encoder<'_, &mut Vec<u8>>),
 ) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut encoder = png::Encoder::new(&mut bytes, width, height);
     encoder.set_color(colors);
-    encoder.set_depth(depth);
     set(&mut encoder);
     encoder
         .write_header()
@@ -113,6 +120,11 @@ pub(crate) fn png_by_hand(
     bytes
 }
 
+/// Returns an RGB image whose header need not match its rows.
+pub(crate) fn png_declaring(width: u32, height: u32, rows: &[u8]) -> Vec<u8> {
+    png_by_hand(width, height, [8, 2, 0, 0, 0], &[(b"IDAT", zlib(rows))])
+}
+
 /// Inserts a chunk after the header of a PNG.
 pub(crate) fn with_chunk(png: &[u8], kind: &[u8; 4], body: &[u8]) -> Vec<u8> {
     let (header, rest) = png.split_at(33);
@@ -127,34 +139,20 @@ pub(crate) fn push_chunk(bytes: &mut Vec<u8>, kind: &[u8; 4], body: &[u8]) {
     let start = bytes.len();
     bytes.extend(kind);
     bytes.extend(body);
-    let mut sum = u32::MAX;
-    for &byte in &bytes[start..] {
-        sum ^= u32::from(byte);
-        for _ in 0..8 {
-            sum = (sum >> 1) ^ (0xedb8_8320 & (sum & 1).wrapping_neg());
-        }
-    }
-    bytes.extend((!sum).to_be_bytes());
+    let mut checksum = Crc::new();
+    checksum.update(&bytes[start..]);
+    bytes.extend(checksum.sum().to_be_bytes());
 }
 
 /// Returns a valid zlib stream without compression.
 pub(crate) fn zlib(data: &[u8]) -> Vec<u8> {
-    let mut bytes = vec![0x78, 0x01];
-    let mut blocks = data.chunks(0xffff).peekable();
-    while let Some(block) = blocks.next() {
-        bytes.push(u8::from(blocks.peek().is_none()));
-        let length = u16::try_from(block.len()).unwrap();
-        bytes.extend(length.to_le_bytes());
-        bytes.extend((!length).to_le_bytes());
-        bytes.extend(block);
-    }
-    let (mut a, mut b) = (1_u32, 0_u32);
-    for &byte in data {
-        a = (a + u32::from(byte)) % 65_521;
-        b = (b + a) % 65_521;
-    }
-    bytes.extend((b << 16 | a).to_be_bytes());
-    bytes
+    deflated(data, Compression::none())
+}
+
+pub(crate) fn deflated(data: &[u8], level: Compression) -> Vec<u8> {
+    let mut encoder = ZlibEncoder::new(Vec::new(), level);
+    encoder.write_all(data).unwrap();
+    encoder.finish().unwrap()
 }
 
 /// Returns the scene as a PNG with seven passes.
@@ -181,9 +179,12 @@ pub(crate) fn interlaced_png(width: u32, height: u32) -> Vec<u8> {
 }
 
 pub(crate) fn webp(width: u32, height: u32) -> Vec<u8> {
-    webp::Encoder::from_rgb(&scene(width, height), width, height)
-        .encode(90.0)
-        .to_vec()
+    webp_of(&scene(width, height), width, height)
+}
+
+pub(crate) fn webp_of(pixels: &[u8], width: u32, height: u32) -> Vec<u8> {
+    let encoder = webp::Encoder::from_rgb(pixels, width, height);
+    encoder.encode(90.0).to_vec()
 }
 
 /// Returns a lossless WebP of [`half_invisible`].
@@ -249,14 +250,11 @@ pub(crate) fn coded(webp: &[u8]) -> Vec<u8> {
 /// Returns an animation. The first frame shows the scene, the others are black.
 pub(crate) fn animated_webp(width: u32, height: u32, frames: usize) -> Vec<u8> {
     let frame = |pixels: &[u8]| {
-        let encoded = webp::Encoder::from_rgb(pixels, width, height)
-            .encode(90.0)
-            .to_vec();
         let mut body = vec![0; 6];
         body.extend(&(width - 1).to_le_bytes()[..3]);
         body.extend(&(height - 1).to_le_bytes()[..3]);
         body.extend([100, 0, 0, 0]);
-        push_riff(&mut body, b"VP8 ", &coded(&encoded));
+        push_riff(&mut body, b"VP8 ", &coded(&webp_of(pixels, width, height)));
         body
     };
     let black = vec![0; scene(width, height).len()];
@@ -288,36 +286,22 @@ pub(crate) fn gif_of(
     set: impl FnOnce(&mut gif::Frame<'_>),
 ) -> Vec<u8> {
     let palette: Vec<u8> = (0..216_u8)
-        .flat_map(|index| {
-            [
-                index / 36 * 43 + 20,
-                index / 6 % 6 * 43 + 20,
-                index % 6 * 43 + 20,
-            ]
-        })
+        .flat_map(|index| [index / 36, index / 6 % 6, index % 6])
+        .map(|level| level * 43 + 20)
         .collect();
-    let (wide, high) = (
-        u16::try_from(width).unwrap(),
-        u16::try_from(height).unwrap(),
-    );
+    let [wide, high] = [width, height].map(|side| u16::try_from(side).unwrap());
     let mut bytes = Vec::new();
     let mut encoder = gif::Encoder::new(&mut bytes, wide, high, &palette).unwrap();
-    let mut first = gif::Frame {
+    let mut frame = gif::Frame {
         width: wide,
         height: high,
         buffer: Cow::Borrowed(indices),
         ..gif::Frame::default()
     };
-    set(&mut first);
-    encoder.write_frame(&first).unwrap();
-    let black = vec![0; indices.len()];
+    set(&mut frame);
+    encoder.write_frame(&frame).unwrap();
+    frame.buffer.to_mut().fill(0);
     for _ in 1..frames {
-        let frame = gif::Frame {
-            width: wide,
-            height: high,
-            buffer: Cow::Borrowed(&black),
-            ..gif::Frame::default()
-        };
         encoder.write_frame(&frame).unwrap();
     }
     drop(encoder);
@@ -378,10 +362,11 @@ impl DecodedImage {
         &self.pixels[start..start + self.channels]
     }
 
-    /// Returns the mean difference from the scene, 0 to 255.
+    /// Returns the mean difference from the scene, 0 to 255. Opacity is ignored.
     pub(crate) fn distance_from_scene(&self) -> f64 {
-        assert_eq!(self.channels, 3);
-        distance(&self.pixels, &scene(self.width, self.height))
+        let colors = self.pixels.chunks(self.channels).flat_map(|it| &it[..3]);
+        let colors: Vec<u8> = colors.copied().collect();
+        distance(&colors, &scene(self.width, self.height))
     }
 }
 
@@ -396,15 +381,34 @@ pub(crate) fn distance(a: &[u8], b: &[u8]) -> f64 {
     sum as f64 / a.len() as f64
 }
 
-/// Encodes a PNG with eight bits for each channel.
-pub(crate) fn plain_png(pixels: &[u8], width: u32, height: u32, colors: png::ColorType) -> Vec<u8> {
-    png_of(pixels, width, height, colors, png::BitDepth::Eight, |_| {})
+/// Returns a default pipeline for each JPEG library of this build.
+pub(crate) fn pipelines() -> impl Iterator<Item = Pipeline> {
+    let codecs = [JpegCodec::Rust, JpegCodec::Turbojpeg].into_iter();
+    codecs.filter(|codec| codec.is_built()).map(with_codec)
 }
 
-pub(crate) fn with_recipe(recipe: Recipe) -> Pipeline {
-    Pipeline {
-        recipe,
-        ..Pipeline::default()
+pub(crate) fn with_codec(codec: JpegCodec) -> Pipeline {
+    let mut pipeline = Pipeline::default();
+    pipeline.recipe.jpeg_codec = codec;
+    pipeline
+}
+
+/// Returns the position of the first occurrence of `part`.
+pub(crate) fn find(bytes: &[u8], part: &[u8]) -> Option<usize> {
+    bytes.windows(part.len()).position(|window| window == part)
+}
+
+/// Returns the widest JPEG rendition of the default recipe.
+pub(crate) fn widest(image: &[u8]) -> DecodedImage {
+    DecodedImage::of(&renditions(image, Encoding::Jpeg)[0])
+}
+
+/// Asserts that no rendition of an image contains one of the marks.
+pub(crate) fn assert_removed(image: &[u8], marks: &[&[u8]]) {
+    for rendered in Encoding::ALL.iter().flat_map(|it| renditions(image, *it)) {
+        for mark in marks {
+            assert_eq!(find(&rendered.bytes, mark), None, "{mark:?}");
+        }
     }
 }
 
@@ -416,4 +420,14 @@ pub(crate) fn renditions(image: &[u8], encoding: Encoding) -> Vec<EncodedRenditi
 /// Probes a whole image with the default limits.
 pub(crate) fn probed(image: &[u8]) -> ImageInfo {
     Pipeline::default().probe(image, Extent::Whole).unwrap()
+}
+
+/// Asserts that no channel of a color differs by more than `tolerance`.
+#[track_caller]
+pub(crate) fn assert_near(actual: &[u8], expected: &[u8], tolerance: u8) {
+    let mut differences = actual.iter().zip(expected).map(|(a, b)| a.abs_diff(*b));
+    assert!(
+        differences.all(|it| it <= tolerance),
+        "{actual:?} is not {expected:?}"
+    );
 }
