@@ -123,9 +123,7 @@ pub(crate) struct Findings {
 }
 
 pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
-    let Context {
-        window, question, ..
-    } = context;
+    let (window, question) = (context.window, context.question);
     let paths = traces::Paths::new(context);
     let mut observations = [
         scope::observe(context),
@@ -156,20 +154,7 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
         steps: steps(context, &observations),
         suggestion: None,
         checks: Vec::new(),
-        impact: question
-            .endpoint
-            .as_ref()
-            .map_or_else(IncidentImpact::default, |endpoint| {
-                let usual = context.rate_baseline();
-                let rate = ratio(
-                    window.requests(&endpoint.service, &usual).total(),
-                    seconds(&usual),
-                );
-                slo.impact(
-                    &window.requests(&endpoint.service, &question.incident),
-                    rate,
-                )
-            }),
+        impact: impact(context, slo).unwrap_or_default(),
         timeline: Vec::new(),
         charts: report::charts(window, question, &ranking.measures),
         exemplar: paths.exemplar(window),
@@ -179,6 +164,14 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
         measures: ranking.measures,
         score: ranking.score,
     }
+}
+
+fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
+    let service = &context.question.endpoint.as_ref()?.service;
+    let requests = |period| context.window.requests(service, period);
+    let usual = context.rate_baseline();
+    let rate = ratio(requests(&usual).total(), seconds(&usual));
+    Some(slo.impact(&requests(&context.question.incident), rate))
 }
 
 fn title(context: &Context<'_>) -> String {

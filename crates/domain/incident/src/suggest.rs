@@ -69,15 +69,7 @@ fn affected_share(
     };
     let name = target.split_once(':').map_or(target, |(_, name)| name);
     let with = |tag| request_rate(context.window, service, Some(&(tag, name.into())), period);
-    let of_route = |name: &str| {
-        rates(
-            context,
-            &Operation {
-                service: service.clone(),
-                name: name.into(),
-            },
-        )[1]
-    };
+    let of_route = |name| rates(context, &Operation::new(service, name))[1];
     let affected = match kind {
         SuggestionKind::Limit => with(Tag::Client),
         SuggestionKind::Disable => with(Tag::Feature),

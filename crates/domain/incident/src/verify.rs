@@ -99,16 +99,9 @@ impl Baseline {
     ) -> Self {
         let (window, question, usual) = (context.window, context.question, context.rate_baseline());
         // The median ignores earlier spikes.
-        let starts = question.baseline.clone().step_by(INTERVAL as usize);
-        let levels = starts.map(|start| {
-            window
-                .latency(
-                    endpoint,
-                    &(start..(start + INTERVAL).min(question.baseline.end)),
-                )
-                .p95()
-        });
-        let p95 = median(&levels.filter(|level| *level > 0.0).collect::<Vec<_>>());
+        let mut levels = levels(window, endpoint, &question.baseline);
+        levels.retain(|level| *level > 0.0);
+        let p95 = median(&levels);
         let values = |measure: &Measure| {
             Some((
                 measure.clone(),
@@ -143,14 +136,7 @@ impl Baseline {
     /// Checks the period of a verification before `end`.
     pub(crate) fn verify(&self, window: &Window, end: Micros) -> Health {
         let (period, service) = (end - VERIFICATION..end, &self.endpoint.service);
-        let starts = period.clone().step_by(INTERVAL as usize);
-        let levels: Vec<f64> = starts
-            .map(|start| {
-                window
-                    .latency(&self.endpoint, &(start..start + INTERVAL))
-                    .p95()
-            })
-            .collect();
+        let levels = levels(window, &self.endpoint, &period);
         let p95 = levels.iter().copied().fold(0.0, f64::max);
         let goodput = goodput(window, service, &period);
         let queues = backlogs(window, service, &(end - INTERVAL..end)).into_iter();
@@ -196,6 +182,14 @@ impl Baseline {
             backlog,
         }
     }
+}
+
+/// Returns the p95 of each interval of a period.
+fn levels(window: &Window, endpoint: &Operation, period: &Period) -> Vec<f64> {
+    let starts = period.clone().step_by(INTERVAL as usize);
+    let intervals = starts.map(|start| start..(start + INTERVAL).min(period.end));
+    let levels = intervals.map(|interval| window.latency(endpoint, &interval).p95());
+    levels.collect()
 }
 
 /// Returns the successful requests per second.

@@ -129,24 +129,15 @@ impl Window {
 
     fn add_within(&mut self, batch: Batch, bytes: usize) -> BTreeMap<Defect, u64> {
         let mut results = Vec::new();
-        results.extend(
-            batch
-                .spans
-                .into_iter()
-                .map(|span| self.add_span(span, bytes / ENDPOINT_BYTES)),
-        );
-        results.extend(
-            batch
-                .points
-                .into_iter()
-                .map(|point| self.add_point(point, bytes / SERIES_BYTES)),
-        );
-        results.extend(
-            batch
-                .logs
-                .iter()
-                .map(|line| self.add_log(line, bytes / TEMPLATE_BYTES)),
-        );
+        for span in batch.spans {
+            results.push(self.add_span(span, bytes / ENDPOINT_BYTES));
+        }
+        for point in batch.points {
+            results.push(self.add_point(point, bytes / SERIES_BYTES));
+        }
+        for line in &batch.logs {
+            results.push(self.add_log(line, bytes / TEMPLATE_BYTES));
+        }
         self.losses.1 += results.len() as f64;
         let mut defects = BTreeMap::new();
         for defect in results.into_iter().filter_map(Result::err) {

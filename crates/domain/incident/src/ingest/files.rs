@@ -158,23 +158,17 @@ impl Recording {
                 let Period { start, end } = self.candidates;
                 let onsets =
                     (1..ONSET_STEPS).map(|step| start + (end - start) / ONSET_STEPS * step);
-                let scored = onsets.map(|onset| {
-                    (
-                        run(
-                            &Context::new(&self.window, &self.split(onset)),
-                            Slo::default(),
-                        )
-                        .score,
-                        onset,
-                    )
-                });
-                self.split(
-                    scored
-                        .max_by(|one, other| one.0.total_cmp(&other.0))
-                        .map_or(start, |(_, onset)| onset),
-                )
+                let scored = onsets.map(|onset| (self.score(onset), onset));
+                let best = scored.max_by(|one, other| one.0.total_cmp(&other.0));
+                self.split(best.map_or(start, |(_, onset)| onset))
             }
         }
+    }
+
+    /// Returns the score of the best candidate for an onset.
+    fn score(&self, onset: Micros) -> f64 {
+        let question = self.split(onset);
+        run(&Context::new(&self.window, &question), Slo::default()).score
     }
 
     fn split(&self, onset: Micros) -> Question {

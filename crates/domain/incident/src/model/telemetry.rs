@@ -70,6 +70,17 @@ pub struct Operation {
     pub name: Name,
 }
 
+impl Operation {
+    /// Creates an operation. Both strings are shortened as for any [`Name`].
+    #[must_use]
+    pub fn new(service: &str, name: &str) -> Self {
+        Self {
+            service: service.into(),
+            name: name.into(),
+        }
+    }
+}
+
 /// One execution of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Span {

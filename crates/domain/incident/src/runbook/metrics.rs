@@ -28,13 +28,8 @@ struct Shift {
 }
 
 impl Shift {
-    fn new(
-        key: &SeriesKey,
-        series: &Series,
-        Question {
-            baseline, incident, ..
-        }: &Question,
-    ) -> Option<Self> {
+    fn new(key: &SeriesKey, series: &Series, question: &Question) -> Option<Self> {
+        let (baseline, incident) = (&question.baseline, &question.incident);
         let (all, values) = (series.values(baseline), series.values(incident));
         if all.len() < 2 || values.is_empty() {
             return None;

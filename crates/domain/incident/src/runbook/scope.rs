@@ -185,9 +185,7 @@ pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
 
 /// Describes the affected requests, and the change of the latency distribution.
 pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
-    let Context {
-        window, question, ..
-    } = context;
+    let (window, question) = (context.window, context.question);
     let endpoint = question.endpoint.as_ref()?;
     let [old, new] =
         [&question.baseline, &question.incident].map(|period| window.latency(endpoint, period));

@@ -14,7 +14,7 @@ fn each_fault_is_charged_to_the_callee() {
         (|request| request.lines.truncate(1), SkippedCode),
     ];
     for (fault, kind) in faults {
-        assert_cause(&explain(&window(fault, |_, _| {})), kind, "shop");
+        assert_cause(&incident(fault, |_, _| {}), kind, "shop");
     }
 }
 
@@ -62,19 +62,9 @@ fn a_saturated_resource_explains_slow_code_in_any_unit_but_only_in_its_service()
         ("shop", 1e6, CpuLoad),
         ("other", 1.0, SlowCode),
     ] {
-        let cpu = |at, batch: &mut Batch| {
-            batch.points.push(point(
-                service,
-                "cpu",
-                at,
-                unit * (at % 3 + if at < ONSET { 5 } else { 95 }) as f64,
-            ));
-        };
-        assert_cause(
-            &explain(&window(|request| request.code = 80, cpu)),
-            kind,
-            "shop",
-        );
+        let load = |at| unit * (at % 3 + if at < ONSET { 5 } else { 95 }) as f64;
+        let incident = incident(|request| request.code = 80, metric(service, "cpu", load));
+        assert_cause(&incident, kind, "shop");
     }
 }
 
@@ -93,7 +83,7 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
                 (request.weight, request.tags) = (weight, vec![(tag, "new".into())]);
             }
         };
-        assert_cause(&explain(&window(fault, |_, _| {})), kind, "shop");
+        assert_cause(&incident(fault, |_, _| {}), kind, "shop");
     }
 }
 
@@ -101,33 +91,17 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
 fn a_small_rise_across_a_threshold_explains_nothing() {
     for (after, kind) in [(0.7, SlowStatement), (6.0, CpuLoad)] {
         let waiting = |at| (at % 3) as f64 / 20.0 + if at < ONSET { 0.35 } else { after };
-        let cpu = |at, batch: &mut Batch| {
-            batch
-                .points
-                .push(point("shop", "threads_waiting_for_cpu", at, waiting(at)));
-        };
-        assert_cause(
-            &explain(&window(|request| request.statement = 80, cpu)),
-            kind,
-            "shop",
-        );
+        let cpu = metric("shop", "threads_waiting_for_cpu", waiting);
+        let incident = incident(|request| request.statement = 80, cpu);
+        assert_cause(&incident, kind, "shop");
     }
 }
 
 #[test]
 fn a_small_loss_of_availability_is_significant() {
-    let availability = |at, batch: &mut Batch| {
-        batch.points.push(point(
-            "shop",
-            "availability",
-            at,
-            if at < ONSET { 100.0 } else { 98.0 },
-        ));
-    };
-    assert_eq!(
-        explain(&window(|_| {}, availability)).candidates[0].kind,
-        Errors
-    );
+    let percent = |at| if at < ONSET { 100.0 } else { 98.0 };
+    let incident = incident(|_| {}, metric("shop", "availability", percent));
+    assert_eq!(incident.candidates[0].kind, Errors);
 }
 
 #[test]
@@ -140,7 +114,7 @@ fn evidence_names_the_service_and_one_of_several_instances() {
         }
         batch.points.push(point("shop", "pending", at, 1.0));
     };
-    let text = report::plain(&explain(&window(|request| request.code = 80, add)));
+    let text = report::plain(&incident(|request| request.code = 80, add));
     for evidence in ["cpu in shop on b: ", "pending in shop: ", "Requests to "] {
         assert!(text.contains(evidence), "{text}");
     }

@@ -1,7 +1,7 @@
 use serde_json::json;
 use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
 use stanchion_incident::*;
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{TempDir, assert_contains};
 
 use crate::shop::*;
 
@@ -17,24 +17,12 @@ fn explain_files(files: &[(&str, &str)], onset: Option<i64>) -> Result<Incident,
         baseline: Vec::new(),
         onset: onset.map(|at| at * SECOND),
     })?;
-    Ok(investigate(
-        &recording.window,
-        &recording.question(Detector::default()),
-        Slo::default(),
-    ))
+    Ok(explain_recording(&recording))
 }
 
-fn batches(fault: fn(&mut Request)) -> impl Iterator<Item = Batch> {
-    (0..END).map(move |at| {
-        second(
-            at,
-            if at < ONSET {
-                |_: &mut Request| {}
-            } else {
-                fault
-            },
-        )
-    })
+fn explain_recording(recording: &Recording) -> Incident {
+    let question = recording.question(Detector::default());
+    investigate(&recording.window, &question, Slo::default())
 }
 
 #[test]
@@ -118,48 +106,37 @@ fn a_callee_in_the_graph_explains_the_latency_of_its_caller() {
                 .map(|caller| (caller.into(), "search".into()))
                 .into(),
         });
-        let recording = recording.unwrap();
-        let question = recording.question(Detector::default());
-        let incident = investigate(&recording.window, &question, Slo::default());
-        assert_eq!(incident.services[0], first);
+        assert_eq!(explain_recording(&recording.unwrap()).services[0], first);
     }
 }
 
 #[test]
 fn errors_name_the_file_and_the_reason() {
-    for (file, onset, reason) in [
-        (("a.json", "{\"resourceSpans\": ["), None, "a.json: EOF"),
-        (("a.csv", "time,a_cpu\nnoon,1\n"), None, "line 2: the time"),
+    let error = |name, text, onset| {
+        explain_files(&[(name, text)], onset)
+            .unwrap_err()
+            .to_string()
+    };
+    let valid = "time,a_cpu\n1,1\n";
+    for (name, text, reason) in [
+        ("a.json", "{\"resourceSpans\": [", "a.json: EOF"),
+        ("a.csv", "time,a_cpu\nnoon,1\n", "line 2: the time"),
+        ("a.csv", "a_cpu, time\n1, noon\n", "line 2: the time"),
+        ("anomalous.csv", valid, "normal.csv: No such file"),
+        ("case/anomalous.csv", "", "name the directory of one case"),
         (
-            ("a.csv", "time,a_cpu\n1,1\n"),
-            Some(9),
-            "before and after the onset",
-        ),
-        (
-            ("anomalous.csv", "time,a_cpu\n1,1\n"),
-            None,
-            "normal.csv: No such file",
-        ),
-        (
-            ("case/anomalous.csv", ""),
-            None,
-            "name the directory of one case",
-        ),
-        (
-            ("anomalous.csv", "time;a_cpu\n1;1\n"),
-            None,
+            "anomalous.csv",
+            "time;a_cpu\n1;1\n",
             "anomalous.csv: unknown layout",
         ),
-        (
-            ("a.csv", "a_cpu, time\n1, noon\n"),
-            None,
-            "line 2: the time",
-        ),
-        (("notes.txt", ""), None, "no telemetry"),
+        ("notes.txt", "", "no telemetry"),
     ] {
-        let error = explain_files(&[file], onset).unwrap_err().to_string();
-        assert!(error.contains(reason), "{error}");
+        assert_contains(&error(name, text, None), reason);
     }
+    assert_contains(
+        &error("a.csv", valid, Some(9)),
+        "before and after the onset",
+    );
 }
 
 #[test]
@@ -202,13 +179,7 @@ fn tables_show_short_faults_and_silent_services_but_no_harmless_changes() {
             ("normal.csv", &*table(700, |_| "20,5,0")),
             ("anomalous.csv", &table(1_000, cells)),
         ];
-        assert_eq!(
-            explain_files(&files, None)
-                .unwrap()
-                .cause
-                .map(|cause| cause.service)
-                .as_deref(),
-            service
-        );
+        let cause = explain_files(&files, None).unwrap().cause;
+        assert_eq!(cause.map(|cause| cause.service).as_deref(), service);
     }
 }

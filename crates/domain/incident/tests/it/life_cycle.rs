@@ -1,7 +1,7 @@
 use stanchion_incident::IncidentStatus::*;
 use stanchion_incident::*;
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_testkit::assert_matches;
+use stanchion_testkit::{assert_contains, assert_matches};
 
 use crate::shop::*;
 
@@ -25,10 +25,8 @@ fn slow_search(request: &mut Request) {
 
 fn reject(count: i64) -> impl Fn(&mut Request) {
     move |request| {
-        request.outcome = if request.number < count {
-            Outcome::Rejection
-        } else {
-            Outcome::Success
+        if request.number < count {
+            request.outcome = Outcome::Rejection;
         }
     }
 }
@@ -68,7 +66,7 @@ impl Server {
                 weight: 60.0,
                 ..Span::request(
                     self.second as u128 + 1,
-                    operation("shop", "GET /"),
+                    Operation::new("shop", "GET /"),
                     self.second * SECOND,
                     1,
                 )
@@ -79,10 +77,11 @@ impl Server {
                 self.tick();
             }
         }
-        self.investigator
-            .incidents()
-            .last()
-            .map(|incident| incident.status)
+        self.statuses().pop()
+    }
+
+    fn statuses(&self) -> Vec<IncidentStatus> {
+        self.investigator.incidents().map(|it| it.status).collect()
     }
 
     fn tick(&mut self) {
@@ -131,11 +130,7 @@ fn a_recovery_needs_a_healthy_period_without_the_mitigation() {
 fn shedding_alone_is_no_recovery() {
     let mut server = Server::with_incident(&[], 0.2, "search");
     assert_eq!(server.run(60, reject(20)), Some(Open));
-    assert!(
-        server.report().contains("Not passed. Goodput: 80 %"),
-        "{}",
-        server.report()
-    );
+    assert_contains(&server.report(), "Not passed. Goodput: 80 %");
 }
 
 #[test]
@@ -163,21 +158,15 @@ fn other_kinds_and_larger_shares_are_only_suggested() {
     for (kind, max_share) in [(SuggestionKind::Shed, 1.0), (SuggestionKind::Disable, 0.03)] {
         let server = Server::with_incident(&[kind], max_share, "search");
         assert_eq!(server.commands, []);
-        assert!(
-            server
-                .report()
-                .contains("stanchion mitigate start slow-statement --disable 'search' --ttl 300s")
-        );
+        let command = "stanchion mitigate start slow-statement --disable 'search' --ttl 300s";
+        assert_contains(&server.report(), command);
     }
 }
 
 #[test]
 fn telemetry_cannot_inject_a_shell_command() {
-    assert!(
-        !Server::with_incident(&[], 0.2, "'; reboot '")
-            .report()
-            .contains("stanchion mitigate")
-    );
+    let server = Server::with_incident(&[], 0.2, "'; reboot '");
+    assert!(!server.report().contains("stanchion mitigate"));
 }
 
 #[test]
@@ -207,7 +196,7 @@ fn a_simultaneous_shift_delays_the_recovery_only_in_a_related_service() {
         let span = |n: i64| {
             Span::request(
                 n as u128 + 9_000,
-                operation(service, "GET /other"),
+                Operation::new(service, "GET /other"),
                 n * SECOND / 10,
                 if n < 500 { 900 } else { 90_000 },
             )
@@ -217,13 +206,6 @@ fn a_simultaneous_shift_delays_the_recovery_only_in_a_related_service() {
             ..Batch::default()
         });
         server.run(50, healthy);
-        assert_eq!(
-            server
-                .investigator
-                .incidents()
-                .map(|incident| incident.status)
-                .collect::<Vec<_>>(),
-            expected
-        );
+        assert_eq!(server.statuses(), expected);
     }
 }

@@ -25,7 +25,7 @@ fn forwarded_telemetry_arrives_unchanged() {
     ];
     batch.spans.extend(waits.map(|kind| Span {
         kind,
-        ..Span::request(1, operation("shop", "wait"), 1, 1)
+        ..Span::request(1, Operation::new("shop", "wait"), 1, 1)
     }));
     let [traces, metrics, logs] = Signal::ALL.map(|signal| {
         Encoding::Protobuf
@@ -58,7 +58,7 @@ fn json_has_hexadecimal_ids_and_numbers_with_or_without_quotes() {
         batch.spans,
         [Span::request(
             255,
-            operation("unknown_service", "GET /"),
+            Operation::new("unknown_service", "GET /"),
             1,
             2
         )]
@@ -98,13 +98,8 @@ fn a_small_request_cannot_expand_to_much_memory() {
         (Encoding::Protobuf, [0x0a, 0].repeat(500_000)),
         (Encoding::Json, json.into_bytes()),
     ] {
-        assert!(
-            encoding
-                .decode(Signal::Traces, &bytes)
-                .unwrap_err()
-                .to_string()
-                .contains("smaller batches")
-        );
+        let error = encoding.decode(Signal::Traces, &bytes).unwrap_err();
+        assert!(error.to_string().contains("smaller batches"));
     }
 }
 

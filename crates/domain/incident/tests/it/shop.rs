@@ -22,13 +22,6 @@ pub(crate) struct Request {
     pub(crate) lines: Vec<&'static str>,
 }
 
-pub(crate) fn operation(service: &str, name: &str) -> Operation {
-    Operation {
-        service: service.into(),
-        name: name.into(),
-    }
-}
-
 pub(crate) fn point(service: &str, metric: &str, second: i64, value: f64) -> Point {
     let key = SeriesKey {
         service: service.into(),
@@ -47,28 +40,20 @@ pub(crate) fn second(second: i64, change: impl Fn(&mut Request)) -> Batch {
     let (entropy, mut batch) = (Entropy::seeded(second as u64), Batch::default());
     batch.points.push(point("shop", "threads", second, 8.0));
     for number in 0..40 {
-        let (outcome, lines) = (
-            Outcome::Success,
-            vec!["checking the cart", "order was stored"],
-        );
         let mut request = Request {
             number,
             network: 1,
             code: 1,
             statement: 3,
             statements: 1,
-            outcome,
+            outcome: Outcome::Success,
             weight: 1.0,
             tags: Vec::new(),
-            lines,
+            lines: vec!["checking the cart", "order was stored"],
         };
         change(&mut request);
-        add(
-            &request,
-            second * SECOND + number * 25_000,
-            &entropy,
-            &mut batch,
-        );
+        let start = second * SECOND + number * 25_000;
+        add(&request, start, &entropy, &mut batch);
     }
     batch
 }
@@ -92,7 +77,7 @@ fn add(request: &Request, start: Micros, entropy: &Entropy, batch: &mut Batch) {
         } else {
             Vec::new()
         },
-        ..Span::request(trace, operation(service, name), start + offset, took)
+        ..Span::request(trace, Operation::new(service, name), start + offset, took)
     };
     batch.spans.extend([
         span(
@@ -134,24 +119,55 @@ fn add(request: &Request, start: Micros, entropy: &Entropy, batch: &mut Batch) {
         .extend(request.lines.iter().zip(start..).map(line));
 }
 
-/// Returns a window with a fault from [`ONSET`]. `edit` changes the batch of each second.
+/// Lists the telemetry of each second, with a fault from [`ONSET`].
+pub(crate) fn batches(fault: impl Fn(&mut Request)) -> impl Iterator<Item = Batch> {
+    (0..END).map(move |at| match at < ONSET {
+        true => second(at, |_| {}),
+        false => second(at, &fault),
+    })
+}
+
+/// Returns a window with [`batches`]. `edit` changes the batch of each second.
 pub(crate) fn window(fault: impl Fn(&mut Request), edit: impl Fn(i64, &mut Batch)) -> Window {
     let mut window = Window::new(WindowConfig::default());
-    for at in 0..END {
-        let mut batch = if at < ONSET {
-            second(at, |_| {})
-        } else {
-            second(at, &fault)
-        };
+    for (at, mut batch) in (0..).zip(batches(fault)) {
         edit(at, &mut batch);
         window.add(batch);
     }
     window
 }
 
+/// Investigates a [`window`].
+pub(crate) fn incident(fault: impl Fn(&mut Request), edit: impl Fn(i64, &mut Batch)) -> Incident {
+    explain(&window(fault, edit))
+}
+
+/// Returns an edit that adds a metric with a value for each second.
+pub(crate) fn metric(
+    service: &str,
+    name: &str,
+    value: impl Fn(i64) -> f64,
+) -> impl Fn(i64, &mut Batch) {
+    move |at, batch| batch.points.push(point(service, name, at, value(at)))
+}
+
+/// Returns an edit that changes the matching spans.
+pub(crate) fn spans(
+    matches: impl Fn(&Span) -> bool,
+    change: impl Fn(&mut Span),
+) -> impl Fn(i64, &mut Batch) {
+    move |_, batch| {
+        batch
+            .spans
+            .iter_mut()
+            .filter(|span| matches(span))
+            .for_each(&change);
+    }
+}
+
 pub(crate) fn explain(window: &Window) -> Incident {
     let question = Question {
-        endpoint: Some(operation("web", "GET /page")),
+        endpoint: Some(Operation::new("web", "GET /page")),
         baseline: 0..ONSET * SECOND,
         incident: ONSET * SECOND..END * SECOND,
     };
@@ -160,16 +176,11 @@ pub(crate) fn explain(window: &Window) -> Incident {
 
 #[track_caller]
 pub(crate) fn assert_cause(incident: &Incident, kind: CauseKind, service: &str) -> f64 {
-    let cause = incident
-        .cause
-        .as_ref()
-        .filter(|cause| cause.kind == kind && cause.service == service);
-    cause
-        .unwrap_or_else(|| {
-            panic!(
-                "expected {kind:?} in {service}:\n{}",
-                report::plain(incident)
-            )
-        })
-        .confidence
+    match &incident.cause {
+        Some(cause) if cause.kind == kind && cause.service == service => cause.confidence,
+        _ => panic!(
+            "expected {kind:?} in {service}:\n{}",
+            report::plain(incident)
+        ),
+    }
 }

@@ -12,33 +12,21 @@ use crate::{
 pub(super) fn add(request: &JsonRequest, batch: &mut Batch) {
     for group in &request.resource_spans {
         let process = Process::new(group.resource.as_ref());
-        batch.spans.extend(
-            group
-                .scope_spans
-                .iter()
-                .flat_map(|scope| &scope.spans)
-                .map(|span| process.span(span)),
-        );
+        for span in group.scope_spans.iter().flat_map(|scope| &scope.spans) {
+            batch.spans.push(process.span(span));
+        }
     }
     for group in &request.resource_metrics {
         let process = Process::new(group.resource.as_ref());
-        batch.points.extend(
-            group
-                .scope_metrics
-                .iter()
-                .flat_map(|scope| &scope.metrics)
-                .flat_map(|metric| process.points(metric)),
-        );
+        for metric in group.scope_metrics.iter().flat_map(|scope| &scope.metrics) {
+            batch.points.extend(process.points(metric));
+        }
     }
     for group in &request.resource_logs {
         let process = Process::new(group.resource.as_ref());
-        batch.logs.extend(
-            group
-                .scope_logs
-                .iter()
-                .flat_map(|scope| &scope.log_records)
-                .map(|record| process.line(record)),
-        );
+        for record in group.scope_logs.iter().flat_map(|scope| &scope.log_records) {
+            batch.logs.push(process.line(record));
+        }
     }
 }
 
