@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_brokers::{BrokerError, Settings, SigningKey};
 use stanchion_guard::{Name, Switch};
+use stanchion_jobs::Jobs;
 use stanchion_jobs_api::{JobsApi, OwnKinds};
 use stanchion_kernel::Clock;
 use stanchion_kernel::settings::variables;
@@ -165,6 +166,7 @@ fn subscription(
 pub(crate) struct Services {
     pub(crate) host: Host,
     pub(crate) jobs_api: Arc<JobsApi>,
+    pub(crate) jobs: Jobs,
     /// Name that no other process has, for leases.
     pub(crate) process: String,
 }
@@ -189,7 +191,10 @@ impl Services {
 
 /// The sources and subscriptions of a server. Cheap to clone.
 #[derive(Clone)]
-pub struct Events(Arc<(Plan, Services)>);
+pub struct Events {
+    plan: Arc<Plan>,
+    pub(crate) services: Arc<Services>,
+}
 
 impl Events {
     /// Stores the cursors of new subscriptions. Call it before the server accepts writes, so that they miss none.
@@ -204,26 +209,28 @@ impl Events {
         let services = Services {
             host: host.clone(),
             jobs_api: Arc::clone(jobs_api),
+            jobs: jobs_api.jobs.clone(),
             process: jobs_api.worker_name("serve"),
         };
         for subscription in &plan.subscriptions {
             subscription.create(&services).await?;
         }
-        Ok(Self(Arc::new((plan, services))))
+        let (plan, services) = (Arc::new(plan), Arc::new(services));
+        Ok(Self { plan, services })
     }
 
     /// Whether neither a source nor a subscription is configured.
     pub(crate) fn is_empty(&self) -> bool {
-        self.plan().sources.is_empty() && self.plan().subscriptions.is_empty()
+        self.plan.sources.is_empty() && self.plan.subscriptions.is_empty()
     }
 
     /// Runs each source and subscription in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
     pub(crate) async fn run(self, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
-        for index in 0..self.plan().sources.len() {
+        for index in 0..self.plan.sources.len() {
             let (events, stop) = (self.clone(), stop.clone());
             tasks.spawn(async move {
-                let (source, services) = (&events.plan().sources[index], events.services());
+                let (source, services) = (&events.plan.sources[index], &events.services);
                 let observe = every(Duration::from_secs(1), || async {
                     source.observe(services);
                 });
@@ -233,11 +240,11 @@ impl Events {
                 );
             });
         }
-        for index in 0..self.plan().subscriptions.len() {
+        for index in 0..self.plan.subscriptions.len() {
             let (events, stop) = (self.clone(), stop.clone());
             tasks.spawn(async move {
                 let (subscription, services) =
-                    (&events.plan().subscriptions[index], events.services());
+                    (&events.plan.subscriptions[index], &events.services);
                 let observe = every(Subscription::OBSERVE_INTERVAL, || {
                     subscription.observe(services)
                 });
@@ -254,10 +261,10 @@ impl Events {
     /// Returns the sources as this server sees them, by name.
     #[must_use]
     pub fn sources(&self) -> Vec<SourceStatus> {
-        self.plan()
+        self.plan
             .sources
             .iter()
-            .map(|source| source.status(self.services()))
+            .map(|source| source.status(&self.services))
             .collect()
     }
 
@@ -267,8 +274,8 @@ impl Events {
     /// Errors of the database.
     pub async fn subscriptions(&self) -> Result<Vec<SubscriptionStatus>, StoreError> {
         let mut all = Vec::new();
-        for subscription in &self.plan().subscriptions {
-            all.push(subscription.status(self.services()).await?);
+        for subscription in &self.plan.subscriptions {
+            all.push(subscription.status(&self.services).await?);
         }
         Ok(all)
     }
@@ -282,19 +289,19 @@ impl Events {
         let Some(subscription) = self.subscription(name) else {
             return Ok(None);
         };
-        subscription.skip(self.services()).await?;
-        subscription.status(self.services()).await.map(Some)
+        subscription.skip(&self.services).await?;
+        subscription.status(&self.services).await.map(Some)
     }
 
     /// Returns the switches of the single sources and subscriptions.
     pub fn switches(&self) -> impl Iterator<Item = Switch> {
         let sources = self
-            .plan()
+            .plan
             .sources
             .iter()
             .map(|it| Switch::Source(it.name.clone()));
         sources.chain(
-            self.plan()
+            self.plan
                 .subscriptions
                 .iter()
                 .map(|it| Switch::Subscription(it.name.clone())),
@@ -302,25 +309,14 @@ impl Events {
     }
 
     pub(crate) fn source(&self, name: &str) -> Option<&Source> {
-        self.plan()
-            .sources
-            .iter()
-            .find(|it| it.settings.name == name)
+        self.plan.sources.iter().find(|it| it.settings.name == name)
     }
 
     pub(crate) fn subscription(&self, name: &str) -> Option<&Subscription> {
-        self.plan()
+        self.plan
             .subscriptions
             .iter()
             .find(|it| it.settings.name == name)
-    }
-
-    fn plan(&self) -> &Plan {
-        &self.0.0
-    }
-
-    pub(crate) fn services(&self) -> &Services {
-        &self.0.1
     }
 }
 

@@ -101,7 +101,7 @@ pub(crate) async fn set_aside(
     // Otherwise each undeliverable `job.dead` would die and cause the next one.
     if event.r#type == JOB_DEAD
         && let Ok(id) = event.key.parse()
-        && let Some(job) = services.jobs_api.jobs.job_store().job(JobId(id)).await?
+        && let Some(job) = services.jobs.job_store().job(JobId(id)).await?
         && job
             .args
             .read()
@@ -119,7 +119,6 @@ pub(crate) async fn set_aside(
         event: RawValue::from_string(event.body.clone()).unwrap_or_default(),
     };
     let job = services
-        .jobs_api
         .jobs
         .enqueue::<DeliverEvent>(None, &args)
         .await?
@@ -153,7 +152,6 @@ pub(crate) fn dead_letter(
         },
     };
     let job = services
-        .jobs_api
         .jobs
         .job::<InvalidMessage>(&args)
         .expect("all fields are bounded");
@@ -183,7 +181,7 @@ impl Events {
             ));
         };
         let permit = subscription.retries.try_acquire();
-        if permit.is_err() || subscription.is_paused(self.services()) {
+        if permit.is_err() || subscription.is_paused(&self.services) {
             return Err(Failure::Snooze(SNOOZE));
         }
         let event = Event {
@@ -222,14 +220,13 @@ impl Events {
             body: body.into(),
             ..Message::default()
         };
-        let services = self.services();
+        let services = &self.services;
         let jobs = source.decoder.decode(
             &message,
             &services.host.ids,
             services.host.store.clock().now(),
         );
         services
-            .jobs_api
             .jobs
             .enqueue_all(None, jobs.map_err(Failure::permanent)?)
             .await?;

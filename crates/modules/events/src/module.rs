@@ -15,7 +15,7 @@ impl Module for Events {
     }
 
     fn host(&self) -> &Host {
-        &self.services().host
+        &self.services.host
     }
 
     /// Starts the sources and subscriptions, with a worker for their own jobs.
@@ -33,7 +33,7 @@ impl Module for Events {
             handlers: self.handlers()?,
             queues: vec![QueueName::new(EVENTS_QUEUE)?],
         };
-        self.services()
+        self.services
             .jobs_api
             .start_in_background("events", Duty::Calls, work)?;
         host.background

@@ -174,13 +174,7 @@ impl Source {
     /// It is at most a tenth of `max_backlog`, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
         let most = u64::from(self.max_backlog);
-        let room = match services
-            .jobs_api
-            .jobs
-            .job_store()
-            .depth(self.max_backlog)
-            .await
-        {
+        let room = match services.jobs.job_store().depth(self.max_backlog).await {
             Ok(depths) => {
                 let waiting = |depth: &QueueDepth| match (&depth.queue, depth.priority) {
                     ours if ours == (&self.decoder.queue, self.decoder.priority) => {
@@ -266,12 +260,7 @@ impl Source {
     ) -> bool {
         let mut failures = 0_u32;
         loop {
-            match services
-                .jobs_api
-                .jobs
-                .enqueue_all(None, jobs.to_vec())
-                .await
-            {
+            match services.jobs.enqueue_all(None, jobs.to_vec()).await {
                 Ok(results) => {
                     self.count_results(jobs, &results);
                     return true;

@@ -105,19 +105,12 @@ impl OtlpReceiver {
         } else {
             Encoding::Protobuf
         };
-        let result = tokio::time::timeout(
-            TIMEOUT,
-            self.receive(
-                Format {
-                    signal,
-                    encoding,
-                    is_grpc,
-                },
-                peer,
-                request,
-            ),
-        )
-        .await;
+        let format = Format {
+            signal,
+            encoding,
+            is_grpc,
+        };
+        let result = tokio::time::timeout(TIMEOUT, self.receive(format, peer, request)).await;
         let result = result.unwrap_or_else(|_| Err(overloaded("the request has timed out")));
         let outcome = result
             .as_ref()

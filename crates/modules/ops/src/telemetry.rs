@@ -81,8 +81,12 @@ impl Telemetry {
             event.is_span() && *event.level() <= Level::INFO
         }));
         let tap = Tap::default();
-        let log =
-            LogLayer::new(section.log, clock, queue.sender(), tap.clone()).with_filter(filter);
+        let log = LogLayer {
+            format: section.log,
+            clock,
+            out: queue.clone(),
+            tap: tap.clone(),
+        };
         let registry = tracing_subscriber::registry();
         #[cfg(feature = "otlp")]
         let (registry, exporter) = {
@@ -93,7 +97,7 @@ impl Telemetry {
         refuse_export(section)?;
         // `try_init` would also forward the crate `log` if any dependency enables that feature. A filtered `log_enabled!`, as in
         // each statement of `sqlx`, then discards the next line of its thread.
-        tracing::subscriber::set_global_default(registry.with(log))
+        tracing::subscriber::set_global_default(registry.with(log.with_filter(filter)))
             .map_err(|error| TelemetryError::Installed(error.to_string()))?;
         panics::install_hook();
         Ok(Self {

@@ -78,10 +78,8 @@ fn a_job_has_the_queue_and_priority_of_its_source() {
             "more than the maximum",
         ),
     ] {
-        assert!(
-            decode(&mail(), None, body).unwrap_err().contains(reason),
-            "{reason}"
-        );
+        let error = decode(&mail(), None, body).unwrap_err();
+        assert!(error.contains(reason), "{error}");
     }
 }
 

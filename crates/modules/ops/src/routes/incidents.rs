@@ -66,19 +66,12 @@ pub(crate) async fn list_incidents(
         .incidents
         .list(cursor.unwrap_or(Uuid::max()), limit)
         .await;
-    let summary = |Incident {
-                       id,
-                       status,
-                       title,
-                       onset,
-                       cause,
-                       ..
-                   }| IncidentSummary {
-        id,
-        status,
-        title,
-        onset,
-        cause,
+    let summary = |incident: Incident| IncidentSummary {
+        id: incident.id,
+        status: incident.status,
+        title: incident.title,
+        onset: incident.onset,
+        cause: incident.cause,
     };
     Ok(Json(IncidentPage {
         items: list.items.into_iter().map(summary).collect(),

@@ -19,21 +19,16 @@ thread_local! {
 pub(super) fn adopt(span: &Span, context: &TraceContext) {
     let trace = TraceId::from_bytes(context.trace_id);
     NEXT.set(Some((trace, SpanId::from_bytes(context.span_id))));
-    let parent = context.parent_id.map(|parent| {
-        let flags = if context.sampled {
-            TraceFlags::SAMPLED
-        } else {
-            TraceFlags::default()
-        };
+    if let Some(parent) = context.parent_id.map(SpanId::from_bytes) {
         let state = context.state.as_ref().and_then(|state| state.to_str().ok());
-        let state: TraceState = state
-            .and_then(|state| state.parse().ok())
-            .unwrap_or_default();
-        SpanContext::new(trace, SpanId::from_bytes(parent), flags, true, state)
-    });
-    if let Some(parent) = parent {
-        // This fails only if the span is filtered out and not exported.
-        let _ = span.set_parent(Context::new().with_remote_span_context(parent));
+        let state = state.and_then(|state| state.parse().ok());
+        set_parent(
+            span,
+            trace,
+            parent,
+            context.sampled,
+            state.unwrap_or_default(),
+        );
     }
     // Reading the context starts the span, while `NEXT` contains its ids.
     let _ = span.context();
@@ -46,15 +41,15 @@ pub(super) fn adopt_job(span: &Span, parent: &Traceparent) {
     let mut part = || parts.next().unwrap_or_default();
     let (trace, caller) = (TraceId::from_hex(part()), SpanId::from_hex(part()));
     let sampled = u8::from_str_radix(part(), 16).is_ok_and(|flags| flags & 1 == 1);
-    let (Ok(trace), Ok(caller)) = (trace, caller) else {
-        return;
-    };
-    let flags = if sampled {
-        TraceFlags::SAMPLED
-    } else {
-        TraceFlags::default()
-    };
-    let caller = SpanContext::new(trace, caller, flags, true, TraceState::default());
+    if let (Ok(trace), Ok(caller)) = (trace, caller) {
+        set_parent(span, trace, caller, sampled, TraceState::default());
+    }
+}
+
+/// Makes a span of another process the parent of `span`.
+fn set_parent(span: &Span, trace: TraceId, caller: SpanId, sampled: bool, state: TraceState) {
+    let flags = TraceFlags::default().with_sampled(sampled);
+    let caller = SpanContext::new(trace, caller, flags, true, state);
     // This fails only if the span is filtered out and not exported.
     let _ = span.set_parent(Context::new().with_remote_span_context(caller));
 }

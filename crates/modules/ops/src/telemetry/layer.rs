@@ -12,7 +12,7 @@ use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
 use super::line::Line;
-use super::queue::LogSender;
+use super::queue::LogQueue;
 use super::settings::LogFormat;
 
 /// Span fields that each log line within the span repeats. The list is short, because recording them costs time in each request.
@@ -26,21 +26,10 @@ const CONTEXT_FIELDS: &[&str] = &[
 
 /// Layer that writes events as log lines.
 pub(super) struct LogLayer {
-    format: LogFormat,
-    clock: Clock,
-    out: LogSender,
-    tap: Tap,
-}
-
-impl LogLayer {
-    pub(super) fn new(format: LogFormat, clock: Clock, out: LogSender, tap: Tap) -> Self {
-        Self {
-            format,
-            clock,
-            out,
-            tap,
-        }
-    }
+    pub(super) format: LogFormat,
+    pub(super) clock: Clock,
+    pub(super) out: LogQueue,
+    pub(super) tap: Tap,
 }
 
 /// The context fields of one span.
@@ -49,11 +38,7 @@ struct SpanContext(Vec<(&'static str, String)>);
 
 impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for LogLayer {
     fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
-        let mut fields = SpanContext::default();
-        attributes.record(&mut fields);
-        if let (false, Some(span)) = (fields.0.is_empty(), context.span(id)) {
-            span.extensions_mut().insert(fields);
-        }
+        self.on_record(id, &Record::new(attributes.values()), context);
     }
 
     fn on_record(&self, id: &Id, values: &Record<'_>, context: Context<'_, S>) {

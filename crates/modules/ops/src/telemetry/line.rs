@@ -58,7 +58,7 @@ impl Line<'_> {
     }
 
     fn json(&self) -> String {
-        let whole = Object(self).to_string();
+        let whole = serde_json::to_string(self).expect("all keys are strings");
         if whole.len() < MAX_LINE_BYTES {
             return whole;
         }
@@ -70,32 +70,23 @@ impl Line<'_> {
             fields: &[("truncated", Value::Bool(true))],
             ..self.clone()
         };
-        Object(&short).to_string()
+        serde_json::to_string(&short).expect("all keys are strings")
     }
 }
 
-/// Serializes a line as a JSON object. The most important fields come first.
-struct Object<'a>(&'a Line<'a>);
-
-impl std::fmt::Display for Object<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&serde_json::to_string(self).map_err(|_| std::fmt::Error)?)
-    }
-}
-
-impl Serialize for Object<'_> {
+/// A JSON object with the most important fields first.
+impl Serialize for Line<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let line = self.0;
         let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("timestamp", &line.at)?;
-        map.serialize_entry("level", line.level.as_str())?;
-        map.serialize_entry("target", line.target)?;
-        map.serialize_entry("message", line.message)?;
-        for (name, value) in line.context {
+        map.serialize_entry("timestamp", &self.at)?;
+        map.serialize_entry("level", self.level.as_str())?;
+        map.serialize_entry("target", self.target)?;
+        map.serialize_entry("message", self.message)?;
+        for (name, value) in self.context {
             map.serialize_entry(name, value)?;
         }
-        if !line.fields.is_empty() {
-            map.serialize_entry("fields", &Fields(line.fields))?;
+        if !self.fields.is_empty() {
+            map.serialize_entry("fields", &Fields(self.fields))?;
         }
         map.end()
     }

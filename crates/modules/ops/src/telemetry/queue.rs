@@ -5,12 +5,8 @@ use std::time::Duration;
 use metrics::{Counter, counter};
 
 /// Bounded queue of log lines for standard error. A blocked reader cannot block the server.
-#[derive(Debug)]
-pub(super) struct LogQueue(SyncSender<Entry>);
-
-/// Sender of the log queue.
-#[derive(Clone)]
-pub(super) struct LogSender {
+#[derive(Clone, Debug)]
+pub(super) struct LogQueue {
     queue: SyncSender<Entry>,
     dropped: Counter,
 }
@@ -23,32 +19,22 @@ enum Entry {
 impl LogQueue {
     /// Starts the thread that writes log lines, with a queue of `lines`.
     pub(super) fn start(lines: usize) -> Result<Self, std::io::Error> {
-        let (sender, receiver) = sync_channel(lines);
+        let (queue, receiver) = sync_channel(lines);
         std::thread::Builder::new()
             .name("log".to_owned())
             .spawn(move || write_all(&receiver))?;
-        Ok(Self(sender))
-    }
-
-    pub(super) fn sender(&self) -> LogSender {
         let dropped = counter!("stanchion_log_lines_dropped_total");
-        LogSender {
-            queue: self.0.clone(),
-            dropped,
-        }
+        Ok(Self { queue, dropped })
     }
 
     /// Waits until all queued lines are written, or until the timeout.
     pub(super) fn flush(&self, timeout: Duration) {
         let (done, wait) = sync_channel(1);
-        if self.0.try_send(Entry::Flush(done)).is_ok() {
+        if self.queue.try_send(Entry::Flush(done)).is_ok() {
             // The only error is a timeout because of a blocked reader, which cannot be logged.
             let _ = wait.recv_timeout(timeout);
         }
     }
-}
-
-impl LogSender {
     /// Queues a line, which must end with a line break. If the queue is full, the line is dropped and counted.
     pub(super) fn send(&self, line: Vec<u8>) {
         if let Err(TrySendError::Full(_)) = self.queue.try_send(Entry::Line(line)) {

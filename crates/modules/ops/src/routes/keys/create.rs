@@ -81,28 +81,26 @@ pub(crate) async fn create_key(
 
 fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
     let mut errors = Vec::new();
-    let mut refuse = |pointer: String, message: String| errors.push((pointer, message));
+    let mut refuse =
+        |pointer: &str, message: &str| errors.push((pointer.to_owned(), message.to_owned()));
     let length = input.name.chars().count();
     if !(1..=MAX_NAME).contains(&length) || input.name.chars().any(char::is_control) {
         refuse(
-            "/name".to_owned(),
-            "must have 1 to 100 characters, no control characters".to_owned(),
+            "/name",
+            "must have 1 to 100 characters, no control characters",
         );
     }
     if input.scopes.is_empty() {
-        refuse(
-            "/scopes".to_owned(),
-            "must name at least one scope".to_owned(),
-        );
+        refuse("/scopes", "must name at least one scope");
     }
     let mut scopes: Vec<Scope> = Vec::new();
     for (n, name) in input.scopes.iter().enumerate() {
         match name.parse() {
             Ok(scope) if scopes.contains(&scope) => {
-                refuse(format!("/scopes/{n}"), "is named twice".to_owned());
+                refuse(&format!("/scopes/{n}"), "is named twice");
             }
             Ok(scope) => scopes.push(scope),
-            Err(error) => refuse(format!("/scopes/{n}"), error.to_string()),
+            Err(error) => refuse(&format!("/scopes/{n}"), &error.to_string()),
         }
     }
     if input
@@ -110,8 +108,8 @@ fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
         .is_some_and(|life| !(1..=MAX_LIFE_SECONDS).contains(&life))
     {
         refuse(
-            "/expires_in_seconds".to_owned(),
-            format!("must be from 1 to {MAX_LIFE_SECONDS}"),
+            "/expires_in_seconds",
+            &format!("must be from 1 to {MAX_LIFE_SECONDS}"),
         );
     }
     if !errors.is_empty() {

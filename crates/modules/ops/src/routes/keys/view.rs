@@ -30,24 +30,14 @@ pub(crate) struct KeyView {
 
 impl From<KeyRecord> for KeyView {
     fn from(record: KeyRecord) -> Self {
-        let KeyRecord {
-            id,
-            name,
-            scopes,
-            created_at,
-            expires_at,
-            revoked_at,
-            created_by,
-            hash: _,
-        } = record;
         Self {
-            id,
-            name,
-            scopes,
-            created_at,
-            expires_at,
-            revoked_at,
-            created_by: created_by.map(|creator| creator.to_string()),
+            id: record.id,
+            name: record.name,
+            scopes: record.scopes,
+            created_at: record.created_at,
+            expires_at: record.expires_at,
+            revoked_at: record.revoked_at,
+            created_by: record.created_by.map(|creator| creator.to_string()),
         }
     }
 }
