@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use serde::Serialize;
-use stanchion_kernel::{Clock, Entropy};
-use stanchion_store::{Migrations, Store, StoreConfig};
+use stanchion_store::{Migrations, Store};
 use stanchion_testkit::Postgres;
 
 /// Kind of a database.
@@ -59,7 +58,7 @@ impl Database {
 
 /// Opens a database, and creates the tables of the store and those of `migrations`.
 pub(crate) async fn migrated(url: &str, migrations: Migrations) -> anyhow::Result<Store> {
-    let store = Store::open(StoreConfig::new(url), Clock::system(), Entropy::system()).await?;
+    let store = Store::connect(url).await?;
     store
         .migrate(&[stanchion_store::MIGRATIONS, migrations])
         .await?;

@@ -126,10 +126,7 @@ fn traces(entropy: &Entropy) -> Batch {
         Clock::system().now().as_micros(),
         format!("service-{}", entropy.below(5)),
     );
-    let operation = |name: String| Operation {
-        service: service.as_str().into(),
-        name: name.into(),
-    };
+    let operation = |name: &str| Operation::new(&service, name);
     let mut batch = Batch::default();
     for _ in 0..SPANS / 10 {
         let (trace, took) = (
@@ -138,19 +135,14 @@ fn traces(entropy: &Entropy) -> Batch {
         );
         let request = Span::request(
             trace,
-            operation(format!("GET /route/{}", entropy.below(8))),
+            operation(&format!("GET /route/{}", entropy.below(8))),
             now - took,
             took,
         );
         let statement = Span {
             parent: 1,
             kind: SpanKind::Statement,
-            ..Span::request(
-                trace,
-                operation("query shop.orders".to_owned()),
-                now - took,
-                100,
-            )
+            ..Span::request(trace, operation("query shop.orders"), now - took, 100)
         };
         batch.spans.extend((2..=10).map(|id| Span {
             id,

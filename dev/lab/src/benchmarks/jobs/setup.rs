@@ -6,7 +6,7 @@ use stanchion_jobs::{
     Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::{Store, StoreConfig};
+use stanchion_store::Store;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -74,12 +74,6 @@ impl Setup {
             None => None,
         }
     }
-}
-
-/// Opens a database like another server.
-pub(super) async fn open(url: &str) -> anyhow::Result<Store> {
-    let config = StoreConfig::new(url);
-    Ok(Store::open(config, Clock::system(), Entropy::system()).await?)
 }
 
 /// Enqueues jobs in one call.

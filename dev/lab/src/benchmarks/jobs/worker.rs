@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use stanchion_jobs::{Context, Handlers, Job};
+use stanchion_store::Store;
 
-use super::setup::{Settings, Working, open};
+use super::setup::{Settings, Working};
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -28,7 +29,7 @@ const RUN_TIME: Duration = Duration::from_millis(20);
 
 /// Runs until it is killed.
 pub(crate) async fn serve(options: &Options) -> anyhow::Result<()> {
-    let store = open(&options.url).await?;
+    let store = Store::connect(options.url.as_str()).await?;
     store.ready().await?;
     let run = |_: u64, _: Context| async {
         tokio::time::sleep(RUN_TIME).await;

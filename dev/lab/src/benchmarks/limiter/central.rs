@@ -171,8 +171,7 @@ fn row(bench: &mut Bench, measured: &Measured, shape: Shape) {
 
 /// Measures the latency at half of the rate of redis-benchmark.
 async fn at_half(bench: &mut Bench, server: &Server, peer: f64) -> anyhow::Result<()> {
-    // The text conversion rounds to an integer.
-    let per_second = format!("{:.0}", peer / 2.0).parse()?;
+    let per_second = (peer / 2.0).round() as u64;
     let plan = Plan {
         store: StoreAddress::Single(server.url()),
         prefix: "half".to_owned(),

@@ -12,7 +12,7 @@ use stanchion_testkit::{
 };
 
 use super::Bench;
-use super::fleet::{Fleet, FleetResult};
+use super::fleet::Fleet;
 use super::plan::{Demand, Outcome, Plan, Protection, StoreAddress};
 use super::ways::Way;
 use crate::load::number;
@@ -301,6 +301,17 @@ async fn run(way: Way, protection: Protection, fault: Fault) -> anyhow::Result<F
         quarantine: QUARANTINE + lease.mul_f64(1.02),
         lease,
         prefix: PREFIX.to_owned(),
+        ..plan_of(way, protection, fault)
+    };
+    let mut fleet = Fleet::start((0..SERVERS).map(plan).collect())?;
+    let at = wait_for_fault(&fleet).await;
+    stack.inject(fault, &mut fleet).await;
+    result((way, protection, fault), fleet, at).await
+}
+
+/// Returns the load of each server, without the addresses.
+fn plan_of(way: Way, protection: Protection, fault: Fault) -> Plan {
+    Plan {
         servers: SERVERS,
         rate: RATE,
         burst: BURST,
@@ -308,23 +319,24 @@ async fn run(way: Way, protection: Protection, fault: Fault) -> anyhow::Result<F
         lasts: BEFORE + fault.after(),
         everything: true,
         ..Plan::of(way, protection)
-    };
-    let mut fleet = Fleet::start((0..SERVERS).map(plan).collect())?;
-    let clock = Clock::system();
-    let at = fleet.begins() + BEFORE;
-    tokio::time::sleep(at.saturating_sub(clock.boot())).await;
-    let at = clock.boot();
-    stack.inject(fault, &mut fleet).await;
-    let until = fleet.begins() + BEFORE + fault.after();
-    let done = fleet.done().await?;
-    Ok(result((way, protection, fault), &done, (at, until)))
+    }
 }
 
-fn result(
+/// Waits for the time of the fault, and returns it on the boot clock.
+async fn wait_for_fault(fleet: &Fleet) -> Duration {
+    let clock = Clock::system();
+    tokio::time::sleep((fleet.begins() + BEFORE).saturating_sub(clock.boot())).await;
+    clock.boot()
+}
+
+/// Waits for the end of the servers, and evaluates their calls since the fault at `at`.
+async fn result(
     (way, protection, fault): (Way, Protection, Fault),
-    done: &FleetResult,
-    (at, until): (Duration, Duration),
-) -> FaultResult {
+    fleet: Fleet,
+    at: Duration,
+) -> anyhow::Result<FaultResult> {
+    let until = fleet.begins() + BEFORE + fault.after();
+    let done = fleet.done().await?;
     let since = done.entries.iter().filter(|entry| entry.sent >= at);
     let (mut calls, mut decided, mut admitted) = (0, 0, Vec::new());
     for entry in since {
@@ -336,7 +348,7 @@ fn result(
     }
     let (outage, is_over) = longest_gap(at, &admitted, until);
     let available = number(RATE) * (until - at).as_secs_f64();
-    FaultResult {
+    Ok(FaultResult {
         way,
         protection,
         fault,
@@ -345,7 +357,7 @@ fn result(
         outage_s: outage.as_secs_f64(),
         is_over,
         utilization: number(admitted.len() as u64) / available,
-    }
+    })
 }
 
 /// Returns the longest time between sorted moments, and whether a moment ended it.

@@ -122,10 +122,7 @@ fn read(log: &Path) -> anyhow::Result<Vec<Entry>> {
 impl FleetResult {
     fn add(&mut self, stdout: &str) -> anyhow::Result<()> {
         let counted: Counted = serde_json::from_str(stdout)?;
-        self.counted.admitted += counted.admitted;
-        self.counted.denied += counted.denied;
-        self.counted.failed += counted.failed;
-        self.counted.error = self.counted.error.take().or(counted.error);
+        self.counted.add(&counted);
         for (value, count) in counted.took {
             self.took.record_n(value, count)?;
         }

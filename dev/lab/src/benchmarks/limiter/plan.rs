@@ -143,6 +143,16 @@ impl Plan {
     }
 }
 
+impl Counted {
+    /// Adds the numbers of other calls, without their durations.
+    pub(super) fn add(&mut self, other: &Self) {
+        self.admitted += other.admitted;
+        self.denied += other.denied;
+        self.failed += other.failed;
+        self.error = self.error.take().or_else(|| other.error.clone());
+    }
+}
+
 impl Protection {
     /// Variants for Redis.
     pub(super) const ALL: [Self; 3] = [Self::Fenced, Self::Acknowledged, Self::Unfenced];

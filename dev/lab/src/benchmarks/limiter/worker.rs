@@ -57,7 +57,9 @@ pub(crate) async fn serve(options: &Options) -> anyhow::Result<()> {
     let mut counted = Counted::default();
     let mut took = histogram()?;
     for tally in &tallies {
-        tally.add_to(&mut counted, &mut took)?;
+        let results = tally.results();
+        counted.add(&results.counted);
+        took.add(&results.took)?;
     }
     let values = took.iter_recorded();
     let values = values.map(|value| (value.value_iterated_to(), value.count_at_value()));
@@ -98,19 +100,6 @@ impl Tally {
 
     fn results(&self) -> MutexGuard<'_, Results> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn add_to(&self, counted: &mut Counted, took: &mut Histogram<u64>) -> anyhow::Result<()> {
-        let mut results = self.results();
-        counted.admitted += results.counted.admitted;
-        counted.denied += results.counted.denied;
-        counted.failed += results.counted.failed;
-        counted.error = counted
-            .error
-            .take()
-            .or_else(|| results.counted.error.take());
-        took.add(&results.took)?;
-        Ok(())
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Store, StoreConfig};
 use stanchion_testkit::Postgres;
 
@@ -74,8 +73,7 @@ fn statement(method: Method) -> String {
 
 /// Runs the statement of a script through the same driver and pool as the library, with one client.
 pub(super) async fn alone(bench: &Bench, method: Method) -> anyhow::Result<Measured> {
-    let config = StoreConfig::new(bench.postgres.url());
-    let store = Store::open(config, Clock::system(), Entropy::system()).await?;
+    let store = Store::connect(StoreConfig::new(bench.postgres.url())).await?;
     let Backend::Postgres(postgres) = store.backend() else {
         anyhow::bail!("the peer is on PostgreSQL");
     };

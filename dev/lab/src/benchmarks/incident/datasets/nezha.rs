@@ -12,7 +12,7 @@ use stanchion_incident::{
     Value,
 };
 
-use super::{Rows, cell, number, open, time};
+use super::{cell, number, open, time};
 
 const MINUTE: Micros = 60 * SECOND;
 /// Periods that are read, relative to the onset.
@@ -45,29 +45,20 @@ fn read_directory(directory: &Path, onset: Option<Micros>) -> anyhow::Result<Bat
             .collect::<anyhow::Result<Vec<_>>>()?;
         paths.sort();
         for path in paths {
-            let (header, rows) = open(&path)?;
             match signal {
-                "log" => logs(&header, rows, onset, &mut batch)?,
-                "trace" => spans(&header, rows, onset, &mut batch)?,
-                // Other files of metrics are not about a pod.
-                _ if header.iter().any(|name| name == "PodName") => {
-                    metrics(&header, rows, onset, &mut batch)?
-                }
-                _ => {}
+                "log" => logs(&path, onset, &mut batch)?,
+                "trace" => spans(&path, onset, &mut batch)?,
+                _ => metrics(&path, onset, &mut batch)?,
             }
         }
     }
     Ok(batch)
 }
 
-fn spans(
-    header: &StringRecord,
-    rows: Rows,
-    onset: Option<Micros>,
-    batch: &mut Batch,
-) -> anyhow::Result<()> {
+fn spans(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+    let (header, rows) = open(path)?;
     let columns = positions(
-        header,
+        &header,
         [
             "TraceID",
             "SpanID",
@@ -84,10 +75,7 @@ fn spans(
         if let (Some(start), Some(end)) = (micros(start), micros(end))
             && is_near(onset, start, &TRACES)
         {
-            let operation = Operation {
-                service: service(pod),
-                name: name.into(),
-            };
+            let operation = Operation::new(&service(pod), name);
             let request = Span::request(id(trace), operation, start, end - start);
             batch.spans.push(Span {
                 id: id(span) as u64,
@@ -100,14 +88,10 @@ fn spans(
     Ok(())
 }
 
-fn logs(
-    header: &StringRecord,
-    rows: Rows,
-    onset: Option<Micros>,
-    batch: &mut Batch,
-) -> anyhow::Result<()> {
+fn logs(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+    let (header, rows) = open(path)?;
     let columns = positions(
-        header,
+        &header,
         ["TraceID", "SpanID", "PodName", "TimeUnixNano", "Log"],
     )?;
     for row in rows {
@@ -133,16 +117,16 @@ fn logs(
     Ok(())
 }
 
-fn metrics(
-    header: &StringRecord,
-    rows: Rows,
-    onset: Option<Micros>,
-    batch: &mut Batch,
-) -> anyhow::Result<()> {
-    let [seconds, pod] = positions(header, ["TimeStamp", "PodName"])?;
+fn metrics(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+    let (header, rows) = open(path)?;
+    // Other files of metrics are not about a pod.
+    if !header.iter().any(|name| name == "PodName") {
+        return Ok(());
+    }
+    let [seconds, pod] = positions(&header, ["TimeStamp", "PodName"])?;
     let columns = COLUMNS.map(|(column, metric, factor)| {
         Some((
-            positions(header, [column]).ok()?,
+            positions(&header, [column]).ok()?,
             Name::from(metric),
             factor,
         ))

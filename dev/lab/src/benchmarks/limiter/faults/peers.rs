@@ -1,13 +1,10 @@
 //! Faults of servers without a store.
 
-use std::time::Duration;
-
-use stanchion_kernel::Clock;
 use stanchion_testkit::{Network, free_address};
 
-use super::{BEFORE, BURST, Fault, FaultResult, PARTITION, RATE, SERVERS, result};
+use super::{BURST, Fault, FaultResult, PARTITION, RATE, SERVERS, plan_of, result, wait_for_fault};
 use crate::benchmarks::limiter::fleet::Fleet;
-use crate::benchmarks::limiter::plan::{Demand, Plan, Protection};
+use crate::benchmarks::limiter::plan::{Plan, Protection};
 use crate::benchmarks::limiter::ways::Way;
 
 /// Bound of gossip with two disconnected groups: one burst, and the rate during the partition. One second is added, because updates
@@ -22,21 +19,12 @@ pub(super) async fn run(way: Way, fault: Fault) -> anyhow::Result<FaultResult> {
         peers.push(network.reach(*node).await);
     }
     let plan = Plan {
-        servers: SERVERS,
         peers,
         listen: listen.clone(),
-        rate: RATE,
-        burst: BURST,
-        demand: Demand::Paced { per_second: RATE },
-        lasts: BEFORE + fault.after(),
-        everything: true,
-        ..Plan::of(way, Protection::None)
+        ..plan_of(way, Protection::None, fault)
     };
     let mut fleet = Fleet::start(vec![plan; SERVERS.into()])?;
-    let clock = Clock::system();
-    let at = fleet.begins() + BEFORE;
-    tokio::time::sleep(at.saturating_sub(clock.boot())).await;
-    let at = clock.boot();
+    let at = wait_for_fault(&fleet).await;
     if fault == Fault::KillWorker {
         fleet.kill_first();
     } else {
@@ -45,7 +33,5 @@ pub(super) async fn run(way: Way, fault: Fault) -> anyhow::Result<FaultResult> {
         tokio::time::sleep(PARTITION).await;
         network.heal();
     }
-    let until: Duration = fleet.begins() + BEFORE + fault.after();
-    let done = fleet.done().await?;
-    Ok(result((way, Protection::None, fault), &done, (at, until)))
+    result((way, Protection::None, fault), fleet, at).await
 }
