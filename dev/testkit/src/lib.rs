@@ -20,7 +20,7 @@ pub mod relevance;
 mod sqlite;
 mod waiting;
 
-pub use assertions::assert_contains;
+pub use assertions::{assert_contains, assert_lacks};
 pub use broker::{Broker, BrokerKind, BrokerOptions};
 pub use certificate::Certificate;
 pub use cloud::{Azure, S3};
