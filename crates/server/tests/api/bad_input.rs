@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, World, problem, product};
+use crate::world::{Fetch as _, Pending as _, World, header, problem, product};
 
 async fn post(world: &World, key: &str, body: impl Into<reqwest::Body>) -> reqwest::Response {
     let request = world.post_as(key, "/v1/products");
@@ -16,47 +16,36 @@ async fn post(world: &World, key: &str, body: impl Into<reqwest::Body>) -> reqwe
         .await
 }
 
-/// Description, body and expected problem.
-fn broken(valid: &str) -> [(&'static str, Vec<u8>, &'static str); 14] {
+/// Bodies with their descriptions.
+type Bodies = Vec<(&'static str, Vec<u8>)>;
+
+/// Invalid bodies by their expected problem.
+fn broken(valid: &str) -> [(&'static str, Bodies); 3] {
     let with = |from: &str, to: &str| valid.replace(from, to).into_bytes();
-    let deep = "[".repeat(30_000).into_bytes();
     let second_sku = with("{\"attributes\"", "{\"sku\":\"B\",\"attributes\"");
     let second_color = with("\"color\":", "\"color\":1,\"color\":");
+    let malformed = vec![
+        ("nothing", Vec::new()),
+        ("truncated", valid.as_bytes()[..40].to_vec()),
+        ("two documents", valid.repeat(2).into_bytes()),
+        ("not UTF-8", b"{\"sku\":\"\xff\xfe\"}".to_vec()),
+        ("a lone surrogate", with("Lamp A", "\\ud800")),
+        ("nested too deep", "[".repeat(30_000).into_bytes()),
+        ("a field twice", second_sku),
+        ("an attribute twice", second_color),
+    ];
+    let invalid = vec![
+        ("a wrong type", with("4999", "\"4999\"")),
+        ("an overflowing price", with("4999", "92233720368547758070")),
+        ("a negative price", with("4999", "-1")),
+        ("an unknown currency", with("EUR", "XXX")),
+        ("an unknown field", with("\"sku\"", "\"id\":1,\"sku\"")),
+    ];
+    let large = vec![("too large", vec![b' '; 65 * 1024])];
     [
-        ("nothing", Vec::new(), "invalid-json"),
-        ("truncated", valid.as_bytes()[..40].to_vec(), "invalid-json"),
-        (
-            "two documents",
-            valid.repeat(2).into_bytes(),
-            "invalid-json",
-        ),
-        (
-            "not UTF-8",
-            b"{\"sku\":\"\xff\xfe\"}".to_vec(),
-            "invalid-json",
-        ),
-        (
-            "a lone surrogate",
-            with("Lamp A", "\\ud800"),
-            "invalid-json",
-        ),
-        ("nested too deep", deep, "invalid-json"),
-        ("a field twice", second_sku, "invalid-json"),
-        ("an attribute twice", second_color, "invalid-json"),
-        ("too large", vec![b' '; 65 * 1024], "payload-too-large"),
-        ("a wrong type", with("4999", "\"4999\""), "validation"),
-        (
-            "an overflowing price",
-            with("4999", "92233720368547758070"),
-            "validation",
-        ),
-        ("a negative price", with("4999", "-1"), "validation"),
-        ("an unknown currency", with("EUR", "XXX"), "validation"),
-        (
-            "an unknown field",
-            with("\"sku\"", "\"id\":1,\"sku\""),
-            "validation",
-        ),
+        ("invalid-json", malformed),
+        ("validation", invalid),
+        ("payload-too-large", large),
     ]
 }
 
@@ -65,13 +54,13 @@ async fn an_invalid_product_is_rejected_and_not_stored() {
     let world = World::with_http(|http| http.max_body_bytes = 64 * 1024).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let valid = product("A", "active").to_string();
-    for (what, body, kind) in broken(&valid) {
-        assert_ne!(body, valid.as_bytes(), "{what}: the body is still valid");
-        let told = problem(post(&world, &key, body).await, kind).await;
-        assert!(
-            told["detail"].is_string() || told["errors"].is_array(),
-            "{what}: {told}"
-        );
+    for (kind, bodies) in broken(&valid) {
+        for (what, body) in bodies {
+            assert_ne!(body, valid.as_bytes(), "{what}: the body is still valid");
+            let told = problem(post(&world, &key, body).await, kind).await;
+            let is_explained = told["detail"].is_string() || told["errors"].is_array();
+            assert!(is_explained, "{what}: {told}");
+        }
     }
     let stored: Value = world.get_as(&key, "/v1/products").read_json().await;
     assert_eq!(stored["items"], json!([]));
@@ -82,34 +71,23 @@ async fn an_unsupported_media_type_is_rejected() {
     let world = World::start().await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let id = "/v1/products/0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11";
-    for (method, path, types) in [
+    for (method, path, media_type) in [
+        (Method::POST, "/v1/products", "text/plain"),
+        (Method::POST, "/v1/products", ""),
         (
             Method::POST,
             "/v1/products",
-            &["text/plain", "", "application/json; charset=latin1"][..],
+            "application/json; charset=latin1",
         ),
-        (
-            Method::PATCH,
-            id,
-            &[
-                "application/json-patch+json",
-                "application/x-www-form-urlencoded",
-            ],
-        ),
-        (
-            Method::POST,
-            "/v1/products/import",
-            &["application/json", "multipart/form-data"],
-        ),
+        (Method::PATCH, id, "application/json-patch+json"),
+        (Method::PATCH, id, "application/x-www-form-urlencoded"),
+        (Method::POST, "/v1/products/import", "application/json"),
+        (Method::POST, "/v1/products/import", "multipart/form-data"),
     ] {
-        for given in types {
-            let request = world
-                .request(method.clone(), path)
-                .bearer_auth(&key)
-                .header("if-match", "*");
-            let request = request.header("content-type", *given).body("{}");
-            problem(request.fetch().await, "unsupported-media-type").await;
-        }
+        let request = world.request(method, path).bearer_auth(&key).body("{}");
+        let request = request.header("content-type", media_type);
+        let response = request.header("if-match", "*").fetch().await;
+        problem(response, "unsupported-media-type").await;
     }
 }
 
@@ -141,11 +119,9 @@ async fn a_compressed_body_is_rejected_by_every_route() {
     let created = plain.json(&product("A", "active")).status().await;
     assert_eq!(created, StatusCode::CREATED);
     // Some clients send a compressed file without the header.
-    let import = world.request(Method::POST, "/v1/products/import");
+    let import = world.post_as(&key, "/v1/products/import");
     let import = import.header("content-type", "application/octet-stream");
-    let import = import
-        .bearer_auth(&key)
-        .body(b"\x1f\x8b\x08\0rest".to_vec());
+    let import = import.body(b"\x1f\x8b\x08\0rest".to_vec());
     problem(import.fetch().await, "unsupported-media-type").await;
 }
 
@@ -184,10 +160,10 @@ const HOSTILE: [&str; 9] = [
     "\u{202e}",
 ];
 
-async fn ask(world: &World, parameter: &str, value: &str) -> reqwest::Result<reqwest::Response> {
+async fn ask(world: &World, parameter: &str, value: &str) -> reqwest::Response {
     let url = world.url("/v1/products");
     let url = reqwest::Url::parse_with_params(&url, [(parameter, value)]).unwrap();
-    world.client.get(url).send().await
+    world.client.get(url).fetch().await
 }
 
 on_both_databases! { hostile_queries_are_rejected_or_return_nothing }
@@ -196,23 +172,16 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
     for query in REFUSED {
-        problem(
-            world.get(&format!("/v1/products?{query}")).fetch().await,
-            "bad-request",
-        )
-        .await;
+        let request = world.get(&format!("/v1/products?{query}"));
+        problem(request.fetch().await, "bad-request").await;
     }
     let long = "A".repeat(5_000);
     for cursor in ["x", "", "AAAA", &long, "' OR 1=1 --", "../../etc/passwd"] {
-        let response = ask(&world, "cursor", cursor).await;
-        problem(response.unwrap(), "invalid-cursor").await;
+        problem(ask(&world, "cursor", cursor).await, "invalid-cursor").await;
     }
     for text in HOSTILE {
         for parameter in ["q", "sku", "category", "attr.color", "attr.a'--"] {
-            let response = ask(&world, parameter, text).await;
-            let response = response.unwrap();
-            assert_eq!(response.status(), StatusCode::OK, "{parameter}={text}");
-            let page: Value = response.json().await.unwrap();
+            let page = ask(&world, parameter, text).ok().await;
             assert!(page["items"].as_array().unwrap().len() <= 1);
         }
     }
@@ -223,21 +192,13 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
 #[tokio::test]
 async fn invalid_ids_and_unknown_paths_are_not_found() {
     let world = World::start().await;
-    for id in [
-        "1",
-        "x",
-        "%00",
-        "..%2f..",
-        "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a1",
-        "'--",
-    ] {
-        problem(
-            world.get(&format!("/v1/products/{id}")).fetch().await,
-            "not-found",
-        )
-        .await;
-    }
     for path in [
+        "/v1/products/1",
+        "/v1/products/x",
+        "/v1/products/%00",
+        "/v1/products/..%2f..",
+        "/v1/products/0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a1",
+        "/v1/products/'--",
         "/",
         "/v1",
         "/v1/products/",
@@ -253,7 +214,7 @@ async fn invalid_ids_and_unknown_paths_are_not_found() {
 async fn an_unsupported_method_returns_the_allowed_methods() {
     let world = World::start().await;
     let response = world.request(Method::DELETE, "/v1/products").fetch().await;
-    let allowed = response.headers()["allow"].to_str().unwrap().to_owned();
+    let allowed = header(&response, "allow");
     problem(response, "method-not-allowed").await;
     let allowed: Vec<&str> = allowed.split(',').map(str::trim).collect();
     assert!(
@@ -274,9 +235,8 @@ async fn headers_cannot_be_injected_into_a_response() {
     assert!(!response.headers().contains_key("set-cookie"));
     assert_ne!(response.headers()["x-request-id"], "a b");
     problem(response, "not-found").await;
-    let mut raw = Raw::connect(world.address).await;
-    raw.send("GET /healthz HTTP/1.1\r\nhost: x\r\nx-request-id: a\rb\r\n\r\n")
-        .await;
+    let injected = "GET /healthz HTTP/1.1\r\nhost: x\r\nx-request-id: a\rb\r\n\r\n";
+    let mut raw = Raw::open(world.address, injected).await;
     assert!(raw.rest().await.starts_with("HTTP/1.1 400"));
 }
 
@@ -289,8 +249,7 @@ async fn invalid_http_closes_only_its_connection() {
         "GET / HTTP/9.9\r\n\r\n",
         "\0\0\0\0\r\n\r\n",
     ] {
-        let mut raw = Raw::connect(world.address).await;
-        raw.try_send(bytes).await;
+        let mut raw = Raw::open(world.address, bytes).await;
         raw.finish().await;
         let response = raw.rest().await;
         assert!(
@@ -299,8 +258,7 @@ async fn invalid_http_closes_only_its_connection() {
         );
     }
     let smuggled = "POST /v1/products HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello";
-    let mut raw = Raw::connect(world.address).await;
-    raw.send(smuggled).await;
+    let mut raw = Raw::open(world.address, smuggled).await;
     assert!(raw.rest().await.starts_with("HTTP/1.1 400"));
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
 }
@@ -314,8 +272,7 @@ async fn a_request_without_one_valid_host_is_rejected() {
         ("GET /healthz HTTP/1.1\r\nhost: a/b\r\n", 400),
         ("GET /healthz HTTP/1.0\r\n", 200),
     ] {
-        let mut raw = Raw::connect(world.address).await;
-        raw.send(format!("{head}connection: close\r\n\r\n")).await;
+        let mut raw = Raw::open(world.address, format!("{head}connection: close\r\n\r\n")).await;
         let response = raw.rest().await;
         assert_eq!(response[9..12], status.to_string(), "{head}: {response}");
         assert_eq!(response.contains("/problems/bad-request"), status == 400);

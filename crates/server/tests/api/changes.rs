@@ -1,14 +1,16 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use reqwest::{Method, StatusCode};
+use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use stanchion_store::StoreConfig;
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::{SqliteFile, assert_contains, eventually};
 use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Options, SOON, World, open_with, problem};
+use crate::world::{
+    Fetch as _, FromWorld, Options, Pending as _, SOON, World, id_of, open_with, problem,
+};
 
 on_both_databases! {
     a_client_reads_every_change_since_its_cursor
@@ -34,17 +36,19 @@ impl FromWorld for Feed {
 
 impl Feed {
     async fn read(&self, query: &str) -> Value {
-        let request = self.world.get(&format!("/v1/changes?{query}"));
-        let response = request.bearer_auth(&self.consumer).fetch().await;
-        assert_eq!(response.status(), StatusCode::OK, "{query}");
-        response.json().await.unwrap()
+        self.request(query).fetch().ok().await
+    }
+
+    fn request(&self, query: &str) -> RequestBuilder {
+        let path = format!("/v1/changes?{query}");
+        self.world.get_as(&self.consumer, &path)
     }
 
     /// Cursor at the newest change.
     async fn now(&self) -> String {
         let page = self.read("after=now").await;
         assert_eq!(page["items"], json!([]));
-        page["next_cursor"].as_str().unwrap().to_owned()
+        cursor_of(&page)
     }
 
     async fn adjust(&self, sku: &str) {
@@ -55,11 +59,15 @@ impl Feed {
     }
 }
 
+fn cursor_of(page: &Value) -> String {
+    page["next_cursor"].as_str().unwrap().to_owned()
+}
+
 async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
     feed.world.product(&feed.writer, "OLD", "active").await;
     let mut cursor = feed.now().await;
     let (product, _) = feed.world.product(&feed.writer, "NEW", "active").await;
-    let id = product["id"].as_str().unwrap();
+    let id = id_of(&product);
     feed.adjust("OLD").await;
     let path = format!("/v1/products/{id}");
     for (method, body) in [
@@ -74,10 +82,7 @@ async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
     while changes.len() < 4 {
         let page = feed.read(&format!("after={cursor}")).await;
         changes.extend(page["items"].as_array().unwrap().clone());
-        page["next_cursor"]
-            .as_str()
-            .unwrap()
-            .clone_into(&mut cursor);
+        cursor = cursor_of(&page);
     }
     let of_topic = |topic| {
         let of_topic = changes.iter().filter(|change| change["topic"] == topic);
@@ -125,19 +130,10 @@ async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
         ..Options::default()
     };
     let feed = Feed::from_world(World::with(options).await).await;
-    let path = format!("/v1/changes?topic=product&after={}", feed.now().await);
-    let wait = || {
-        let request = feed.world.get_as(&feed.consumer, &path);
-        tokio::spawn(request.timeout(Duration::from_mins(1)).fetch())
-    };
+    let query = format!("topic=product&after={}", feed.now().await);
+    let wait = || tokio::spawn(feed.request(&query).timeout(Duration::from_mins(1)).fetch());
     let waiting: Vec<_> = (0..MOST + 10).map(|_| wait()).collect();
-    let refused = || async {
-        waiting
-            .iter()
-            .filter(|request| request.is_finished())
-            .count()
-            == 10
-    };
+    let refused = async || waiting.iter().filter(|it| it.is_finished()).count() == 10;
     eventually("10 requests are refused", SOON, refused).await;
     let reads = (0..20).map(|_| feed.world.get("/v1/products").status());
     assert_eq!(join_all(reads).await, [StatusCode::OK; 20]);
@@ -157,23 +153,18 @@ async fn at_most_256_requests_wait_and_they_hold_no_connection_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
-    let directory = TempDir::new().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
-    let feed = Feed::from_world(World::over(&url, Options::default()).await).await;
+    let file = SqliteFile::temporary();
+    let feed = Feed::from_world(World::over(&file.url(), Options::default()).await).await;
     let cursor = feed.now().await;
     feed.world.product(&feed.writer, "NEW", "active").await;
     let forget: fn(&mut StoreConfig) = |config| config.feed_retention = Duration::ZERO;
-    let store = open_with(&url, Some(forget)).await;
+    let store = open_with(&file.url(), Some(forget)).await;
     assert!(store.prune_feed().await.unwrap() > 0);
-    let request = feed.world.get(&format!("/v1/changes?after={cursor}"));
-    let response = request.bearer_auth(&feed.consumer).fetch().await;
-    assert_eq!(response.status(), StatusCode::GONE);
-    let expired = problem(response, "cursor-expired").await;
+    let response = feed.request(&format!("after={cursor}")).fetch();
+    let expired = response.refused(410, "cursor-expired").await;
     let steps = expired["detail"].as_str().unwrap();
-    assert!(
-        steps.contains("after=now") && steps.contains("export"),
-        "{steps}"
-    );
+    assert_contains(steps, "after=now");
+    assert_contains(steps, "export");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -188,11 +179,8 @@ async fn invalid_requests_for_changes_are_rejected() {
         ("after=", "invalid-cursor"),
         ("after=AAAA", "invalid-cursor"),
     ] {
-        let request = feed.world.get(&format!("/v1/changes?{query}"));
-        let response = request.bearer_auth(&feed.consumer).fetch().await;
-        problem(response, name).await;
+        problem(feed.request(query).fetch().await, name).await;
     }
-    let request = feed.world.get("/v1/changes?after=now");
-    let request = request.bearer_auth(&feed.writer);
+    let request = feed.world.get_as(&feed.writer, "/v1/changes?after=now");
     assert_eq!(request.status().await, StatusCode::FORBIDDEN);
 }

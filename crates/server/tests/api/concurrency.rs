@@ -4,14 +4,14 @@ use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, client, header, product};
+use crate::world::{Fetch as _, World, client, header, id_of, product};
 
 on_both_databases! { only_one_of_several_concurrent_updates_of_a_version_succeeds }
 
 async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, mut tag) = world.product(&writer, "A", "active").await;
-    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let place = format!("/v1/products/{}", id_of(&made));
     let second = client().http2_prior_knowledge().build().unwrap();
     let first = client().http1_only().build().unwrap();
     for round in 0..5 {
@@ -44,20 +44,15 @@ async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: Wor
 async fn pages_stay_complete_during_concurrent_inserts() {
     let world = World::start().await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    for n in 0..30 {
-        world
-            .product(&writer, &format!("OLD-{n:02}"), "active")
-            .await;
-    }
-    let walk = world.items("/v1/products?limit=4&sort=name");
-    let write = async {
+    let create = async |prefix: &str| {
         for n in 0..30 {
-            world
-                .product(&writer, &format!("NEW-{n:02}"), "active")
-                .await;
+            let sku = format!("{prefix}-{n:02}");
+            world.product(&writer, &sku, "active").await;
         }
     };
-    let (seen, ()) = tokio::join!(walk, write);
+    create("OLD").await;
+    let walk = world.items("/v1/products?limit=4&sort=name");
+    let (seen, ()) = tokio::join!(walk, create("NEW"));
     let unique: HashSet<_> = seen
         .iter()
         .map(|item| item["sku"].as_str().unwrap())

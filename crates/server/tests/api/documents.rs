@@ -6,10 +6,11 @@ use std::path::Path;
 use reqwest::StatusCode;
 use serde_json::Value;
 use stanchion::modules::api;
+use stanchion_testkit::{assert_contains, assert_lacks};
 use stanchion_web::auth::Access;
 use stanchion_web::{MEDIA_TYPE, ProblemKind};
 
-use crate::world::{Fetch as _, World};
+use crate::world::{Fetch as _, World, header};
 
 #[test]
 fn the_document_is_the_one_in_the_repository() {
@@ -70,31 +71,17 @@ async fn the_document_contains_the_access_of_every_route() {
 #[test]
 fn every_problem_is_documented_by_an_operation() {
     let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
-    let mut described = BTreeSet::new();
-    for (_, operation) in operations(&document) {
-        for (status, response) in operation["responses"].as_object().unwrap() {
-            if response["content"].get(MEDIA_TYPE).is_some() {
-                described.insert((
-                    status.clone(),
-                    response["description"].as_str().unwrap().to_owned(),
-                ));
-            }
-        }
-    }
-    // The router returns `method-not-allowed`, not an operation.
-    for kind in api(None)
-        .problems()
-        .iter()
-        .filter(|kind| **kind != ProblemKind::METHOD_NOT_ALLOWED)
-    {
-        let (status, name) = (
-            kind.status().as_str().to_owned(),
-            format!("`{}`", kind.name()),
-        );
-        let found = described
-            .iter()
-            .any(|(known, text)| *known == status && text.contains(&name));
-        assert!(found, "no operation documents {name}");
+    let operations = operations(&document);
+    for kind in api(None).problems() {
+        let name = format!("`{}`", kind.name());
+        let is_documented = operations.iter().any(|(_, operation)| {
+            let response = &operation["responses"][kind.status().as_str()];
+            let is_problem = response["content"].get(MEDIA_TYPE).is_some();
+            is_problem && response["description"].as_str().unwrap().contains(&name)
+        });
+        // The router returns `method-not-allowed`, not an operation.
+        let is_exempt = kind.name() == ProblemKind::METHOD_NOT_ALLOWED.name();
+        assert!(is_documented || is_exempt, "no operation documents {name}");
     }
 }
 
@@ -114,21 +101,13 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
     let world = World::start().await;
     let moved = world.get("/docs").fetch().await;
     assert_eq!(moved.status(), StatusCode::PERMANENT_REDIRECT);
-    let place = moved.headers()["location"].to_str().unwrap().to_owned();
-    let page = world.get(&place).fetch().await;
-    let policy = page.headers()["content-security-policy"]
-        .to_str()
-        .unwrap()
-        .to_owned();
-    assert!(
-        policy.contains("default-src 'none'") && policy.contains("script-src 'self';"),
-        "{policy}"
-    );
+    let page = world.get(&header(&moved, "location")).fetch().await;
+    let policy = header(&page, "content-security-policy");
+    assert_contains(&policy, "default-src 'none'");
+    assert_contains(&policy, "script-src 'self';");
     let page = page.text().await.unwrap();
-    assert!(
-        !page.contains("http://") && !page.contains("https://"),
-        "{page}"
-    );
+    assert_lacks(&page, "http://");
+    assert_lacks(&page, "https://");
     let quoted = page
         .split('"')
         .filter(|text| text.ends_with(".js") || text.ends_with(".css"));
@@ -139,42 +118,23 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
         assert_eq!(response.status(), StatusCode::OK, "{file}");
         assert!(!response.bytes().await.unwrap().is_empty());
     }
-    let scripts = page
-        .split("<script")
-        .skip(1)
-        .map(|rest| rest.split('>').nth(1).unwrap());
-    assert!(
-        scripts
-            .into_iter()
-            .all(|inline| inline.split('<').next().unwrap().trim().is_empty())
-    );
-    let setup = world
-        .get("/docs/swagger-initializer.js")
-        .fetch()
-        .await
-        .text()
-        .await
-        .unwrap();
-    assert!(setup.contains("/openapi.json"), "{setup}");
+    for script in page.split("<script").skip(1) {
+        let inline = script.split(['>', '<']).nth(1).unwrap();
+        assert_eq!(inline.trim(), "");
+    }
+    let setup = world.get("/docs/swagger-initializer.js").read_text().await;
+    assert_contains(&setup, "/openapi.json");
 }
 
 #[tokio::test]
 async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
     let world = World::start().await;
     for kind in api(None).problems() {
-        let response = world
-            .get(&format!("/problems/{}", kind.name()))
-            .fetch()
-            .await;
-        assert_eq!(response.status(), StatusCode::OK);
-        assert!(
-            response.headers()["content-type"]
-                .to_str()
-                .unwrap()
-                .starts_with("text/markdown")
-        );
-        let section = response.text().await.unwrap();
         let (name, status) = (kind.name(), kind.status().as_u16());
+        let response = world.get(&format!("/problems/{name}")).fetch().await;
+        assert_eq!(response.status(), StatusCode::OK);
+        assert!(header(&response, "content-type").starts_with("text/markdown"));
+        let section = response.text().await.unwrap();
         let first = format!("## {name}\n\n{status} · {}", kind.title());
         assert!(section.starts_with(&first), "{section}");
         assert_eq!(section.matches("\n## ").count(), 0);
@@ -199,10 +159,7 @@ fn all_tests_in_the_security_chapter_exist() {
     let mut checked = 0;
     for (file, test) in named.filter_map(|name| name.split_once("::")) {
         let source = std::fs::read_to_string(root.join("crates").join(file)).unwrap();
-        assert!(
-            source.contains(&format!("fn {test}(")),
-            "{file} has no test {test}"
-        );
+        assert_contains(&source, &format!("fn {test}("));
         checked += 1;
     }
     assert!(checked > 40, "the list of tests is incomplete");

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World};
+use crate::world::{Fetch as _, World, id_of};
 
 /// Words of Rust and of `serde`.
 const FOREIGN: &str =
@@ -40,7 +40,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
     let (mut arrays, mut wrong) = (0, Vec::new());
     for (path, operations) in document["paths"].as_object().unwrap() {
         let path = path
-            .replace("{id}", product["id"].as_str().unwrap())
+            .replace("{id}", id_of(&product))
             .replace(['{', '}'], "");
         for (method, operation) in operations.as_object().unwrap() {
             let schema = operation.pointer("/requestBody/content/application~1json/schema");
@@ -53,7 +53,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                     .bearer_auth(&key)
                     .header("if-match", "*")
                     .json(&body);
-                let text = request.fetch().await.text().await.unwrap();
+                let text = request.read_text().await;
                 let mut words = text.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));
                 let is_rejected =

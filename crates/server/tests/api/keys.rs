@@ -1,11 +1,21 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::assert_lacks;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, World, problem};
+use crate::world::{Fetch as _, Pending as _, World, id_of, problem};
 
 async fn make(world: &World, admin: &str, body: &Value) -> reqwest::Response {
     world.post_as(admin, "/v1/keys").json(body).fetch().await
+}
+
+async fn revoke(world: &World, admin: &str, key: &Value, query: &str) -> reqwest::Response {
+    let request = world.request(Method::DELETE, &format!("/v1/keys/{}{query}", id_of(key)));
+    request.bearer_auth(admin).fetch().await
+}
+
+fn secret(key: &Value) -> &str {
+    key["key"].as_str().unwrap()
 }
 
 on_both_databases! {
@@ -24,12 +34,9 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
     let key = made["key"].as_str().unwrap();
     world.product(key, "A", "active").await;
 
-    let listed = world.get_as(&admin, "/v1/keys?limit=1").fetch().await;
-    let listed = listed.text().await.unwrap();
-    assert!(
-        !listed.contains(key) && !listed.contains("hash"),
-        "{listed}"
-    );
+    let listed = world.get_as(&admin, "/v1/keys?limit=1").read_text().await;
+    assert_lacks(&listed, key);
+    assert_lacks(&listed, "hash");
     let page: Value = serde_json::from_str(&listed).unwrap();
     assert_eq!(page["items"][0]["id"], made["id"]);
     assert!(page["items"][0]["expires_at"].is_string());
@@ -37,13 +44,7 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
     let rest: Value = world.get_as(&admin, &next).read_json().await;
     assert_eq!(rest["items"].as_array().unwrap().len(), 1);
 
-    let place = format!("/v1/keys/{}", made["id"].as_str().unwrap());
-    let revoke = || {
-        world
-            .request(Method::DELETE, &place)
-            .bearer_auth(&admin)
-            .fetch()
-    };
+    let revoke = || revoke(&world, &admin, &made, "");
     assert_eq!(revoke().await.status(), StatusCode::NO_CONTENT);
     problem(revoke().await, "not-found").await;
     let refused = world.get_as(key, "/v1/products").fetch().await;
@@ -54,16 +55,9 @@ async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(worl
 async fn a_caller_cannot_create_a_key_with_more_scopes() {
     let world = World::start().await;
     let operator = world.key(&[Scope::Ops]).await;
-    let refused = make(
-        &world,
-        &operator,
-        &json!({"name": "x", "scopes": ["ops", "catalog:write"]}),
-    )
-    .await;
-    assert_eq!(
-        problem(refused, "forbidden").await["scope"],
-        "catalog:write"
-    );
+    let more = json!({"name": "x", "scopes": ["ops", "catalog:write"]});
+    let refused = problem(make(&world, &operator, &more).await, "forbidden").await;
+    assert_eq!(refused["scope"], "catalog:write");
     let made = make(&world, &operator, &json!({"name": "x", "scopes": ["ops"]})).await;
     assert_eq!(made.status(), StatusCode::CREATED);
 }
@@ -74,10 +68,9 @@ async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
     let short: Value = make(&world, &admin, &body).await.json().await.unwrap();
     for life in [json!(null), json!(86_400)] {
         let body = json!({"name": "child", "scopes": ["ops"], "expires_in_seconds": life});
-        let made = make(&world, short["key"].as_str().unwrap(), &body).await;
-        let made: Value = made.json().await.unwrap();
+        let made = make(&world, secret(&short), &body).created().await;
         assert_eq!(made["expires_at"], short["expires_at"], "{life}");
-        let creator = format!("key:{}", short["id"].as_str().unwrap());
+        let creator = format!("key:{}", id_of(&short));
         assert_eq!(made["created_by"], creator);
     }
 }
@@ -85,24 +78,12 @@ async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
 async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
     let admin = world.key(&[Scope::Ops]).await;
     let body = json!({"name": "family", "scopes": ["ops"]});
-    let first = make(&world, &admin, &body);
-    let mut family = vec![first.expect_json(StatusCode::CREATED).await];
+    let mut family = vec![make(&world, &admin, &body).created().await];
     for n in 0..2 {
-        let creator = family[n]["key"].as_str().unwrap();
-        let made = make(&world, creator, &body).await;
-        family.push(made.json().await.unwrap());
+        family.push(make(&world, secret(&family[n]), &body).created().await);
     }
-    let revoke = async |query: &str| {
-        let path = format!("/v1/keys/{}{query}", family[0]["id"].as_str().unwrap());
-        let request = world.request(Method::DELETE, &path);
-        request.bearer_auth(&admin).fetch().await
-    };
-    let list = async |key: &Value| {
-        let request = world
-            .get("/v1/keys")
-            .bearer_auth(key["key"].as_str().unwrap());
-        request.status().await
-    };
+    let revoke = |query| revoke(&world, &admin, &family[0], query);
+    let list = |key| world.get_as(secret(key), "/v1/keys").status();
     problem(revoke("?descendants=maybe").await, "bad-request").await;
     let revoked = revoke("").ok().await;
     let valid = revoked["valid_descendants"].as_array().unwrap().iter();
@@ -122,24 +103,19 @@ async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
 async fn errors_of_a_new_key_are_listed_by_field() {
     let world = World::start().await;
     let admin = world.key(&Scope::ALL).await;
-    for (body, pointer) in [
-        (json!({"name": "", "scopes": ["ops"]}), "/name"),
-        (json!({"name": "a\u{0}b", "scopes": ["ops"]}), "/name"),
-        (json!({"name": "n".repeat(101), "scopes": ["ops"]}), "/name"),
-        (json!({"name": "x", "scopes": []}), "/scopes"),
-        (json!({"name": "x", "scopes": ["ops", "root"]}), "/scopes/1"),
-        (json!({"name": "x", "scopes": ["ops", "ops"]}), "/scopes/1"),
-        (
-            json!({"name": "x", "scopes": ["ops"], "expires_in_seconds": 0}),
-            "/expires_in_seconds",
-        ),
-        (
-            json!({"name": "x", "scopes": ["ops"], "admin": true}),
-            "/admin",
-        ),
+    for (field, value, pointer) in [
+        ("name", json!(""), "/name"),
+        ("name", json!("a\u{0}b"), "/name"),
+        ("name", json!("n".repeat(101)), "/name"),
+        ("scopes", json!([]), "/scopes"),
+        ("scopes", json!(["ops", "root"]), "/scopes/1"),
+        ("scopes", json!(["ops", "ops"]), "/scopes/1"),
+        ("expires_in_seconds", json!(0), "/expires_in_seconds"),
+        ("admin", json!(true), "/admin"),
     ] {
-        let problem = problem(make(&world, &admin, &body).await, "validation").await;
-        assert_eq!(problem["errors"][0]["pointer"], pointer, "{problem}");
+        let mut body = json!({"name": "x", "scopes": ["ops"]});
+        body[field] = value;
+        make(&world, &admin, &body).invalid_at(pointer).await;
     }
     for (path, kind) in [
         ("/v1/keys?cursor=x", "invalid-cursor"),

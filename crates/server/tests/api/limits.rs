@@ -1,13 +1,13 @@
 //! Limits on size, concurrency and time.
 
-use reqwest::{Method, StatusCode};
-use stanchion_testkit::eventually;
+use reqwest::StatusCode;
+use stanchion_testkit::{assert_contains, eventually};
 use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::listener::begun;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, Options, RENDITION, SOON, World, client, problem};
+use crate::world::{Fetch as _, Options, RENDITION, SOON, World, client, id_of, problem};
 
 /// A request that keeps its permit, because its body is incomplete.
 pub(crate) fn half_a_post(key: &str) -> String {
@@ -21,8 +21,7 @@ pub(crate) fn half_a_post(key: &str) -> String {
 async fn a_stalled_request_body_times_out() {
     let world = World::with_http(|http| http.body_read_timeout_ms = 100).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
-    let mut raw = Raw::connect(world.address).await;
-    raw.send(half_a_post(&key)).await;
+    let mut raw = Raw::open(world.address, half_a_post(&key)).await;
     let response = raw.until("/problems/request-timeout").await;
     assert!(response.starts_with("HTTP/1.1 408"), "{response}");
 }
@@ -31,34 +30,26 @@ async fn a_stalled_request_body_times_out() {
 async fn a_slow_response_times_out() {
     let world = World::with_http(|http| http.request_timeout_ms = 100).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
-    let mut raw = Raw::connect(world.address).await;
-    raw.send(half_a_post(&key)).await;
+    let mut raw = Raw::open(world.address, half_a_post(&key)).await;
     let response = raw.until("/problems/deadline-exceeded").await;
     assert!(response.starts_with("HTTP/1.1 503"), "{response}");
-    assert!(
-        response.to_lowercase().contains("retry-after: 1"),
-        "{response}"
-    );
+    assert_contains(&response.to_lowercase(), "retry-after: 1");
 }
 
 #[tokio::test]
 async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
     let world = World::with_http(|http| http.max_in_flight = 1).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
-    let mut holder = Raw::connect(world.address).await;
-    holder.send(half_a_post(&key)).await;
-    let full = || async {
-        let response = world.get("/v1/products").fetch().await;
-        response.status() == StatusCode::SERVICE_UNAVAILABLE
-    };
-    eventually("the only permit is in use", SOON, full).await;
+    let holder = Raw::open(world.address, half_a_post(&key)).await;
+    let busy = StatusCode::SERVICE_UNAVAILABLE;
+    world.wait_for_status("/v1/products", busy).await;
     let refused = world.get("/v1/products").fetch().await;
     assert_eq!(refused.headers()["retry-after"], "1");
     problem(refused, "overloaded").await;
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
     drop(holder);
-    eventually("the permit is released", SOON, || async { !full().await }).await;
+    world.wait_for_status("/v1/products", StatusCode::OK).await;
 }
 
 #[tokio::test]
@@ -66,13 +57,12 @@ async fn a_stream_keeps_its_permit_until_its_end() {
     let world = World::with_http(|http| http.max_streams = 1).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let holder = begun(&world, 1000).await;
-    let refused = world.get_as(&key, "/v1/products/export").fetch().await;
-    problem(refused, "overloaded").await;
+    let export = || world.get_as(&key, "/v1/products/export");
+    problem(export().fetch().await, "overloaded").await;
     assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
     drop(holder);
     eventually("the permit is released", SOON, || async {
-        let export = world.get_as(&key, "/v1/products/export").fetch().await;
-        export.status() == StatusCode::OK
+        export().status().await == StatusCode::OK
     })
     .await;
 }
@@ -90,9 +80,8 @@ async fn with_large_rendition(change: impl FnOnce(&mut HttpConfig)) -> World {
 #[tokio::test]
 async fn a_download_keeps_its_permit_until_its_end() {
     let world = with_large_rendition(|http| http.max_downloads = 1).await;
-    let mut holder = Raw::connect(world.address).await;
     let request = format!("GET {RENDITION} HTTP/1.1\r\nhost: x\r\n\r\n");
-    holder.send(request).await;
+    let mut holder = Raw::open(world.address, request).await;
     let head = holder.until("\r\n\r\n").await;
     assert!(head.starts_with("HTTP/1.1 200"), "{head}");
     let refused = world.get(RENDITION).fetch().await;
@@ -100,10 +89,7 @@ async fn a_download_keeps_its_permit_until_its_end() {
     problem(refused, "overloaded").await;
     assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
     drop(holder);
-    eventually("the permit is released", SOON, || async {
-        world.get(RENDITION).status().await == StatusCode::OK
-    })
-    .await;
+    world.wait_for_status(RENDITION, StatusCode::OK).await;
 }
 
 #[tokio::test]
@@ -117,10 +103,7 @@ async fn a_stalled_download_is_aborted() {
     let holder = client().http2_prior_knowledge().build().unwrap();
     let held = holder.get(world.url(RENDITION)).fetch().await;
     assert_eq!(held.status(), StatusCode::OK);
-    eventually("the permit is released", SOON, || async {
-        world.get(RENDITION).status().await == StatusCode::OK
-    })
-    .await;
+    world.wait_for_status(RENDITION, StatusCode::OK).await;
     assert!(held.bytes().await.is_err(), "the download is aborted");
 }
 
@@ -139,10 +122,8 @@ async fn too_many_or_too_large_headers_are_rejected() {
     let many: String = (0..30).map(|n| format!("x-{n}: y\r\n")).collect();
     let large = format!("x: {}\r\n", "y".repeat(64 * 1024));
     for fields in [many, large] {
-        let mut raw = Raw::connect(world.address).await;
-        raw.try_send(format!("GET /healthz HTTP/1.1\r\nhost: x\r\n{fields}\r\n"))
-            .await;
-        let response = raw.rest().await;
+        let request = format!("GET /healthz HTTP/1.1\r\nhost: x\r\n{fields}\r\n");
+        let response = Raw::open(world.address, request).await.rest().await;
         assert!(
             response.is_empty() || response.starts_with("HTTP/1.1 431"),
             "{response}"
@@ -154,8 +135,7 @@ async fn too_many_or_too_large_headers_are_rejected() {
 #[tokio::test]
 async fn a_stalled_request_head_closes_its_connection() {
     let world = World::with_http(|http| http.header_read_timeout_ms = 100).await;
-    let mut raw = Raw::connect(world.address).await;
-    raw.send("GET /healthz HTTP/1.1\r\nhost: ").await;
+    let mut raw = Raw::open(world.address, "GET /healthz HTTP/1.1\r\nhost: ").await;
     let response = raw.rest().await;
     assert!(
         response.is_empty() || response.starts_with("HTTP/1.1 408"),
@@ -174,36 +154,22 @@ async fn only_large_responses_are_compressed() {
     let world = World::start().await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let (made, _) = world.product(&key, "A", "active").await;
-    let coding = |path: &str, accepted: &'static str| {
+    let is_compressed = async |path: &str, accepted: &str| {
         // Callers that write get current lists.
-        let request = world.request(Method::GET, path).bearer_auth(&key);
-        let request = request.header("accept-encoding", accepted);
-        async move {
-            let response = request.fetch().await;
-            response
-                .headers()
-                .get("content-encoding")
-                .map(|value| value.to_str().unwrap().to_owned())
-        }
+        let request = world.get_as(&key, path).header("accept-encoding", accepted);
+        let response = request.fetch().await;
+        let coding = response.headers().get("content-encoding");
+        assert!(coding.is_none_or(|coding| coding == "gzip"), "{coding:?}");
+        coding.is_some()
     };
-    assert_eq!(
-        coding("/v1/products", "gzip").await,
-        None,
-        "a small response is not compressed"
-    );
+    assert!(!is_compressed("/v1/products", "gzip").await, "it is small");
     for n in 0..20 {
         world.product(&key, &format!("B-{n}"), "active").await;
     }
-    assert_eq!(
-        coding("/v1/products", "gzip").await.as_deref(),
-        Some("gzip")
-    );
-    assert_eq!(coding("/v1/products", "identity").await, None);
-    assert_eq!(
-        coding("/openapi.json", "gzip, br").await.as_deref(),
-        Some("gzip")
-    );
+    assert!(is_compressed("/v1/products", "gzip").await);
+    assert!(!is_compressed("/v1/products", "identity").await);
+    assert!(is_compressed("/openapi.json", "gzip, br").await);
     // A strong tag must differ for compressed responses.
-    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
-    assert_eq!(coding(&place, "gzip").await, None);
+    let place = format!("/v1/products/{}", id_of(&made));
+    assert!(!is_compressed(&place, "gzip").await);
 }

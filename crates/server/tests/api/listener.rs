@@ -2,35 +2,34 @@
 
 use std::time::Duration;
 
-use reqwest::{StatusCode, Version};
-use stanchion_testkit::{Certificate, TempDir};
+use reqwest::{ClientBuilder, Response, StatusCode, Version};
+use stanchion_testkit::{Certificate, TempDir, assert_contains};
 use stanchion_web::auth::Scope;
 use stanchion_web::{Drained, HttpConfig, Listener};
 
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, client, problem};
+use crate::world::{Fetch as _, SOON, World, client, header, problem};
+
+/// Lists the products, and checks that the client gets them with this version of HTTP.
+async fn list(world: &World, client: ClientBuilder, version: Version) -> Response {
+    let client = client.build().unwrap();
+    let response = client.get(world.url("/v1/products")).fetch().await;
+    assert_eq!(response.status(), StatusCode::OK);
+    assert_eq!(response.version(), version);
+    response
+}
 
 #[tokio::test]
 async fn http_1_and_http_2_are_spoken_without_tls() {
     let world = World::start().await;
-    let first = client().http1_only().build().unwrap();
-    let second = client().http2_prior_knowledge().build().unwrap();
-    for (client, version) in [(first, Version::HTTP_11), (second, Version::HTTP_2)] {
-        let response = client.get(world.url("/v1/products")).fetch().await;
-        assert_eq!(
-            (response.status(), response.version()),
-            (StatusCode::OK, version)
-        );
-    }
+    list(&world, client().http1_only(), Version::HTTP_11).await;
+    list(&world, client().http2_prior_knowledge(), Version::HTTP_2).await;
 }
 
 #[tokio::test]
 async fn http_1_and_http_2_are_spoken_over_tls_with_hsts() {
     let (directory, certificate) = (TempDir::new().unwrap(), Certificate::for_loopback());
-    let (chain, key) = (
-        directory.path().join("chain.pem"),
-        directory.path().join("key.pem"),
-    );
+    let [chain, key] = ["chain.pem", "key.pem"].map(|name| directory.path().join(name));
     std::fs::write(&chain, &certificate.certificate).unwrap();
     std::fs::write(&key, &certificate.key).unwrap();
     let world = World::with_http(|http| {
@@ -40,18 +39,12 @@ async fn http_1_and_http_2_are_spoken_over_tls_with_hsts() {
     .await;
     let authority = reqwest::Certificate::from_pem(certificate.authority.as_bytes()).unwrap();
     let trusting = || client().tls_certs_only([authority.clone()]);
-    let first = trusting().http1_only().build().unwrap();
-    let second = trusting().build().unwrap();
-    for (client, version) in [(first, Version::HTTP_11), (second, Version::HTTP_2)] {
-        let response = client.get(world.url("/v1/products")).fetch().await;
-        assert_eq!(
-            (response.status(), response.version()),
-            (StatusCode::OK, version)
-        );
-        assert_eq!(
-            response.headers()["strict-transport-security"],
-            "max-age=31536000"
-        );
+    for response in [
+        list(&world, trusting().http1_only(), Version::HTTP_11).await,
+        list(&world, trusting(), Version::HTTP_2).await,
+    ] {
+        let hsts = header(&response, "strict-transport-security");
+        assert_eq!(hsts, "max-age=31536000");
     }
     let plain = format!("http://127.0.0.1:{}/healthz", world.address.port());
     assert!(client().build().unwrap().get(plain).send().await.is_err());
@@ -70,12 +63,11 @@ async fn a_certificate_without_its_key_is_refused() {
 /// Sends the headers of a request, and waits until the handler expects the body.
 pub(crate) async fn begun(world: &World, length: usize) -> Raw {
     let key = world.key(&[Scope::CatalogWrite]).await;
-    let mut raw = Raw::connect(world.address).await;
     let head = format!(
         "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
          content-type: application/x-ndjson\r\ncontent-length: {length}\r\n\r\nbad\n"
     );
-    raw.send(head).await;
+    let mut raw = Raw::open(world.address, head).await;
     let _ = raw.until("\"line\":1").await;
     raw
 }
@@ -91,10 +83,8 @@ async fn requests_in_flight_are_completed_before_the_server_stops() {
     assert_eq!(idle.rest().await, "", "an idle connection is closed");
     raw.send("bad\n").await;
     let response = raw.rest().await;
-    assert!(
-        response.contains("\"line\":2") && response.contains("summary"),
-        "{response}"
-    );
+    assert_contains(&response, "\"line\":2");
+    assert_contains(&response, "summary");
     let served = world.served.take().unwrap();
     let drained = tokio::time::timeout(SOON, served).await.unwrap().unwrap();
     assert_eq!(drained, Drained::Clean);

@@ -38,15 +38,13 @@ async fn the_keda_trigger_of_the_handbook_reads_the_number_of_workers() {
     let path = url.path_and_query().unwrap().as_str();
     let key = world.key(&[Scope::JobsRead]).await;
     let workers_wanted = async || {
-        let request = world.get_as(&key, path);
-        let response: Value = request.read_json().await;
+        let response = world.get_as(&key, path).read_json().await;
         response[field("valueLocation")].as_f64().unwrap()
     };
     let producer = world.key(&[Scope::JobsWork]).await;
     for n in 0..60 {
         let job = json!({"kind": "greet", "queue": "mail", "args": {"name": n}});
-        let request = world.request(reqwest::Method::POST, "/v1/jobs");
-        let request = request.bearer_auth(&producer).json(&job);
+        let request = world.post_as(&producer, "/v1/jobs").json(&job);
         assert_eq!(request.status().await, StatusCode::CREATED);
     }
     // 60 jobs of an assumed second each, in 60 seconds, by workers that run 4 at the same time.

@@ -6,14 +6,16 @@ use std::time::Duration;
 
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
-use sfv::{BareItem, List, ListEntry, Parser};
+use sfv::{FieldType as _, List, Parser};
 use stanchion_kernel::{Clock, ManualClock, Timestamp, Uuid};
 use stanchion_limiter::{Limit, Rate};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{SqliteFile, assert_contains, eventually};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::{Callers, Per, RouteLimit};
 
-use crate::world::{Fetch as _, FromWorld, Options, Pending as _, SOON, World, problem};
+use crate::world::{
+    Fetch as _, FromWorld, Options, Pending as _, SOON, World, header, merged, problem,
+};
 
 const PER_CLIENT: Per = Per::Client { ipv6_prefix: 64 };
 
@@ -36,6 +38,19 @@ impl FromWorld for LimitedServer {
 }
 
 impl LimitedServer {
+    /// Starts a server with a limit of `burst` requests for each anonymous client.
+    async fn browsing(burst: u64) -> Self {
+        let limit = route_limit("browsing", burst, PER_CLIENT, Callers::Anonymous);
+        Self::open(vec![limit]).await
+    }
+
+    /// Starts a server with the stored limit [`small`].
+    async fn with_small(name: &str) -> Self {
+        let server = Self::open(Vec::new()).await;
+        server.put(name, small()).created().await;
+        server
+    }
+
     async fn open(route_limits: Vec<RouteLimit>) -> Self {
         Self::with(route_limits, Options::default()).await
     }
@@ -87,37 +102,18 @@ fn route_limit(name: &str, burst: u64, per: Per, callers: Callers) -> RouteLimit
     }
 }
 
-/// Parses a header with structured values: names with parameters.
-fn fields(response: &Response, field: &str) -> Vec<(String, Vec<(String, i64)>)> {
+/// Returns all lines of a header as one structured list, in its canonical form.
+fn fields(response: &Response, field: &str) -> String {
     let fields = response.headers().get_all(field).into_iter();
     let text: Vec<&str> = fields.map(|value| value.to_str().unwrap()).collect();
     let list: List = Parser::new(&text.join(", ")).parse().unwrap();
-    let member = |entry: ListEntry| {
-        let ListEntry::Item(item) = entry else {
-            panic!("an inner list")
-        };
-        let BareItem::String(name) = item.bare_item else {
-            panic!("not a string")
-        };
-        let parameters = item.params.into_iter().map(|(key, value)| {
-            let BareItem::Integer(number) = value else {
-                panic!("not an integer")
-            };
-            (key.to_string(), i64::from(number))
-        });
-        (name.to_string(), parameters.collect())
-    };
-    list.into_iter().map(member).collect()
+    list.serialize().unwrap()
 }
 
-fn named(name: &str, parameters: [(&str, i64); 2]) -> (String, Vec<(String, i64)>) {
-    let parameters = parameters.map(|(key, value)| (key.to_owned(), value));
-    (name.to_owned(), parameters.to_vec())
-}
-
-/// Checks that a request was denied, and returns the names of the limits that denied it.
-async fn violated(response: Response) -> Value {
-    problem(response, "quota-exceeded").await["violated-policies"].clone()
+/// Checks that this limit, and no other, has denied a request.
+async fn assert_denied(response: Response, limit: &str) {
+    let denied = problem(response, "quota-exceeded").await;
+    assert_eq!(denied["violated-policies"], json!([limit]));
 }
 
 on_both_databases! {
@@ -162,7 +158,7 @@ async fn an_update_of_a_limit_can_require_a_version() {
     };
     problem(put("*").await, "precondition-failed").await;
     let made = server.put("a", small()).await;
-    let first = made.headers()["etag"].to_str().unwrap().to_owned();
+    let first = header(&made, "etag");
     let second = put(&first).await;
     assert_eq!(second.status(), StatusCode::OK);
     let told = problem(put(&first).await, "precondition-failed").await;
@@ -176,55 +172,31 @@ async fn an_update_of_a_limit_can_require_a_version() {
 #[tokio::test]
 async fn errors_of_a_new_limit_are_listed_by_field() {
     let server = LimitedServer::open(Vec::new()).await;
-    let rate = json!({"tokens": 1, "period_seconds": 1});
-    for (body, pointer) in [
-        (json!({"rate": rate, "burst": 0}), "/burst"),
-        (
-            json!({"rate": {"tokens": 0, "period_seconds": 1}, "burst": 1}),
-            "/rate",
-        ),
-        (
-            json!({"rate": {"tokens": 1, "period_seconds": 0}, "burst": 1}),
-            "/rate",
-        ),
-        (
-            json!({"rate": {"tokens": 1_u64 << 53, "period_seconds": 1}, "burst": 1}),
-            "/rate/tokens",
-        ),
-        (
-            json!({"rate": {"tokens": 1, "period_seconds": 1_u64 << 40}, "burst": 1}),
-            "/rate/period_seconds",
-        ),
-        (
-            json!({"rate": {"tokens": 1, "period_seconds": 300_000_000}, "burst": 2}),
-            "/burst",
-        ),
-        (
-            json!({"rate": {"tokens": 1, "period_seconds": 1, "per": "s"}, "burst": 1}),
-            "/rate/per",
-        ),
-        (json!({"rate": rate, "burst": -1}), "/burst"),
-        (json!({"rate": rate, "burst": 1.5}), "/burst"),
-        (json!({"rate": rate}), "/burst"),
-        (json!({"rate": rate, "burst": 1, "color": "red"}), "/color"),
-        (json!({"rate": rate, "burst": 1, "parts": 2}), "/parts"),
-        (json!({"rate": rate, "burst": 100, "parts": 65}), "/parts"),
-        (
-            json!({"rate": rate, "burst": 1, "fallback": "maybe"}),
-            "/fallback",
-        ),
-        (
-            json!({"rate": rate, "burst": 1, "fallback": "share", "servers": 65_535}),
-            "/servers",
-        ),
-        (
-            json!({"rate": rate, "burst": 1, "fallback": "share", "servers": 0}),
-            "/servers",
-        ),
-        (json!({"rate": rate, "burst": 1, "servers": 2}), "/servers"),
+    let rate =
+        |tokens: u64, seconds: u64| json!({"rate": {"tokens": tokens, "period_seconds": seconds}});
+    let unknown = json!({"rate": {"tokens": 1, "period_seconds": 1, "per": "s"}});
+    server.put("a", rate(1, 1)).invalid_at("/burst").await;
+    for (fields, pointer) in [
+        (json!({"burst": 0}), "/burst"),
+        (rate(0, 1), "/rate"),
+        (rate(1, 0), "/rate"),
+        (rate(1 << 53, 1), "/rate/tokens"),
+        (rate(1, 1 << 40), "/rate/period_seconds"),
+        (merged(rate(1, 300_000_000), &json!({"burst": 2})), "/burst"),
+        (unknown, "/rate/per"),
+        (json!({"burst": -1}), "/burst"),
+        (json!({"burst": 1.5}), "/burst"),
+        (json!({"color": "red"}), "/color"),
+        (json!({"parts": 2}), "/parts"),
+        (json!({"burst": 100, "parts": 65}), "/parts"),
+        (json!({"fallback": "maybe"}), "/fallback"),
+        (json!({"fallback": "share", "servers": 65_535}), "/servers"),
+        (json!({"fallback": "share", "servers": 0}), "/servers"),
+        (json!({"servers": 2}), "/servers"),
     ] {
-        let told = problem(server.put("a", body.clone()).await, "validation").await;
-        assert_eq!(told["errors"][0]["pointer"], pointer, "{body} {told}");
+        let valid = merged(rate(1, 1), &json!({"burst": 1}));
+        let body = merged(valid, &fields);
+        server.put("a", body).invalid_at(pointer).await;
     }
     for name in ["UPPER", "a%20b", "%C3%A4", &"a".repeat(65)] {
         problem(server.put(name, small()).await, "not-found").await;
@@ -233,8 +205,7 @@ async fn errors_of_a_new_limit_are_listed_by_field() {
 
 #[tokio::test]
 async fn a_limit_from_the_configuration_is_read_only() {
-    let limit = route_limit("browsing", 3, PER_CLIENT, Callers::Anonymous);
-    let server = LimitedServer::open(vec![limit]).await;
+    let server = LimitedServer::browsing(3).await;
     let read = server.send(Method::GET, "/v1/limits/browsing").await;
     assert!(!read.headers().contains_key("etag"));
     let read: Value = read.json().await.unwrap();
@@ -249,8 +220,7 @@ async fn a_limit_from_the_configuration_is_read_only() {
 
 #[tokio::test]
 async fn a_check_takes_tokens_until_the_bucket_is_empty() {
-    let server = LimitedServer::open(Vec::new()).await;
-    server.put("searches", small()).await;
+    let server = LimitedServer::with_small("searches").await;
     let ask = async |cost: Value| -> Value {
         let body = json!({"limit": "searches", "key": "k", "cost": cost});
         server.check("", body).ok().await
@@ -271,14 +241,9 @@ async fn a_check_takes_tokens_until_the_bucket_is_empty() {
 
 #[tokio::test]
 async fn several_checks_take_all_tokens_or_none() {
-    let server = LimitedServer::open(Vec::new()).await;
-    server.put("one", small()).await;
-    server
-        .put(
-            "two",
-            json!({"rate": {"tokens": 1, "period_seconds": 10}, "burst": 1}),
-        )
-        .await;
+    let server = LimitedServer::with_small("one").await;
+    let single = merged(small(), &json!({"burst": 1}));
+    server.put("two", single).await;
     let both = json!({"checks": [{"limit": "one", "key": "k"}, {"limit": "two", "key": "k"}]});
     let first = server.check("", both.clone()).ok().await;
     assert_eq!(first["allowed"], true, "{first}");
@@ -288,31 +253,23 @@ async fn several_checks_take_all_tokens_or_none() {
         second["decisions"][0]["remaining"], 2,
         "a denied check takes no tokens"
     );
-    let enforced = problem(server.check("?enforce", both).await, "quota-exceeded").await;
-    assert_eq!(enforced["violated-policies"], json!(["two"]));
+    assert_denied(server.check("?enforce", both).await, "two").await;
 }
 
 #[tokio::test]
 async fn an_enforced_check_returns_the_headers_and_the_status() {
-    let server = LimitedServer::open(Vec::new()).await;
-    server.put("searches", small()).await;
+    let server = LimitedServer::with_small("searches").await;
     let body = json!({"limit": "searches", "key": "k", "cost": 3});
     let allowed = server.check("?enforce", body.clone()).await;
     assert_eq!(allowed.status(), StatusCode::OK);
-    let policy = [named("searches", [("q", 3), ("w", 30)])];
+    let policy = r#""searches";q=3;w=30"#;
     assert_eq!(fields(&allowed, "ratelimit-policy"), policy);
-    assert_eq!(
-        fields(&allowed, "ratelimit"),
-        [named("searches", [("r", 0), ("t", 10)])]
-    );
+    assert_eq!(fields(&allowed, "ratelimit"), r#""searches";r=0;t=10"#);
     let refused = server.check("?enforce=true", body.clone()).await;
     assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);
     assert_eq!(refused.headers()["retry-after"], "30");
     assert_eq!(fields(&refused, "ratelimit-policy"), policy);
-    assert_eq!(
-        fields(&refused, "ratelimit"),
-        [named("searches", [("r", 0), ("t", 30)])]
-    );
+    assert_eq!(fields(&refused, "ratelimit"), r#""searches";r=0;t=30"#);
     problem(refused, "quota-exceeded").await;
     let asked = server.check("", body.clone()).await;
     assert!(
@@ -326,53 +283,36 @@ async fn an_enforced_check_returns_the_headers_and_the_status() {
 
 #[tokio::test]
 async fn invalid_checks_are_rejected() {
-    let server = LimitedServer::open(Vec::new()).await;
-    server.put("a", small()).await;
-    let long = "k".repeat(257);
-    let many = vec![json!({"limit": "a", "key": "k"}); 17];
+    let server = LimitedServer::with_small("a").await;
+    let one = json!({"limit": "a", "key": "k"});
+    let with = |fields| merged(one.clone(), &fields);
     for (body, kind) in [
-        (json!({"limit": "b", "key": "k"}), "not-found"),
-        (json!({"limit": "NO NAME", "key": "k"}), "not-found"),
-        (
-            json!({"limit": "a", "key": "k", "cost": 4}),
-            "cost-above-burst",
-        ),
-        (json!({"limit": "a", "key": ""}), "validation"),
-        (json!({"limit": "a", "key": long}), "validation"),
-        (json!({"limit": "a", "key": "k", "cost": -1}), "validation"),
+        (with(json!({"limit": "b"})), "not-found"),
+        (with(json!({"limit": "NO NAME"})), "not-found"),
+        (with(json!({"cost": 4})), "cost-above-burst"),
+        (with(json!({"key": ""})), "validation"),
+        (with(json!({"key": "k".repeat(257)})), "validation"),
+        (with(json!({"cost": -1})), "validation"),
+        (with(json!({"color": "red"})), "validation"),
         (json!({"limit": "a"}), "validation"),
         (json!({}), "validation"),
         (json!({"checks": []}), "validation"),
-        (json!({"checks": many}), "validation"),
-        (
-            json!({"checks": [{"limit": "a", "key": "k"}, {"limit": "a", "key": "k"}]}),
-            "validation",
-        ),
-        (
-            json!({"checks": [{"limit": "a", "key": "k"}], "limit": "a"}),
-            "validation",
-        ),
-        (
-            json!({"limit": "a", "key": "k", "color": "red"}),
-            "validation",
-        ),
+        (json!({"checks": vec![&one; 17]}), "validation"),
+        (json!({"checks": [one, one]}), "validation"),
+        (json!({"checks": [one], "limit": "a"}), "validation"),
     ] {
-        let told = problem(server.check("", body.clone()).await, kind).await;
+        let told = problem(server.check("", body).await, kind).await;
         assert!(kind != "cost-above-burst" || told["burst"] == 3, "{told}");
     }
-    let response = server
-        .check("", json!({"limit": "a", "key": "k", "cost": 0}))
-        .ok()
-        .await;
+    let response = server.check("", with(json!({"cost": 0}))).ok().await;
     assert_eq!(response["remaining"], 3, "invalid checks take no tokens");
 }
 
 #[tokio::test]
 async fn a_change_reaches_another_server_on_the_same_database() {
-    let directory = stanchion_testkit::TempDir::new().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
-    let here = World::over(&url, Options::default()).await;
-    let there = World::over(&url, Options::default()).await;
+    let file = SqliteFile::temporary();
+    let here = World::over(&file.url(), Options::default()).await;
+    let there = World::over(&file.url(), Options::default()).await;
     let follower = there.limits.clone();
     let follow = tokio::spawn(async move { follower.follow().await });
     let key = here.key(&[Scope::LimitsAdmin, Scope::LimitsCheck]).await;
@@ -389,39 +329,27 @@ async fn a_change_reaches_another_server_on_the_same_database() {
 
 #[tokio::test]
 async fn a_limit_for_anonymous_callers_does_not_affect_others() {
-    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
-    let server = LimitedServer::open(vec![limit]).await;
+    let server = LimitedServer::browsing(2).await;
     let world = &server.world;
     for left in [1, 0] {
         let response = world.get("/v1/products").fetch().await;
         assert_eq!(response.status(), StatusCode::OK);
         assert_eq!(
             fields(&response, "ratelimit-policy"),
-            [named("browsing", [("q", 2), ("w", 20)])]
+            r#""browsing";q=2;w=20"#
         );
-        assert_eq!(
-            fields(&response, "ratelimit")[0].1[0],
-            ("r".to_owned(), left)
-        );
+        assert_contains(&fields(&response, "ratelimit"), &format!(";r={left};"));
     }
     for path in ["/v1/products", "/openapi.json", "/docs", "/no/such/route"] {
         let refused = world.get(path).fetch().await;
         assert_eq!(refused.headers()["retry-after"], "10", "{path}");
-        assert_eq!(
-            fields(&refused, "ratelimit"),
-            [named("browsing", [("r", 0), ("t", 10)])]
-        );
-        let told = problem(refused, "quota-exceeded").await;
-        assert_eq!(told["violated-policies"], json!(["browsing"]));
+        assert_eq!(fields(&refused, "ratelimit"), r#""browsing";r=0;t=10"#);
+        assert_denied(refused, "browsing").await;
     }
     let view = format!("/v1/products/{}/views", Uuid::nil());
     let view = world.request(Method::POST, &view).fetch().await;
     problem(view, "quota-exceeded").await;
-    let guess = world
-        .get("/v1/products")
-        .bearer_auth("garbage")
-        .fetch()
-        .await;
+    let guess = world.get_as("garbage", "/v1/products").fetch().await;
     problem(guess, "quota-exceeded").await;
     let reader = world.key(&[Scope::CatalogRead]).await;
     let known = world.get_as(&reader, "/v1/products").fetch().await;
@@ -433,14 +361,12 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
         assert!(!probe.headers().contains_key("ratelimit"), "{path}");
     }
     server.hand.advance(Duration::from_secs(10));
-    let again = world.get("/v1/products").fetch().await;
-    assert_eq!(again.status(), StatusCode::OK);
+    assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
 }
 
 #[tokio::test]
 async fn invalid_credentials_cost_a_token() {
-    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
-    let server = LimitedServer::open(vec![limit]).await;
+    let server = LimitedServer::browsing(2).await;
     let guess = || server.world.get("/v1/keys").bearer_auth("garbage").fetch();
     for _ in 0..2 {
         problem(guess().await, "unauthenticated").await;
@@ -458,49 +384,34 @@ async fn limits_can_be_per_credential_per_route_or_global() {
         route_limit("all", 6, Per::Global, Callers::All),
     ];
     let server = LimitedServer::open(limits).await;
-    let (first, second) = (
-        server.world.key(&[Scope::CatalogRead]).await,
-        server.world.key(&[Scope::CatalogRead]).await,
-    );
+    let first = server.world.key(&[Scope::CatalogRead]).await;
+    let second = server.world.key(&[Scope::CatalogRead]).await;
     let get = async |key: &str, path: &str| server.world.get_as(key, path).fetch().await;
     for _ in 0..3 {
         let response = get(&first, "/v1/products").await;
         assert_eq!(response.status(), StatusCode::OK);
-        assert_eq!(fields(&response, "ratelimit").len(), 3);
+        assert_eq!(fields(&response, "ratelimit").split(", ").count(), 3);
     }
 
-    assert_eq!(
-        violated(get(&first, "/v1/products").await).await,
-        json!(["key"])
-    );
-    assert_eq!(
-        get(&second, "/v1/products").await.status(),
-        StatusCode::OK,
-        "a denied request takes no token of other limits"
-    );
-    assert_eq!(
-        violated(get(&second, "/v1/products").await).await,
-        json!(["route"])
-    );
-    assert_eq!(
-        get(&second, "/v1/categories").await.status(),
-        StatusCode::OK
-    );
+    assert_denied(get(&first, "/v1/products").await, "key").await;
+    // A denied request takes no token of other limits.
+    get(&second, "/v1/products").ok().await;
+    assert_denied(get(&second, "/v1/products").await, "route").await;
+    get(&second, "/v1/categories").ok().await;
     let anonymous = server.world.get("/v1/categories").fetch().await;
     assert_eq!(anonymous.status(), StatusCode::OK);
     assert_eq!(
-        fields(&anonymous, "ratelimit").len(),
+        fields(&anonymous, "ratelimit").split(", ").count(),
         1,
         "only the global limit applies"
     );
     let anonymous = server.world.get("/v1/categories").fetch().await;
-    assert_eq!(violated(anonymous).await, json!(["all"]));
+    assert_denied(anonymous, "all").await;
 }
 
 #[tokio::test]
 async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded() {
-    let limit = route_limit("browsing", 2, PER_CLIENT, Callers::Anonymous);
-    let server = LimitedServer::open(vec![limit]).await;
+    let server = LimitedServer::browsing(2).await;
     let (known, new) = (server.world.key(&[]).await, server.world.key(&[]).await);
     let ask = async |key: &str| server.world.get_as(key, "/v1/products").fetch().await;
     assert_eq!(ask(&known).await.status(), StatusCode::OK);
@@ -514,7 +425,7 @@ async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded()
         problem(ask(&guess).await, "unauthenticated").await;
     }
     // A query would find the key.
-    assert_eq!(violated(ask(&new).await).await, json!(["browsing"]));
+    assert_denied(ask(&new).await, "browsing").await;
     assert_eq!(ask(&known).await.status(), StatusCode::OK);
     server.hand.advance(Duration::from_secs(10));
     assert_eq!(ask(&new).await.status(), StatusCode::OK);
@@ -565,14 +476,10 @@ async fn a_limit_keeps_its_initial_content_and_needs_no_number_of_servers(server
         let rate = json!({"tokens": 1, "period_seconds": 86_400});
         let body = json!({"rate": rate, "burst": 1, "fallback": "share", "initial": initial});
         assert_eq!(server.put(initial, body).await.status(), 201);
-        let read = server
-            .send(Method::GET, &format!("/v1/limits/{initial}"))
-            .ok()
-            .await;
-        assert_eq!(
-            (&read["initial"], read.get("servers")),
-            (&json!(initial), None)
-        );
+        let path = format!("/v1/limits/{initial}");
+        let read = server.send(Method::GET, &path).ok().await;
+        assert_eq!(read["initial"], initial);
+        assert_eq!(read.get("servers"), None);
         let checked = server
             .check("?enforce", json!({"limit": initial, "key": "k"}))
             .await;
@@ -582,17 +489,14 @@ async fn a_limit_keeps_its_initial_content_and_needs_no_number_of_servers(server
 
 #[tokio::test]
 async fn a_postpaid_cost_is_taken_although_the_call_is_denied() {
-    let server = LimitedServer::open(Vec::new()).await;
-    server.put("words", small()).await;
+    let server = LimitedServer::with_small("words").await;
     let check = async |body| server.check("", body).await.json::<Value>().await.unwrap();
     let late = json!({"limit": "words", "key": "late", "cost": 5, "postpaid": true});
     let first = check(late.clone()).await;
     assert_eq!(json!([first["allowed"], first["bound"]]), json!([true, 2]));
     let early = json!({"limit": "words", "key": "early", "cost": 3});
     let both = check(json!({"checks": [early, late]})).await;
-    assert_eq!(
-        json!([both["allowed"], both["decisions"][1]["bound"]]),
-        json!([false, 7])
-    );
+    assert_eq!(both["allowed"], false);
+    assert_eq!(both["decisions"][1]["bound"], 7);
     assert_eq!(check(early).await["allowed"], true);
 }

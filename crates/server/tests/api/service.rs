@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
-use stanchion_testkit::{Postgres, PostgresOptions, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, SOON, World, problem};
+use crate::world::{Fetch as _, Options, World, id_of, problem};
 
 #[tokio::test]
 async fn every_response_has_a_request_id_a_trace_and_security_headers() {
@@ -44,10 +44,10 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
     let world = World::start().await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, _) = world.product(&writer, "A", "active").await;
-    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let place = format!("/v1/products/{}", id_of(&made));
     world.get(&place).fetch().await;
     world.request(Method::DELETE, &place).fetch().await;
-    let text = world.get("/metrics").fetch().await.text().await.unwrap();
+    let text = world.get("/metrics").read_text().await;
     for wanted in [
         "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{id}\",status=\"200\"}",
         "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{id}\",status=\"401\"}",
@@ -61,7 +61,7 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
         "process_resident_memory_bytes",
         "process_open_fds",
     ] {
-        assert!(text.contains(wanted), "{wanted} is not in\n{text}");
+        assert_contains(&text, wanted);
     }
     assert!(!text.contains(&place), "labels must not contain ids");
 }
@@ -74,32 +74,21 @@ async fn requests_fail_while_postgres_is_unavailable() {
     let world = World::over(database.url(), Options::default()).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (made, _) = world.product(&writer, "A", "active").await;
-    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let place = format!("/v1/products/{}", id_of(&made));
     server.kill9().await;
-    eventually("the server reports the failure", SOON, || async {
-        world.get("/readyz").status().await == StatusCode::SERVICE_UNAVAILABLE
-    })
-    .await;
+    let unavailable = StatusCode::SERVICE_UNAVAILABLE;
+    world.wait_for_status("/readyz", unavailable).await;
     problem(world.get("/readyz").fetch().await, "unavailable").await;
-    let read = world
-        .get(&place)
-        .timeout(Duration::from_secs(20))
-        .fetch()
-        .await;
+    let patience = Duration::from_secs(20);
+    let read = world.get(&place).timeout(patience).fetch().await;
     assert_eq!(read.headers()["retry-after"], "1");
     problem(read, "unavailable").await;
-    let with_key = world
-        .get_as(&writer, "/v1/keys")
-        .timeout(Duration::from_secs(20));
+    let with_key = world.get_as(&writer, "/v1/keys").timeout(patience);
     problem(with_key.fetch().await, "unavailable").await;
     assert_eq!(world.get("/healthz").status().await, StatusCode::OK);
     server.start_again().await;
-    eventually(
-        "the server has recovered",
-        Duration::from_secs(30),
-        || async { world.get("/readyz").status().await == StatusCode::OK },
-    )
-    .await;
+    let is_ready = async || world.get("/readyz").status().await == StatusCode::OK;
+    eventually("the server recovers", Duration::from_secs(30), is_ready).await;
     assert_eq!(world.get(&place).status().await, StatusCode::OK);
 }
 

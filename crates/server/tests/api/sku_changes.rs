@@ -5,7 +5,7 @@ use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, World, problem};
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, problem};
 
 /// A server with the product `OLD`, of which 10 units are on hand.
 struct Shop {
@@ -19,14 +19,10 @@ impl FromWorld for Shop {
         let scopes = [Scope::CatalogWrite, Scope::StockRead, Scope::StockWrite];
         let key = world.key(&scopes).await;
         let (product, _) = world.product(&key, "OLD", "active").await;
-        let path = format!("/v1/products/{}", product["id"].as_str().unwrap());
+        let path = format!("/v1/products/{}", id_of(&product));
         let shop = Self { world, key, path };
-        let delivery = shop.send(
-            Method::POST,
-            "/v1/stock/OLD/adjustments",
-            json!({"delta": 10}),
-        );
-        assert_eq!(delivery.await.status(), StatusCode::OK);
+        let (path, delivery) = ("/v1/stock/OLD/adjustments", json!({"delta": 10}));
+        shop.send(Method::POST, path, delivery).ok().await;
         shop
     }
 }
@@ -44,8 +40,13 @@ impl Shop {
 
     async fn reserve(&self, sku: &str) -> Response {
         let lines = json!({"lines": [{"sku": sku, "quantity": 1}], "ttl_seconds": 600});
-        let request = self.world.request(Method::POST, "/v1/reservations");
-        request.bearer_auth(&self.key).json(&lines).fetch().await
+        let request = self.world.post_as(&self.key, "/v1/reservations");
+        request.json(&lines).fetch().await
+    }
+
+    async fn release(&self, reservation: &Value) {
+        let path = format!("/v1/reservations/{}/release", id_of(reservation));
+        self.send(Method::POST, &path, json!({})).ok().await;
     }
 
     /// The fields `on_hand` and `low_stock` of a SKU; `None` if no product has it.
@@ -76,9 +77,7 @@ async fn the_stock_moves_to_the_new_sku(shop: Shop) {
     let threshold = json!({"threshold": 3});
     let set = shop.send(Method::PUT, "/v1/stock/OLD/low-stock", threshold);
     assert_eq!(set.await.status(), StatusCode::OK);
-    let renamed = shop.rename("NEW").await;
-    assert_eq!(renamed.status(), StatusCode::OK);
-    assert_eq!(renamed.json::<Value>().await.unwrap()["sku"], "NEW");
+    assert_eq!(shop.rename("NEW").ok().await["sku"], "NEW");
     assert_eq!(shop.stock("NEW").await, Some((10, 3)));
     assert_eq!(shop.stock("OLD").await, None);
     assert_eq!(shop.reserve("NEW").await.status(), StatusCode::CREATED);
@@ -89,8 +88,7 @@ async fn the_stock_moves_to_the_new_sku(shop: Shop) {
     assert_eq!(shop.stock("OLD").await, Some((0, 0)));
     // A replacement with the same SKU changes no stock.
     let same = crate::world::product("NEW", "active");
-    let replaced = shop.send(Method::PUT, &shop.path, same).await;
-    assert_eq!(replaced.status(), StatusCode::OK);
+    shop.send(Method::PUT, &shop.path, same).ok().await;
     assert_eq!(shop.stock("NEW").await, Some((10, 3)));
     shop.assert_sound().await;
 }
@@ -103,9 +101,8 @@ async fn a_sku_does_not_change_while_units_are_reserved(shop: Shop) {
         (Method::PUT, replacement),
         (Method::DELETE, json!({})),
     ] {
-        let refused = shop.send(method, &shop.path, body).await;
-        assert_eq!(refused.status(), StatusCode::CONFLICT);
-        let refused = problem(refused, "stock-reserved").await;
+        let response = shop.send(method, &shop.path, body);
+        let refused = response.refused(409, "stock-reserved").await;
         assert_eq!(refused["sku"], "OLD");
         assert_eq!(refused["reserved"], 1);
         assert_eq!(refused["reserved_until"], made["expires_at"]);
@@ -114,9 +111,7 @@ async fn a_sku_does_not_change_while_units_are_reserved(shop: Shop) {
     let renamed = shop.send(Method::PATCH, &shop.path, json!({"name": "Lamp"}));
     assert_eq!(renamed.await.status(), StatusCode::OK);
     assert_eq!(shop.stock("OLD").await, Some((10, 0)));
-    let release = format!("/v1/reservations/{}/release", made["id"].as_str().unwrap());
-    let released = shop.send(Method::POST, &release, json!({})).await;
-    assert_eq!(released.status(), StatusCode::OK);
+    shop.release(&made).await;
     assert_eq!(shop.rename("NEW").await.status(), StatusCode::OK);
     assert_eq!(shop.stock("NEW").await, Some((10, 0)));
     shop.assert_sound().await;
@@ -140,10 +135,7 @@ async fn no_unit_is_lost_if_a_sku_changes_during_reservations(shop: Shop) {
         for response in reservations {
             if response.status() == StatusCode::CREATED {
                 reserved += 1;
-                let made: Value = response.json().await.unwrap();
-                let path = format!("/v1/reservations/{}/release", made["id"].as_str().unwrap());
-                let released = shop.send(Method::POST, &path, json!({})).await;
-                assert_eq!(released.status(), StatusCode::OK);
+                shop.release(&response.json().await.unwrap()).await;
             }
         }
         assert!(is_renamed || reserved > 0, "{:?}", renamed.text().await);

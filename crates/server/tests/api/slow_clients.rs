@@ -57,8 +57,7 @@ async fn a_connection_needs_a_complete_request_in_time() {
         "PRI * HTTP/2.0\r\n\r\nSM",
         "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
     ] {
-        let mut raw = Raw::connect(world.address).await;
-        raw.send(start).await;
+        let mut raw = Raw::open(world.address, start).await;
         let _settings = raw.rest().await;
     }
 }
@@ -66,10 +65,8 @@ async fn a_connection_needs_a_complete_request_in_time() {
 #[tokio::test]
 async fn a_new_connection_replaces_the_longest_idle_one() {
     let world = World::with_http(|http| http.max_connections = 2).await;
-    let mut slow = Raw::connect(world.address).await;
-    slow.send("PRI * HT").await;
-    let mut idle = Raw::connect(world.address).await;
-    idle.send(PROBE).await;
+    let slow = Raw::open(world.address, "PRI * HT").await;
+    let mut idle = Raw::open(world.address, PROBE).await;
     let _ = idle.until("ok\n").await;
     let slow = Mutex::new(slow);
     eventually("the slow connection is replaced", SOON, || async {
@@ -82,9 +79,7 @@ async fn a_new_connection_replaces_the_longest_idle_one() {
 }
 
 async fn probe(world: &World) -> String {
-    let mut probe = Raw::connect(world.address).await;
-    probe.send(PROBE).await;
-    probe.until("ok\n").await
+    Raw::open(world.address, PROBE).await.until("ok\n").await
 }
 
 #[tokio::test]
@@ -124,8 +119,7 @@ async fn a_connection_ends_at_its_maximum_age_without_failed_requests() {
 #[tokio::test]
 async fn a_draining_server_moves_its_clients_and_still_serves_them() {
     let world = World::start().await;
-    let mut first = Raw::connect(world.address).await;
-    first.send(PROBE).await;
+    let mut first = Raw::open(world.address, PROBE).await;
     let _ = first.until("ok\n").await;
     let second = client().http2_prior_knowledge().build().unwrap();
     let ask = || second.get(world.url("/healthz")).fetch();
@@ -158,11 +152,10 @@ async fn an_unread_export_releases_its_permit() {
     holder.get("/v1/products/export", &key).await;
     assert!(holder.is_ok().await);
     // Uploads have their own permits.
-    let upload = world.post_as(
-        &key,
-        "/v1/products/00000000-0000-7000-8000-000000000000/images",
-    );
-    let upload = upload.header("content-type", "image/png");
+    let path = "/v1/products/00000000-0000-7000-8000-000000000000/images";
+    let upload = world
+        .post_as(&key, path)
+        .header("content-type", "image/png");
     assert_eq!(upload.body("x").status().await, StatusCode::NOT_FOUND);
     eventually("the permit is released", SOON, || async {
         let export = world.get_as(&key, "/v1/products/export");

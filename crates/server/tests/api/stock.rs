@@ -7,7 +7,9 @@ use stanchion_stock::Adjust;
 use stanchion_testkit::{Postgres, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Options, Pending as _, SOON, World, open, problem};
+use crate::world::{
+    Fetch as _, FromWorld, Options, Pending as _, SOON, World, header, id_of, open, problem,
+};
 
 /// A server with three products, and a key with all scopes for stock.
 struct Shop {
@@ -47,26 +49,23 @@ impl Shop {
     }
 
     async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
-        self.post(
-            "/v1/reservations",
-            key,
-            json!({"lines": lines, "ttl_seconds": 60}),
-        )
-        .await
+        let body = json!({"lines": lines, "ttl_seconds": 60});
+        self.post("/v1/reservations", key, body).await
+    }
+
+    /// Sends `commit` or `release` for the whole reservation at `path`.
+    async fn settle(&self, path: &str, action: &str) -> Response {
+        let path = format!("{path}/{action}");
+        self.post(&path, None, json!({})).await
     }
 
     async fn held(&self, sku: &str, quantity: i64) -> String {
-        let response = self
-            .reserve(None, json!([{"sku": sku, "quantity": quantity}]))
-            .await;
+        let response = self.reserve(None, line(sku, quantity)).await;
         assert_eq!(response.status(), StatusCode::CREATED);
-        let location = response.headers()["location"].to_str().unwrap().to_owned();
+        let location = header(&response, "location");
         let made: Value = response.json().await.unwrap();
         assert_eq!(made["state"], "held");
-        assert_eq!(
-            location,
-            format!("/v1/reservations/{}", made["id"].as_str().unwrap())
-        );
+        assert_eq!(location, format!("/v1/reservations/{}", id_of(&made)));
         location
     }
 
@@ -75,6 +74,11 @@ impl Shop {
         let of = |name: &str| stock[name].as_i64().unwrap();
         (of("on_hand"), of("reserved"), of("available"))
     }
+}
+
+/// Lines of a reservation for one SKU.
+fn line(sku: &str, quantity: i64) -> Value {
+    json!([{"sku": sku, "quantity": quantity}])
 }
 
 on_both_databases! {
@@ -109,10 +113,7 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     );
     assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
     let returned = shop.held("LAMP", 7).await;
-    let response = shop
-        .post(&format!("{returned}/release"), None, json!({}))
-        .await;
-    assert_eq!(response.status(), StatusCode::OK);
+    shop.settle(&returned, "release").ok().await;
     assert_eq!(shop.levels("LAMP").await, (7, 0, 7));
     let shown = shop.get(&returned).ok().await;
     assert_eq!(shown["state"], "released");
@@ -121,19 +122,11 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
 
 async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
     shop.receive("LAMP", 10).await;
-    let line = json!([{"sku": "LAMP", "quantity": 1}]);
-    let first = shop
-        .reserve(Some("a"), line.clone())
-        .expect_json(StatusCode::CREATED)
-        .await;
-    let again = shop.reserve(Some("a"), line).await;
-    assert_eq!(again.status(), StatusCode::CREATED);
-    assert_eq!(again.json::<Value>().await.unwrap(), first);
-    let other = shop
-        .reserve(Some("a"), json!([{"sku": "LAMP", "quantity": 2}]))
-        .await;
-    assert_eq!(other.status(), StatusCode::UNPROCESSABLE_ENTITY);
-    problem(other, "idempotency-key-reused").await;
+    let first = shop.reserve(Some("a"), line("LAMP", 1)).created().await;
+    let again = shop.reserve(Some("a"), line("LAMP", 1)).created().await;
+    assert_eq!(again, first);
+    let other = shop.reserve(Some("a"), line("LAMP", 2));
+    other.refused(422, "idempotency-key-reused").await;
     assert_eq!(shop.levels("LAMP").await, (10, 1, 9));
     for _ in 0..2 {
         let path = "/v1/stock/LAMP/adjustments";
@@ -150,11 +143,11 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
     let reserve = async |key, ttl: u32| {
         let body = json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": ttl});
         shop.post("/v1/reservations", Some(key), body)
-            .expect_json(StatusCode::CREATED)
+            .created()
             .await
     };
     let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
-    let path = format!("/v1/reservations/{}/commit", sold["id"].as_str().unwrap());
+    let path = format!("/v1/reservations/{}/commit", id_of(&sold));
     let sold = shop.post(&path, None, json!({})).ok().await;
     assert_eq!(reserve("sold", 600).await, sold);
     // No background task ends reservations here.
@@ -209,12 +202,10 @@ async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
 
 async fn a_refusal_is_stored_with_its_key(shop: Shop) {
     shop.receive("LAMP", 1).await;
-    let two = json!([{"sku": "LAMP", "quantity": 2}]);
-    let refused = shop.reserve(Some("a"), two.clone()).await;
-    assert_eq!(refused.status(), StatusCode::CONFLICT);
-    problem(refused, "insufficient-stock").await;
+    let reserve = || shop.reserve(Some("a"), line("LAMP", 2));
+    reserve().refused(409, "insufficient-stock").await;
     shop.receive("LAMP", 9).await;
-    problem(shop.reserve(Some("a"), two).await, "insufficient-stock").await;
+    reserve().refused(409, "insufficient-stock").await;
     assert_eq!(shop.levels("LAMP").await, (10, 0, 10));
 }
 
@@ -224,22 +215,10 @@ async fn a_refused_reservation_changes_nothing(shop: Shop) {
     let refused = problem(shop.reserve(None, lines).await, "insufficient-stock").await;
     let short = json!([{"sku": "VASE", "requested": 2, "available": 0}]);
     assert_eq!(refused["lines"], short);
-    let unknown = shop
-        .reserve(None, json!([{"sku": "NONE", "quantity": 1}]))
-        .await;
-    assert_eq!(unknown.status(), StatusCode::UNPROCESSABLE_ENTITY);
-    assert_eq!(
-        problem(unknown, "unknown-sku").await["skus"],
-        json!(["NONE"])
-    );
-    let archived = shop
-        .reserve(None, json!([{"sku": "OLD", "quantity": 1}]))
-        .await;
-    assert_eq!(archived.status(), StatusCode::CONFLICT);
-    assert_eq!(
-        problem(archived, "not-for-sale").await["skus"],
-        json!(["OLD"])
-    );
+    for (sku, status, name) in [("NONE", 422, "unknown-sku"), ("OLD", 409, "not-for-sale")] {
+        let refused = shop.reserve(None, line(sku, 1)).refused(status, name).await;
+        assert_eq!(refused["skus"], json!([sku]));
+    }
     let unknown = shop
         .post("/v1/stock/NONE/adjustments", None, json!({"delta": 1}))
         .await;
@@ -254,29 +233,21 @@ async fn invalid_requests_are_rejected(shop: Shop) {
         .map(|n| json!({"sku": format!("S{n}"), "quantity": 1}))
         .collect();
     let lamp = |quantity: Value| json!({"lines": [{"sku": "LAMP", "quantity": quantity}]});
+    let one = json!({"sku": "LAMP", "quantity": 1});
+    let lasting = |seconds: u64| json!({"lines": [one], "ttl_seconds": seconds});
     let bodies = [
         (lamp(json!(0)), "/lines/0"),
         (lamp(json!(-1)), "/lines/0"),
         (lamp(json!(i64::MAX)), "/lines/0"),
         (json!({"lines": []}), "/lines"),
         (json!({"lines": many}), "/lines"),
-        (
-            json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": 0}),
-            "/ttl_seconds",
-        ),
-        (
-            json!({"lines": [{"sku": "LAMP", "quantity": 1}], "ttl_seconds": 3_153_600_000_u64}),
-            "/ttl_seconds",
-        ),
-        (
-            json!({"lines": [{"sku": "LAMP", "quantity": 1}, {"sku": "LAMP", "quantity": 1}]}),
-            "/lines/1",
-        ),
+        (lasting(0), "/ttl_seconds"),
+        (lasting(3_153_600_000), "/ttl_seconds"),
+        (json!({"lines": [one, one]}), "/lines/1"),
     ];
     for (body, pointer) in bodies {
-        let refused = shop.post("/v1/reservations", None, body).await;
-        let refused = problem(refused, "validation").await;
-        assert_eq!(refused["errors"][0]["pointer"], pointer, "{refused}");
+        let response = shop.post("/v1/reservations", None, body);
+        response.invalid_at(pointer).await;
     }
     for body in [lamp(json!("1")), lamp(json!(1.5)), lamp(json!(1e30))] {
         let refused = shop.post("/v1/reservations", None, body).await;
@@ -302,25 +273,16 @@ async fn a_reservation_is_settled_once(shop: Shop) {
     let refused = shop.post(&format!("{held}/commit"), None, too_many).await;
     problem(refused, "more-than-reserved").await;
     for _ in 0..2 {
-        let request = shop.world.request(Method::POST, &format!("{held}/commit"));
-        let response = request.bearer_auth(&shop.key).fetch().await;
-        assert_eq!(
-            response.status(),
-            StatusCode::OK,
-            "without a body, and again"
-        );
+        // The request has no body.
+        let request = shop.world.post_as(&shop.key, &format!("{held}/commit"));
+        request.fetch().ok().await;
     }
-    let late = shop.post(&format!("{held}/release"), None, json!({})).await;
-    assert_eq!(late.status(), StatusCode::CONFLICT);
-    let late = problem(late, "reservation-settled").await;
+    let late = shop.settle(&held, "release");
+    let late = late.refused(409, "reservation-settled").await;
     assert_eq!(late["reservation"]["state"], "committed");
     let none = "/v1/reservations/00000000-0000-7000-8000-000000000000";
     problem(shop.get(none).await, "not-found").await;
-    problem(
-        shop.post(&format!("{none}/commit"), None, json!({})).await,
-        "not-found",
-    )
-    .await;
+    problem(shop.settle(none, "commit").await, "not-found").await;
     assert_eq!(shop.levels("LAMP").await, (1, 0, 1));
 }
 
@@ -335,12 +297,8 @@ async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
     let changed = adjust(tag.clone()).await;
     assert_eq!(changed.status(), StatusCode::OK);
     assert_ne!(changed.headers()["etag"], tag);
-    let stale = adjust(tag).await;
-    assert_eq!(stale.status(), StatusCode::PRECONDITION_FAILED);
-    assert_eq!(
-        problem(stale, "precondition-failed").await["current_version"],
-        2
-    );
+    let stale = adjust(tag).refused(412, "precondition-failed").await;
+    assert_eq!(stale["current_version"], 2);
     let foreign = adjust("\"1.1\"".parse().unwrap()).await;
     problem(foreign, "precondition-failed").await;
     assert_eq!(shop.levels("LAMP").await, (4, 0, 4));
@@ -362,8 +320,7 @@ async fn buyers_see_no_error_while_a_row_of_another_product_is_locked_on_postgre
     };
     let changed = shop.world.stock.adjust(change, Some(&mut tx)).await;
     changed.unwrap();
-    let line = |sku: &str| json!([{"sku": sku, "quantity": 1}]);
-    let lamps = join_all((0..10).map(|_| shop.reserve(None, line("LAMP"))));
+    let lamps = join_all((0..10).map(|_| shop.reserve(None, line("LAMP", 1))));
     let vases = async {
         for _ in 0..100 {
             shop.held("VASE", 1).await;

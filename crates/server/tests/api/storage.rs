@@ -3,27 +3,32 @@
 use std::time::Duration;
 
 use reqwest::StatusCode;
-use serde_json::Value;
-use stanchion_testkit::TempDir;
+use serde_json::{Value, json};
+use stanchion_testkit::SqliteFile;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, World, open, problem, product};
+use crate::world::{Fetch as _, Options, World, merged, open, problem, product};
+
+/// Returns a product of 9 kB.
+fn large(sku: &str) -> Value {
+    merged(
+        product(sku, "active"),
+        &json!({"description": "d".repeat(9_000)}),
+    )
+}
 
 async fn post(world: &World, writer: &str, sku: &str) -> reqwest::Response {
-    let mut body = product(sku, "active");
-    body["description"] = Value::from("d".repeat(9_000));
     let request = world.post_as(writer, "/v1/products");
-    request.json(&body).fetch().await
+    request.json(&large(sku)).fetch().await
 }
 
 #[tokio::test]
 async fn a_full_disk_is_reported_and_no_data_is_lost() {
-    let database: fn(&mut stanchion_store::StoreConfig) = |config| config.max_bytes = 1024 * 1024;
-    let world = World::with(Options {
-        database: Some(database),
+    let options = Options {
+        database: Some(|config| config.max_bytes = 1024 * 1024),
         ..Options::default()
-    })
-    .await;
+    };
+    let world = World::with(options).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let mut made = 0;
     let refused = loop {
@@ -39,36 +44,24 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
     assert!(made > 0);
     // Otherwise a full disk would remove all servers from the load balancer.
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
-    let export = world.get_as(&writer, "/v1/products/export").fetch().await;
-    assert_eq!(
-        export.text().await.unwrap().lines().count(),
-        made,
-        "all acknowledged products are stored"
-    );
+    let export = world.get_as(&writer, "/v1/products/export");
+    assert_eq!(export.read_text().await.lines().count(), made);
     let import = world.post_as(&writer, "/v1/products/import");
     let import = import.header("content-type", "application/x-ndjson");
-    let large = product("MORE", "active")
-        .to_string()
-        .replace("A lamp.", &"d".repeat(9_000));
-    problem(import.body(large).fetch().await, "storage-full").await;
+    let import = import.body(large("MORE").to_string());
+    problem(import.fetch().await, "storage-full").await;
 }
 
 #[tokio::test]
 async fn a_locked_sqlite_file_is_reported_until_it_is_unlocked() {
-    let directory = TempDir::new().unwrap();
-    let url = format!("sqlite:{}", directory.path().join("shop.db").display());
-    let short: fn(&mut stanchion_store::StoreConfig) =
-        |config| config.acquire_timeout = Duration::from_millis(100);
-    let world = World::over(
-        &url,
-        Options {
-            database: Some(short),
-            ..Options::default()
-        },
-    )
-    .await;
+    let file = SqliteFile::temporary();
+    let options = Options {
+        database: Some(|config| config.acquire_timeout = Duration::from_millis(100)),
+        ..Options::default()
+    };
+    let world = World::over(&file.url(), options).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    let other = open(&url).await;
+    let other = open(&file.url()).await;
     let held = other.begin().await.unwrap();
     let refused = post(&world, &writer, "A").await;
     assert_eq!(refused.headers()["retry-after"], "1");

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use reqwest::StatusCode;
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{
@@ -150,8 +149,9 @@ async fn with_keys(keys: &[Value]) -> (World, TempDir) {
     (World::with(config(file.to_str().unwrap())).await, directory)
 }
 
-async fn status(world: &World, token: &str) -> StatusCode {
-    world.get_as(token, "/v1/products/export").status().await
+async fn status(world: &World, token: &str) -> u16 {
+    let request = world.get_as(token, "/v1/products/export");
+    request.status().await.as_u16()
 }
 
 #[tokio::test]
@@ -159,18 +159,13 @@ async fn tokens_signed_with_rs256_es256_and_eddsa_are_accepted() {
     let signers = [Signer::rsa("r"), Signer::ec("e"), Signer::ed("d")];
     let (world, _directory) = with_keys(&signers.each_ref().map(Signer::jwk)).await;
     for signer in &signers {
-        assert_eq!(
-            status(&world, &signer.sign(&claims())).await,
-            StatusCode::OK,
-            "{}",
-            signer.kid
-        );
-        let scp = json!(["catalog:read"]);
+        let token = signer.sign(&claims());
+        assert_eq!(status(&world, &token).await, 200, "{}", signer.kid);
         let mut listed = changed("scope", Value::Null);
-        listed["scp"] = scp;
-        assert_eq!(status(&world, &signer.sign(&listed)).await, StatusCode::OK);
+        listed["scp"] = json!(["catalog:read"]);
+        assert_eq!(status(&world, &signer.sign(&listed)).await, 200);
         let none = signer.sign(&changed("scope", json!("openid ops:everything")));
-        assert_eq!(status(&world, &none).await, StatusCode::FORBIDDEN);
+        assert_eq!(status(&world, &none).await, 403);
     }
 }
 
@@ -192,11 +187,7 @@ async fn a_token_with_a_wrong_claim_is_refused() {
         ("sub", json!("s".repeat(300))),
     ] {
         let token = signer.sign(&changed(name, value.clone()));
-        assert_eq!(
-            status(&world, &token).await,
-            StatusCode::UNAUTHORIZED,
-            "{name} = {value}"
-        );
+        assert_eq!(status(&world, &token).await, 401, "{name} = {value}");
     }
     for (name, value) in [
         ("aud", json!(["another-service", AUDIENCE])),
@@ -204,11 +195,7 @@ async fn a_token_with_a_wrong_claim_is_refused() {
         ("nbf", json!(now() + 2)),
     ] {
         let token = signer.sign(&changed(name, value.clone()));
-        assert_eq!(
-            status(&world, &token).await,
-            StatusCode::OK,
-            "{name} = {value}"
-        );
+        assert_eq!(status(&world, &token).await, 200, "{name} = {value}");
     }
 }
 
@@ -218,7 +205,7 @@ async fn a_token_cannot_choose_its_algorithm() {
     let symmetric = Signer::hmac("o", b"secret");
     let keys = [rsa.jwk(), ed.jwk(), symmetric.jwk()];
     let (world, _directory) = with_keys(&keys).await;
-    let modulus = rsa.jwk()["n"].as_str().unwrap().to_owned();
+    let confused = Signer::hmac("r", rsa.jwk()["n"].as_str().unwrap().as_bytes());
     let unsigned = ed.sign_with(&json!({"alg": "none"}), &claims());
     let unsigned = unsigned.rsplit_once('.').unwrap().0;
     let extended = json!({"alg": "EdDSA", "kid": "d", "crit": ["b64"], "b64": false});
@@ -229,10 +216,7 @@ async fn a_token_cannot_choose_its_algorithm() {
     for (case, token) in [
         ("no signature", format!("{unsigned}.")),
         ("an invalid signature", format!("{unsigned}.AAAA")),
-        (
-            "the public key as a secret",
-            Signer::hmac("r", modulus.as_bytes()).sign(&claims()),
-        ),
+        ("the public key as a secret", confused.sign(&claims())),
         ("a symmetric key of the set", symmetric.sign(&claims())),
         ("an unknown extension", ed.sign_with(&extended, &claims())),
         ("another key with a known id", other.sign(&claims())),
@@ -244,13 +228,9 @@ async fn a_token_cannot_choose_its_algorithm() {
         ("no parts", "a.b".to_owned()),
         ("empty parts", "..".to_owned()),
     ] {
-        assert_eq!(
-            status(&world, &token).await,
-            StatusCode::UNAUTHORIZED,
-            "{case}"
-        );
+        assert_eq!(status(&world, &token).await, 401, "{case}");
     }
-    assert_eq!(status(&world, &good).await, StatusCode::OK);
+    assert_eq!(status(&world, &good).await, 200);
 }
 
 #[tokio::test]
@@ -263,15 +243,13 @@ async fn only_access_tokens_without_extensions_are_accepted() {
         status(&world, &signer.sign_with(&header, &claims())).await
     };
     for typ in ["JWT", "jwt", "at+jwt", "application/at+jwt"] {
-        assert_eq!(ask("typ", json!(typ)).await, StatusCode::OK, "{typ}");
+        assert_eq!(ask("typ", json!(typ)).await, 200, "{typ}");
     }
     for typ in ["logout+jwt", "secevent+jwt", "dpop+jwt", "JOSE", ""] {
-        let status = ask("typ", json!(typ)).await;
-        assert_eq!(status, StatusCode::UNAUTHORIZED, "{typ}");
+        assert_eq!(ask("typ", json!(typ)).await, 401, "{typ}");
     }
     for crit in [json!(["exp"]), json!([]), json!(null), json!("exp")] {
-        let status = ask("crit", crit.clone()).await;
-        assert_eq!(status, StatusCode::UNAUTHORIZED, "{crit}");
+        assert_eq!(ask("crit", crit.clone()).await, 401, "{crit}");
     }
 }
 
@@ -299,10 +277,7 @@ async fn a_key_that_is_created_with_a_token_expires() {
 #[tokio::test]
 async fn without_a_jwks_no_token_is_accepted() {
     let world = World::start().await;
-    assert_eq!(
-        status(&world, &Signer::ed("d").sign(&claims())).await,
-        StatusCode::UNAUTHORIZED
-    );
+    assert_eq!(status(&world, &Signer::ed("d").sign(&claims())).await, 401);
 }
 
 #[tokio::test]
@@ -310,12 +285,12 @@ async fn new_keys_of_an_issuer_are_loaded_and_old_keys_survive_a_failure() {
     let (first, second) = (Signer::ed("first"), Signer::ec("second"));
     let issuer = Issuer::start(&json!({"keys": [first.jwk()]}).to_string()).await;
     let world = World::with(config(&format!("http://{}/jwks", issuer.address))).await;
-    assert_eq!(status(&world, &first.sign(&claims())).await, StatusCode::OK);
+    assert_eq!(status(&world, &first.sign(&claims())).await, 200);
 
     issuer.serve(&json!({"keys": [first.jwk(), second.jwk()]}).to_string());
     let token = second.sign(&claims());
     eventually("the new key is loaded", SOON, || async {
-        status(&world, &token).await == StatusCode::OK
+        status(&world, &token).await == 200
     })
     .await;
 
@@ -324,18 +299,18 @@ async fn new_keys_of_an_issuer_are_loaded_and_old_keys_survive_a_failure() {
         issuer.serve(broken);
         let unknown = Signer::ed("third").sign(&claims());
         eventually("an unknown key id is undecided", SOON, || async {
-            let undecided = status(&world, &unknown).await == StatusCode::SERVICE_UNAVAILABLE;
+            let undecided = status(&world, &unknown).await == 503;
             undecided && issuer.downloads() > before
         })
         .await;
-        assert_eq!(status(&world, &first.sign(&claims())).await, StatusCode::OK);
+        assert_eq!(status(&world, &first.sign(&claims())).await, 200);
     }
 
     issuer.serve("{\"keys\":[]}");
     let unknown = second.sign_with(&json!({"alg": "ES256", "kid": "fourth"}), &claims());
     eventually("the issuer has withdrawn its keys", SOON, || async {
         status(&world, &unknown).await;
-        status(&world, &first.sign(&claims())).await == StatusCode::UNAUTHORIZED
+        status(&world, &first.sign(&claims())).await == 401
     })
     .await;
 }
@@ -349,7 +324,7 @@ async fn unknown_key_ids_do_not_cause_repeated_downloads() {
     let world = World::with(options).await;
     for _ in 0..20 {
         let token = Signer::ed("unknown").sign(&claims());
-        assert_eq!(status(&world, &token).await, StatusCode::UNAUTHORIZED);
+        assert_eq!(status(&world, &token).await, 401);
     }
     assert_eq!(
         issuer.downloads(),

@@ -20,7 +20,7 @@ use stanchion_limits_api::BackendWord;
 use stanchion_shop::CacheSection;
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, TempDir};
+use stanchion_testkit::{Database, Postgres, TempDir, eventually};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
@@ -178,6 +178,12 @@ impl World {
         self.request(Method::POST, path).bearer_auth(key)
     }
 
+    /// Waits until a GET without a key has this status.
+    pub(crate) async fn wait_for_status(&self, path: &str, status: StatusCode) {
+        let has_status = async || self.get(path).status().await == status;
+        eventually(&format!("{status} for {path}"), SOON, has_status).await;
+    }
+
     /// Reads all pages of a list without a key, and returns their items. `path` must have a query.
     pub(crate) async fn items(&self, path: &str) -> Vec<Value> {
         let (mut items, mut next) = (Vec::new(), path.to_owned());
@@ -228,6 +234,7 @@ pub(crate) trait Fetch {
     async fn fetch(self) -> Response;
     async fn status(self) -> StatusCode;
     async fn read_json(self) -> Value;
+    async fn read_text(self) -> String;
 }
 
 impl Fetch for RequestBuilder {
@@ -241,6 +248,10 @@ impl Fetch for RequestBuilder {
 
     async fn read_json(self) -> Value {
         self.fetch().await.json().await.unwrap()
+    }
+
+    async fn read_text(self) -> String {
+        self.fetch().await.text().await.unwrap()
     }
 }
 
@@ -258,9 +269,40 @@ pub(crate) trait Pending: Future<Output = Response> + Sized {
     async fn ok(self) -> Value {
         self.expect_json(StatusCode::OK).await
     }
+
+    /// Checks that the status is 201, and returns the body.
+    async fn created(self) -> Value {
+        self.expect_json(StatusCode::CREATED).await
+    }
+
+    /// Checks that the response is a problem with this status and type, and returns it.
+    async fn refused(self, status: u16, name: &str) -> Value {
+        let problem = problem(self.await, name).await;
+        assert_eq!(problem["status"], status, "{problem}");
+        problem
+    }
+
+    /// Checks that the response is a validation problem, whose first error has this pointer.
+    async fn invalid_at(self, pointer: &str) {
+        let problem = self.refused(422, "validation").await;
+        assert_eq!(problem["errors"][0]["pointer"], pointer, "{problem}");
+    }
 }
 
 impl<F: Future<Output = Response>> Pending for F {}
+
+/// Returns an object with further or replaced fields.
+pub(crate) fn merged(mut body: Value, more: &Value) -> Value {
+    for (name, value) in more.as_object().unwrap() {
+        body[name] = value.clone();
+    }
+    body
+}
+
+/// Returns the field `id` of a resource.
+pub(crate) fn id_of(resource: &Value) -> &str {
+    resource["id"].as_str().unwrap()
+}
 
 /// Returns a header field that the response must have.
 pub(crate) fn header(response: &Response, name: &str) -> String {

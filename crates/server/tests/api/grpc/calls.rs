@@ -9,7 +9,7 @@ use stanchion_limits_api::grpc::messages::{
     RateLimitDescriptor, RateLimitRequest, RateLimitResponse,
 };
 
-use super::service::{Service, address, descriptor, request};
+use super::service::{Service, address, costing, descriptor, request};
 
 fn codes(response: &RateLimitResponse) -> (Code, Vec<Code>) {
     let each = response.statuses.iter().map(DescriptorStatus::code);
@@ -26,8 +26,8 @@ fn headers(response: &RateLimitResponse) -> Vec<(&str, &str)> {
 /// Counts the requests that the bucket allows, up to `most`.
 async fn admitted(service: &Service, descriptor: &RateLimitDescriptor, most: usize) -> usize {
     for count in 0..most {
-        let response = service.ask(request(vec![descriptor.clone()])).await;
-        if response.unwrap().overall_code() == Code::OverLimit {
+        let response = service.decide(vec![descriptor.clone()]).await;
+        if response.overall_code() == Code::OverLimit {
             return count;
         }
     }
@@ -37,9 +37,9 @@ async fn admitted(service: &Service, descriptor: &RateLimitDescriptor, most: usi
 #[tokio::test]
 async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
     let service = Service::start().await;
-    let ask = || service.ask(request(vec![address("192.0.2.1")]));
+    let ask = || service.decide(vec![address("192.0.2.1")]);
     for left in [2, 1, 0] {
-        let response = ask().await.unwrap();
+        let response = ask().await;
         assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok]));
         let status = &response.statuses[0];
         let limit = status.current_limit.as_ref().unwrap();
@@ -57,7 +57,7 @@ async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
         ];
         assert_eq!(headers(&response), expected);
     }
-    let response = ask().await.unwrap();
+    let response = ask().await;
     assert_eq!(codes(&response), (Code::OverLimit, vec![Code::OverLimit]));
     let expected = [
         ("ratelimit-policy", "\"addresses\";q=3;w=3600"),
@@ -68,8 +68,8 @@ async fn requests_are_allowed_up_to_the_limit_and_then_get_retry_after() {
     assert_eq!(admitted(&service, &address("192.0.2.2"), 4).await, 3);
     let clock = service.clock.as_ref().unwrap();
     clock.advance(Duration::from_secs(1_200));
-    assert_eq!(codes(&ask().await.unwrap()).0, Code::Ok);
-    assert_eq!(codes(&ask().await.unwrap()).0, Code::OverLimit);
+    assert_eq!(codes(&ask().await).0, Code::Ok);
+    assert_eq!(codes(&ask().await).0, Code::OverLimit);
 }
 
 #[tokio::test]
@@ -100,12 +100,8 @@ async fn hits_addend_of_a_descriptor_overrides_that_of_the_request() {
 async fn a_cost_above_the_burst_is_refused_and_takes_no_tokens() {
     let service = Service::start().await;
     for cost in [4, u64::MAX] {
-        let large = RateLimitDescriptor {
-            hits_addend: Some(cost),
-            ..address("a")
-        };
-        let both = vec![large, address("b")];
-        let response = service.ask(request(both)).await.unwrap();
+        let both = vec![costing(cost, address("a")), address("b")];
+        let response = service.decide(both).await;
         let expected = (Code::OverLimit, vec![Code::OverLimit, Code::Ok]);
         assert_eq!(codes(&response), expected);
         let names: Vec<_> = headers(&response).iter().map(|(name, _)| *name).collect();
@@ -124,16 +120,14 @@ async fn either_all_descriptors_take_tokens_or_none() {
     let service = Service::start().await;
     let user = || descriptor(&[("user", "u"), ("path", "/a")]);
     assert_eq!(admitted(&service, &address("full"), 4).await, 3);
-    let response = service.ask(request(vec![user(), address("full")])).await;
-    let response = response.unwrap();
+    let response = service.decide(vec![user(), address("full")]).await;
     let expected = (Code::OverLimit, vec![Code::Ok, Code::OverLimit]);
     assert_eq!(codes(&response), expected);
     assert_eq!(
         headers(&response)[1],
         ("ratelimit", "\"addresses\";r=0;t=1200")
     );
-    let response = service.ask(request(vec![user(), address("new")])).await;
-    let response = response.unwrap();
+    let response = service.decide(vec![user(), address("new")]).await;
     assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok, Code::Ok]));
     assert_eq!(
         response.statuses[0].limit_remaining, 4,
@@ -146,26 +140,16 @@ async fn either_all_descriptors_take_tokens_or_none() {
 async fn descriptors_with_the_same_bucket_cost_their_sum() {
     let service = Service::start().await;
     let path = |path| descriptor(&[("user", "u"), ("path", path)]);
-    let three = |one| RateLimitDescriptor {
-        hits_addend: Some(3),
-        ..path(one)
-    };
-    let response = service.ask(request(vec![three("/a"), three("/b")])).await;
+    let three = |one| costing(3, path(one));
+    let response = service.decide(vec![three("/a"), three("/b")]).await;
     let expected = (Code::OverLimit, vec![Code::OverLimit, Code::OverLimit]);
-    assert_eq!(codes(&response.unwrap()), expected);
-    let response = service.ask(request(vec![three("/a"), path("/b")])).await;
-    let response = response.unwrap();
+    assert_eq!(codes(&response), expected);
+    let response = service.decide(vec![three("/a"), path("/b")]).await;
     assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok, Code::Ok]));
-    let left = response
-        .statuses
-        .iter()
-        .map(|status| status.limit_remaining);
+    let left = response.statuses.iter().map(|it| it.limit_remaining);
     assert_eq!(left.collect::<Vec<_>>(), [1, 1]);
-    let sum = RateLimitDescriptor {
-        hits_addend: Some(u64::MAX),
-        ..path("/a")
-    };
-    let response = service.ask(request(vec![sum.clone(), sum])).await.unwrap();
+    let sum = costing(u64::MAX, path("/a"));
+    let response = service.decide(vec![sum.clone(), sum]).await;
     assert_eq!(
         response.overall_code(),
         Code::OverLimit,
@@ -178,7 +162,7 @@ async fn descriptors_without_a_matching_rule_are_not_limited() {
     let service = Service::start().await;
     let unknown = || descriptor(&[("unknown", "x")]);
     for _ in 0..5 {
-        let response = service.ask(request(vec![unknown()])).await.unwrap();
+        let response = service.decide(vec![unknown()]).await;
         assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok]));
         assert_eq!(response.statuses[0].current_limit, None);
         assert_eq!(headers(&response), []);
@@ -191,8 +175,8 @@ async fn descriptors_without_a_matching_rule_are_not_limited() {
         let response = service.ask(elsewhere.clone()).await.unwrap();
         assert_eq!(response.overall_code(), Code::Ok);
     }
-    let response = service.ask(request(vec![unknown(), address("a"), unknown()]));
-    let response = response.await.unwrap();
+    let mixed = vec![unknown(), address("a"), unknown()];
+    let response = service.decide(mixed).await;
     assert_eq!(response.statuses[1].limit_remaining, 2);
     assert_eq!(response.statuses.len(), 3);
 }
@@ -240,13 +224,13 @@ async fn unusual_descriptors_do_not_affect_the_other_limits() {
         address("a"),
     ]);
     for expected in [Code::Ok, Code::Ok, Code::Ok, Code::OverLimit] {
-        let response = service.ask(request(descriptors.clone())).await.unwrap();
+        let response = service.decide(descriptors.clone()).await;
         assert_eq!(
             (response.overall_code(), response.statuses.len()),
             (expected, 24)
         );
     }
-    let empty = service.ask(request(Vec::new())).await.unwrap();
+    let empty = service.decide(Vec::new()).await;
     assert_eq!(empty.overall_code(), Code::Ok);
 }
 
@@ -258,7 +242,7 @@ async fn a_request_beyond_a_bound_is_refused_without_an_error() {
         vec![descriptor(&[]); config.max_descriptors + 1],
         (0..17).map(|n| address(&n.to_string())).collect(),
     ] {
-        let response = service.ask(request(descriptors)).await.unwrap();
+        let response = service.decide(descriptors).await;
         assert_eq!(response.overall_code(), Code::OverLimit);
     }
     assert_eq!(admitted(&service, &address("0"), 4).await, 3);
@@ -267,19 +251,16 @@ async fn a_request_beyond_a_bound_is_refused_without_an_error() {
 #[tokio::test]
 async fn three_responses_of_40_postpaid_tokens_exhaust_a_limit_of_100() {
     let service = Service::start().await;
-    let costing = |cost| RateLimitDescriptor {
-        hits_addend: Some(cost),
-        ..descriptor(&[("writer", "a")])
-    };
+    let words = |cost| costing(cost, descriptor(&[("writer", "a")]));
     let mut responses = 0;
     for _ in 0..30 {
-        if admitted(&service, &costing(0), 1).await == 1 {
+        if admitted(&service, &words(0), 1).await == 1 {
             responses += 1;
-            admitted(&service, &costing(40), 1).await;
+            admitted(&service, &words(40), 1).await;
         }
     }
     assert_eq!(responses, 3);
-    let late = service.ask(request(vec![costing(179)])).await.unwrap();
+    let late = service.decide(vec![words(179)]).await;
     assert!(
         headers(&late).contains(&("retry-after", "7200")),
         "{late:?}"

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::service::Service;
-use crate::world::{Fetch as _, SOON, client};
+use crate::world::{Fetch as _, SOON, client, header};
 
 const CONFIGURATION: &str = include_str!("../../../../../docs/examples/envoy/envoy.yaml");
 
@@ -28,15 +28,9 @@ fn with(configuration: &str, old: &str, new: &str) -> String {
 }
 
 impl EnvoyProxy {
-    async fn start(service: &Service, failure_mode_deny: bool) -> Self {
-        Self::configured(service, failure_mode_deny, CONFIGURATION.to_owned()).await
-    }
-
-    async fn configured(
-        service: &Service,
-        failure_mode_deny: bool,
-        mut configuration: String,
-    ) -> Self {
+    /// Starts Envoy and waits until it considers the service healthy.
+    async fn start(service: &Service, failure_mode_deny: bool, configuration: &str) -> Self {
+        let mut configuration = configuration.to_owned();
         let loopback = "127.0.0.1:0".parse().unwrap();
         let page = Listener::bind(loopback, &HttpConfig::default()).await;
         let page = page.unwrap();
@@ -50,16 +44,20 @@ impl EnvoyProxy {
             (8_000, page_port),
             (8_081, service.address.port()),
         ] {
-            let (old, new) = (
-                format!("port_value: {old} }}"),
-                format!("port_value: {new} }}"),
-            );
+            let [old, new] = [old, new].map(|port| format!("port_value: {port} }}"));
             configuration = with(&configuration, &old, &new);
         }
         let deny = format!("failure_mode_deny: {failure_mode_deny}");
         let configuration = with(&configuration, "failure_mode_deny: true", &deny);
+        let envoy = Envoy::start(&configuration, admin_port).await;
+        eventually("Envoy reports the service as healthy", SOON, || async {
+            let clusters = envoy.admin("/clusters").await;
+            let mut ours = clusters.lines().filter(|it| it.starts_with("stanchion::"));
+            ours.any(|line| line.ends_with("::health_flags::healthy"))
+        })
+        .await;
         Self {
-            envoy: Envoy::start(&configuration, admin_port).await,
+            envoy,
             url: format!("http://127.0.0.1:{port}/"),
             client: client().build().unwrap(),
             _page: AbortOnDropHandle::new(page),
@@ -69,61 +67,36 @@ impl EnvoyProxy {
     async fn get(&self) -> Response {
         self.client.get(&self.url).fetch().await
     }
-
-    /// Waits until Envoy considers the service healthy.
-    async fn wait_until_healthy(&self) {
-        let healthy = || async {
-            let clusters = self.envoy.admin("/clusters").await;
-            let mut lines = clusters.lines();
-            lines.any(|line| {
-                line.starts_with("stanchion::") && line.ends_with("::health_flags::healthy")
-            })
-        };
-        eventually("Envoy reports the service as healthy", SOON, healthy).await;
-    }
-}
-
-fn field<'a>(response: &'a Response, name: &str) -> Option<&'a str> {
-    response
-        .headers()
-        .get(name)
-        .map(|value| value.to_str().unwrap())
 }
 
 #[tokio::test]
 #[ignore = "needs Envoy"]
 async fn envoy_enforces_the_limit_and_forwards_the_headers() {
     let service = Service::start().await;
-    let proxy = EnvoyProxy::start(&service, true).await;
-    proxy.wait_until_healthy().await;
-    let policy = Some("\"addresses\";q=3;w=3600");
-    for state in [
-        "\"addresses\";r=2;t=1200",
-        "\"addresses\";r=1;t=1200",
-        "\"addresses\";r=0;t=1200",
-    ] {
+    let proxy = EnvoyProxy::start(&service, true, CONFIGURATION).await;
+    let policy = "\"addresses\";q=3;w=3600";
+    for left in [2, 1, 0] {
+        let state = format!("\"addresses\";r={left};t=1200");
         let response = proxy.get().await;
         assert_eq!(response.status(), StatusCode::OK, "{}", proxy.envoy.log());
-        assert_eq!(field(&response, "ratelimit-policy"), policy);
-        assert_eq!(field(&response, "ratelimit"), Some(state));
-        assert_eq!(field(&response, "retry-after"), None);
+        assert_eq!(header(&response, "ratelimit-policy"), policy);
+        assert_eq!(header(&response, "ratelimit"), state);
+        assert!(!response.headers().contains_key("retry-after"));
         assert_eq!(response.text().await.unwrap(), "the page");
     }
     for _ in 0..2 {
         let response = proxy.get().await;
         assert_eq!(response.status(), StatusCode::TOO_MANY_REQUESTS);
-        assert_eq!(field(&response, "ratelimit-policy"), policy);
-        let state = Some("\"addresses\";r=0;t=1200");
-        assert_eq!(field(&response, "ratelimit"), state);
-        assert_eq!(field(&response, "retry-after"), Some("1200"));
+        assert_eq!(header(&response, "ratelimit-policy"), policy);
+        assert_eq!(header(&response, "ratelimit"), "\"addresses\";r=0;t=1200");
+        assert_eq!(header(&response, "retry-after"), "1200");
     }
 }
 
 /// Stops the service and checks the status of the following requests.
 async fn without_the_service(failure_mode_deny: bool, expected: StatusCode) {
     let service = Service::start().await;
-    let proxy = EnvoyProxy::start(&service, failure_mode_deny).await;
-    proxy.wait_until_healthy().await;
+    let proxy = EnvoyProxy::start(&service, failure_mode_deny, CONFIGURATION).await;
     for _ in 0..3 {
         assert_eq!(proxy.get().await.status(), StatusCode::OK);
     }
@@ -153,17 +126,11 @@ async fn no_header_value_avoids_a_limit_behind_envoy() {
     let service = Service::start().await;
     let action = "- request_headers: { header_name: x-client, descriptor_key: remote_address }";
     let configuration = with(CONFIGURATION, "- remote_address: {}", action);
-    let proxy = EnvoyProxy::configured(&service, false, configuration).await;
-    proxy.wait_until_healthy().await;
+    let proxy = EnvoyProxy::start(&service, false, &configuration).await;
     for value in [vec![b'x'; 6_000], b"caf\xe9".to_vec(), b"th\xe9s".to_vec()] {
         for expected in [200, 200, 200, 429] {
             let request = proxy.client.get(&proxy.url).header("x-client", &*value);
-            assert_eq!(
-                request.fetch().await.status(),
-                expected,
-                "{:?}",
-                &value[..4]
-            );
+            assert_eq!(request.status().await, expected, "{:?}", &value[..4]);
         }
     }
 }

@@ -39,15 +39,11 @@ async fn over(lost: FailingBackend, config: RateLimitConfig) -> Service {
 
 #[tokio::test]
 async fn an_unavailable_backend_returns_an_error() {
+    let unavailable = LimiterError::Unavailable("redis".to_owned());
+    let misconfigured = LimiterError::Config("gone".to_owned());
     for (error, code) in [
-        (
-            LimiterError::Unavailable("redis".to_owned()),
-            Code::Unavailable,
-        ),
-        (
-            LimiterError::Config("gone".to_owned()),
-            Code::FailedPrecondition,
-        ),
+        (unavailable, Code::Unavailable),
+        (misconfigured, Code::FailedPrecondition),
     ] {
         let service = over(FailingBackend::Error(error), RateLimitConfig::default()).await;
         assert_eq!(service.refusal(request(vec![address("a")])).await, code);
@@ -64,7 +60,7 @@ async fn a_missing_limit_returns_an_error_with_its_name() {
     let status = service.ask(asked).await.unwrap_err();
     assert_eq!(status.code(), Code::FailedPrecondition);
     assert!(status.message().contains("no-such-limit"), "{status}");
-    let response = service.ask(request(vec![address("a")])).await.unwrap();
+    let response = service.decide(vec![address("a")]).await;
     assert_eq!(
         response.statuses[0].limit_remaining, 2,
         "the failed request took no tokens"
@@ -91,10 +87,7 @@ async fn excess_calls_are_rejected_immediately() {
     };
     let service = over(FailingBackend::Silent, config).await;
     let channel = service.channel().await;
-    let stuck = || {
-        let asked = ask(channel.clone(), request(vec![address("a")]));
-        tokio::spawn(asked)
-    };
+    let stuck = || tokio::spawn(ask(channel.clone(), request(vec![address("a")])));
     let calls = [stuck(), stuck(), stuck()];
     let (first, ..) = futures_util::future::select_all(calls).await;
     let code = first.unwrap().unwrap_err().code();
@@ -108,7 +101,7 @@ async fn errors_that_clients_can_cause_refuse_the_request() {
         LimiterError::CostAboveBurst { cost: 2, burst: 1 },
     ] {
         let service = over(FailingBackend::Error(error), RateLimitConfig::default()).await;
-        let response = service.ask(request(vec![address("a")])).await.unwrap();
+        let response = service.decide(vec![address("a")]).await;
         assert_eq!(response.overall_code(), OverLimit);
     }
 }

@@ -4,7 +4,7 @@ use axum::http::uri::PathAndQuery;
 use futures_util::StreamExt as _;
 use prost::Message as _;
 use stanchion_limits_api::grpc::{RateLimitConfig, SERVICE};
-use stanchion_testkit::eventually;
+use stanchion_testkit::{assert_matches, eventually};
 use stanchion_web::Drained;
 use tonic::client::Grpc;
 use tonic::transport::Channel;
@@ -21,31 +21,22 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use super::service::{Service, address, ask, request};
 use crate::world::SOON;
 
-async fn reflected(channel: Channel, owned_check: MessageRequest) -> MessageResponse {
-    let owned_check = ServerReflectionRequest {
+async fn reflected(service: &Service, message: MessageRequest) -> MessageResponse {
+    let request = ServerReflectionRequest {
         host: String::new(),
-        message_request: Some(owned_check),
+        message_request: Some(message),
     };
-    let owned_checks = futures_util::stream::iter([owned_check]);
-    let mut client = ServerReflectionClient::new(channel);
-    let responses = client.server_reflection_info(owned_checks).await;
-    let mut responses = responses.unwrap().into_inner();
-    responses
-        .next()
-        .await
-        .unwrap()
-        .unwrap()
-        .message_response
-        .unwrap()
+    let mut client = ServerReflectionClient::new(service.channel().await);
+    let responses = client.server_reflection_info(futures_util::stream::iter([request]));
+    let response = responses.await.unwrap().into_inner().message().await;
+    response.unwrap().unwrap().message_response.unwrap()
 }
 
 #[tokio::test]
 async fn reflection_describes_the_service() {
     let service = Service::start().await;
     let listed = MessageRequest::ListServices(String::new());
-    let MessageResponse::ListServicesResponse(listed) =
-        reflected(service.channel().await, listed).await
-    else {
+    let MessageResponse::ListServicesResponse(listed) = reflected(&service, listed).await else {
         panic!("expected a list of services");
     };
     assert!(
@@ -53,8 +44,7 @@ async fn reflection_describes_the_service() {
         "{listed:?}"
     );
     let symbol = MessageRequest::FileContainingSymbol(SERVICE.to_owned());
-    let MessageResponse::FileDescriptorResponse(described) =
-        reflected(service.channel().await, symbol).await
+    let MessageResponse::FileDescriptorResponse(described) = reflected(&service, symbol).await
     else {
         panic!("expected a file descriptor");
     };
@@ -62,10 +52,9 @@ async fn reflection_describes_the_service() {
     let file = prost_types::FileDescriptorProto::decode(&**file).unwrap();
     assert_eq!(file.service[0].method[0].name(), "ShouldRateLimit");
     for import in file.dependency {
-        let named = MessageRequest::FileByFilename(import.clone());
-        let found = reflected(service.channel().await, named).await;
-        let is_file = matches!(found, MessageResponse::FileDescriptorResponse(_));
-        assert!(is_file, "{import}: {found:?}");
+        let named = MessageRequest::FileByFilename(import);
+        let found = reflected(&service, named).await;
+        assert_matches!(found, MessageResponse::FileDescriptorResponse(_));
     }
 }
 
@@ -77,6 +66,11 @@ fn of(service: &str) -> HealthCheckRequest {
 async fn health(channel: Channel, service: &str) -> ServingStatus {
     let response = HealthClient::new(channel).check(of(service)).await;
     response.unwrap().into_inner().status()
+}
+
+async fn watch(channel: Channel, service: &str) -> Streaming<HealthCheckResponse> {
+    let response = HealthClient::new(channel).watch(of(service)).await;
+    response.unwrap().into_inner()
 }
 
 /// Next status of a health stream; `None` at its end.
@@ -93,8 +87,7 @@ async fn a_draining_server_is_unhealthy_but_still_responds() {
         let status = health(channel.clone(), name).await;
         assert_eq!(status, ServingStatus::Serving);
     }
-    let watched = HealthClient::new(channel.clone()).watch(of(SERVICE)).await;
-    let mut watched = watched.unwrap().into_inner();
+    let mut watched = watch(channel.clone(), SERVICE).await;
     assert_eq!(next(&mut watched).await, Some(ServingStatus::Serving));
     service.draining.cancel();
     assert_eq!(next(&mut watched).await, Some(ServingStatus::NotServing));
@@ -117,10 +110,7 @@ async fn a_draining_server_is_unhealthy_but_still_responds() {
 #[tokio::test]
 async fn a_stopping_server_ends_health_streams() {
     let service = Service::start().await;
-    let watched = HealthClient::new(service.channel().await)
-        .watch(of(""))
-        .await;
-    let mut watched = watched.unwrap().into_inner();
+    let mut watched = watch(service.channel().await, "").await;
     assert_eq!(next(&mut watched).await, Some(ServingStatus::Serving));
     assert_eq!(service.end().await, Drained::Clean);
     assert_eq!(next(&mut watched).await, Some(ServingStatus::NotServing));
@@ -139,16 +129,9 @@ async fn health_streams_are_limited_and_do_not_block_rate_limit_requests() {
     let watched = health.watch(of("")).await.unwrap();
     let refused = health.check(of("")).await.unwrap_err();
     assert_eq!(refused.code(), Code::ResourceExhausted);
-    assert!(
-        ask(channel.clone(), request(vec![address("a")]))
-            .await
-            .is_ok()
-    );
+    ask(channel, request(vec![address("a")])).await.unwrap();
     drop(watched);
-    let is_free = || {
-        let mut health = health.clone();
-        async move { health.check(of("")).await.is_ok() }
-    };
+    let is_free = async || health.clone().check(of("")).await.is_ok();
     eventually("the permit is released", SOON, is_free).await;
 }
 

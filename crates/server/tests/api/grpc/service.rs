@@ -109,6 +109,11 @@ impl Service {
         ask(self.channel().await, request).await
     }
 
+    /// Sends a request with these descriptors, which must get a response.
+    pub(super) async fn decide(&self, descriptors: Vec<RateLimitDescriptor>) -> RateLimitResponse {
+        self.ask(request(descriptors)).await.unwrap()
+    }
+
     /// Sends a request and returns the code of the expected error.
     pub(super) async fn refusal(&self, request: RateLimitRequest) -> Code {
         self.ask(request).await.unwrap_err().code()
@@ -143,6 +148,12 @@ pub(super) fn descriptor(pairs: &[(&str, &str)]) -> RateLimitDescriptor {
         hits_addend: None,
         is_negative_hits: false,
     }
+}
+
+/// Gives a descriptor its own cost.
+pub(super) fn costing(cost: u64, mut descriptor: RateLimitDescriptor) -> RateLimitDescriptor {
+    descriptor.hits_addend = Some(cost);
+    descriptor
 }
 
 pub(super) fn address(value: &str) -> RateLimitDescriptor {

@@ -1,8 +1,7 @@
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use super::client::{Client, fence_with, merged};
-use crate::world::{Fetch as _, problem};
+use super::client::{Client, fence};
+use crate::world::{Fetch as _, Pending as _, id_of, merged, problem};
 
 on_both_databases! {
     invalid_requests_are_rejected_and_store_nothing
@@ -56,25 +55,20 @@ fn wrong_claims() -> Vec<(Value, &'static str)> {
 async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
     for (more, pointer) in wrong_jobs() {
         let body = merged(json!({"kind": "greet", "queue": "mail"}), &more);
-        let told = problem(client.post("/v1/jobs", body).await, "validation").await;
-        assert_eq!(told["errors"][0]["pointer"], pointer, "{more}");
+        client.post("/v1/jobs", body).invalid_at(pointer).await;
     }
     let huge = json!({"kind": "greet", "queue": "mail", "args": "x".repeat(70_000)});
     let told = problem(client.post("/v1/jobs", huge).await, "payload-too-large").await;
     assert!(told["detail"].as_str().unwrap().contains("object store"));
     for (more, pointer) in wrong_claims() {
         let body = merged(json!({"worker": "test"}), &more);
-        let response = client.post("/v1/queues/mail/claim", body).await;
-        let told = problem(response, "validation").await;
-        assert_eq!(told["errors"][0]["pointer"], pointer, "{more}");
+        let response = client.post("/v1/queues/mail/claim", body);
+        response.invalid_at(pointer).await;
     }
     for queue in ["Mail", "..%2f..", "%00", "mail%0a", &"x".repeat(65)] {
         let path = format!("/v1/queues/{queue}/claim");
-        problem(
-            client.post(&path, json!({"worker": "w"})).await,
-            "not-found",
-        )
-        .await;
+        let response = client.post(&path, json!({"worker": "w"})).await;
+        problem(response, "not-found").await;
     }
     for query in [
         "state=done",
@@ -100,13 +94,11 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
         let response = client.post_as_admin("/v1/dead-letters/replay", body).await;
         problem(response, "validation").await;
     }
-    let all = client.get("/v1/jobs").await;
-    assert_eq!(all["items"], json!([]));
+    assert_eq!(client.count("/v1/jobs").await, 0);
 }
 
 async fn an_invalid_fence_changes_nothing(client: Client) {
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
+    let job = client.running(json!({})).await;
     let lease = &job["lease"];
     for body in [
         json!({}),
@@ -115,41 +107,30 @@ async fn an_invalid_fence_changes_nothing(client: Client) {
         json!({"attempt": -1, "lease": lease}),
         json!({"attempt": 4_294_967_296_u64, "lease": lease}),
         json!({"attempt": 1, "lease": "x"}),
-        json!({"attempt": 1, "lease": lease, "job": id}),
+        json!({"attempt": 1, "lease": lease, "job": job["id"]}),
     ] {
-        for report in ["heartbeat", "complete", "fail"] {
-            let response = client.report(&job, report, body.clone()).await;
-            problem(response, "validation").await;
-        }
+        client.refuses_reports(&job, &body, 422, "validation").await;
     }
     for attempt in [0_u32, 2, u32::MAX] {
-        for report in ["heartbeat", "complete", "fail"] {
-            let body = json!({"attempt": attempt, "lease": lease});
-            problem(client.report(&job, report, body).await, "lease-lost").await;
-        }
+        let body = json!({"attempt": attempt, "lease": lease});
+        client.refuses_reports(&job, &body, 409, "lease-lost").await;
     }
     let missing = json!({"id": "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11"});
-    let fence = json!({"attempt": 1, "lease": lease});
-    for report in ["heartbeat", "complete", "fail"] {
-        problem(
-            client.report(&missing, report, fence.clone()).await,
-            "not-found",
-        )
+    client
+        .refuses_reports(&missing, &fence(&job), 404, "not-found")
         .await;
-    }
     for reason in [
         json!({"reason": "tired"}),
         json!({"reason": "snoozed"}),
         json!({"reason": "permanent", "retry_after_seconds": 1}),
         json!({"retry_after_seconds": u64::MAX}),
     ] {
-        let body = fence_with(&job, &reason);
+        let body = merged(fence(&job), &reason);
         problem(client.report(&job, "fail", body).await, "validation").await;
     }
     let request = client.world.get("/v1/jobs?cursor=x");
     let response = request.bearer_auth(&client.admin).fetch().await;
     problem(response, "invalid-cursor").await;
-    assert_eq!(client.job(&id).await["state"], "running");
-    let done = client.report(&job, "complete", fence).await;
-    assert_eq!(done.status(), StatusCode::OK);
+    assert_eq!(client.job(id_of(&job)).await["state"], "running");
+    client.complete(&job).await;
 }

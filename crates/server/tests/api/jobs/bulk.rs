@@ -1,9 +1,8 @@
 use futures_util::future::join_all;
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use super::client::{Client, fence, merged};
-use crate::world::{Fetch as _, Pending as _, problem};
+use super::client::{Client, fence};
+use crate::world::{Fetch as _, Pending as _, merged};
 
 on_both_databases! {
     concurrent_and_repeated_completions_succeed
@@ -33,20 +32,14 @@ async fn concurrent_and_repeated_completions_succeed(client: Client) {
         claimed.extend(more.await);
     }
     // A client repeats a request after a timeout, while the server still handles the first one.
-    let complete = |job| client.report(job, "complete", fence(job));
-    let responses = join_all(claimed.iter().chain(&claimed).map(complete)).await;
-    for response in responses {
-        assert_eq!(response.status(), StatusCode::OK);
-    }
+    let twice = claimed.iter().chain(&claimed);
+    join_all(twice.map(|job| client.complete(job))).await;
 }
 
 async fn jobs_are_completed_together_with_a_result_for_each(client: Client) {
-    for _ in 0..3 {
-        client.enqueue(json!({})).await;
-    }
     let mut jobs = Vec::new();
     for _ in 0..3 {
-        jobs.push(client.take(json!({})).await);
+        jobs.push(client.running(json!({})).await);
     }
     let given_back = json!({"reason": "given_back"});
     client.fail(&jobs[1], &given_back).await;
@@ -74,8 +67,7 @@ async fn jobs_are_completed_together_with_a_result_for_each(client: Client) {
 }
 
 async fn an_invalid_item_does_not_prevent_the_completion_of_other_jobs(client: Client) {
-    client.enqueue(json!({})).await;
-    let valid = completion(&client.take(json!({})).await);
+    let valid = completion(&client.running(json!({})).await);
     let invalid = [
         (merged(valid.clone(), &json!({"id": "none"})), "/id"),
         (json!({"id": valid["id"]}), "/attempt"),
@@ -120,8 +112,7 @@ async fn jobs_are_enqueued_together_with_a_result_for_each(client: Client) {
         results[5],
         json!({"id": results[4]["id"], "duplicate": true})
     );
-    let all = client.get("/v1/jobs").await;
-    assert_eq!(all["items"].as_array().unwrap().len(), 2);
+    assert_eq!(client.count("/v1/jobs").await, 2);
     let first = client.job(results[0]["id"].as_str().unwrap()).await;
     assert_eq!(first["args"], json!({"name": "Ann"}));
 }
@@ -135,8 +126,7 @@ async fn a_retried_bulk_enqueue_creates_no_jobs(client: Client) {
         responses.push(request.read_json().await);
     }
     assert_eq!(responses[0], responses[1]);
-    let all = client.get("/v1/jobs").await;
-    assert_eq!(all["items"].as_array().unwrap().len(), 3);
+    assert_eq!(client.count("/v1/jobs").await, 3);
 }
 
 async fn invalid_bulk_requests_are_rejected(client: Client) {
@@ -146,9 +136,8 @@ async fn invalid_bulk_requests_are_rejected(client: Client) {
     for (path, item, most) in [("bulk", job, 1000), ("complete", done, 100)] {
         for count in [0, most + 1] {
             let body = json!({"jobs": vec![item.clone(); count]});
-            let response = client.post(&format!("/v1/jobs/{path}"), body).await;
-            let told = problem(response, "validation").await;
-            assert_eq!(told["errors"][0]["pointer"], "/jobs");
+            let path = format!("/v1/jobs/{path}");
+            client.post(&path, body).invalid_at("/jobs").await;
         }
     }
     assert_eq!(client.get("/v1/jobs").await["items"], json!([]));

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
-use reqwest::{Response, StatusCode};
+use reqwest::Response;
 use serde_json::{Value, json};
 use stanchion_jobs::backend::RescueRules;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, SOON, World};
+use crate::world::{Fetch as _, FromWorld, Pending as _, SOON, World, id_of, merged};
 
 /// A server, with the keys of a worker and of an administrator.
 pub(super) struct Client {
@@ -18,19 +18,6 @@ pub(super) struct Client {
 /// Returns the fence of a claimed job.
 pub(super) fn fence(job: &Value) -> Value {
     json!({"attempt": job["attempt"], "lease": job["lease"]})
-}
-
-/// Returns the fence with further fields.
-pub(super) fn fence_with(job: &Value, more: &Value) -> Value {
-    merged(fence(job), more)
-}
-
-/// Returns an object with further fields.
-pub(super) fn merged(mut body: Value, more: &Value) -> Value {
-    for (name, value) in more.as_object().unwrap() {
-        body[name] = value.clone();
-    }
-    body
 }
 
 impl FromWorld for Client {
@@ -58,20 +45,19 @@ impl Client {
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
-        let request = self.world.get_as(&self.admin, path);
-        let response = request.fetch().await;
-        assert_eq!(response.status(), StatusCode::OK, "{path}");
-        response.json().await.unwrap()
+        self.world.get_as(&self.admin, path).fetch().ok().await
+    }
+
+    /// Returns the number of jobs in the first page of a list.
+    pub(super) async fn count(&self, path: &str) -> usize {
+        self.get(path).await["items"].as_array().unwrap().len()
     }
 
     /// Enqueues a job of the kind `greet` in the queue `mail`, with further fields. Returns its id.
     pub(super) async fn enqueue(&self, more: Value) -> String {
         let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}});
-        let made = self
-            .post("/v1/jobs", merged(body, &more))
-            .expect_json(StatusCode::CREATED)
-            .await;
-        made["id"].as_str().unwrap().to_owned()
+        let made = self.post("/v1/jobs", merged(body, &more)).created().await;
+        id_of(&made).to_owned()
     }
 
     /// Claims jobs from the queue `mail`, with further fields.
@@ -89,10 +75,26 @@ impl Client {
         claimed[0].clone()
     }
 
+    /// Enqueues a job with further fields, and claims it.
+    pub(super) async fn running(&self, more: Value) -> Value {
+        let id = self.enqueue(more).await;
+        let job = self.take(json!({})).await;
+        assert_eq!(job["id"], id);
+        job
+    }
+
     /// Sends `heartbeat`, `complete` or `fail` for a claimed job.
     pub(super) async fn report(&self, job: &Value, report: &str, body: Value) -> Response {
-        let id = job["id"].as_str().unwrap();
-        self.post(&format!("/v1/jobs/{id}/{report}"), body).await
+        let path = format!("/v1/jobs/{}/{report}", id_of(job));
+        self.post(&path, body).await
+    }
+
+    /// Checks that each kind of report with this body gets this problem.
+    pub(super) async fn refuses_reports(&self, job: &Value, body: &Value, status: u16, name: &str) {
+        for report in ["heartbeat", "complete", "fail"] {
+            let response = self.report(job, report, body.clone());
+            response.refused(status, name).await;
+        }
     }
 
     /// Completes a claimed job, and returns the response.
@@ -102,7 +104,9 @@ impl Client {
 
     /// Reports the failure of a claimed job with further fields, and returns the response.
     pub(super) async fn fail(&self, job: &Value, more: &Value) -> Value {
-        self.report(job, "fail", fence_with(job, more)).ok().await
+        self.report(job, "fail", merged(fence(job), more))
+            .ok()
+            .await
     }
 
     pub(super) async fn job(&self, id: &str) -> Value {

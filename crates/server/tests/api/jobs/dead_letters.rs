@@ -4,8 +4,8 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_testkit::{assert_contains, eventually};
 
-use super::client::{Client, fence};
-use crate::world::{Fetch as _, Pending as _, SOON, problem};
+use super::client::Client;
+use crate::world::{Fetch as _, Pending as _, SOON, id_of, merged, problem};
 
 on_both_databases! {
     a_retrying_job_is_shown_and_can_run_now
@@ -22,27 +22,25 @@ async fn a_retried_enqueue_creates_one_job(client: Client) {
         let request = client.world.post_as(&client.worker, "/v1/jobs");
         let request = request.header("idempotency-key", "order-7");
         let body = json!({"kind": "greet", "queue": "mail", "args": args});
-        async move { request.json(&body).fetch().await }
+        request.json(&body).fetch()
     };
-    let first = send("a").expect_json(StatusCode::CREATED).await;
+    let first = send("a").created().await;
     let again = send("a").await;
     assert_eq!(again.status(), StatusCode::CREATED);
     assert_eq!(again.headers()["idempotent-replayed"], "true");
     assert_eq!(again.json::<Value>().await.unwrap(), first);
     problem(send("b").await, "idempotency-key-reused").await;
-    let all = client.get("/v1/jobs").await;
-    assert_eq!(all["items"].as_array().unwrap().len(), 1);
+    assert_eq!(client.count("/v1/jobs").await, 1);
 }
 
 async fn a_duplicate_of_a_unique_job_is_not_enqueued(client: Client) {
     let unique = json!({"unique": {"key": "customer-7"}});
     let id = client.enqueue(unique.clone()).await;
-    let mut body = json!({"kind": "greet", "queue": "mail"});
-    body["unique"] = unique["unique"].clone();
+    let body = merged(json!({"kind": "greet", "queue": "mail"}), &unique);
     let second = client.post("/v1/jobs", body).ok().await;
     assert_eq!(second, json!({"id": id, "duplicate": true}));
     let job = client.take(json!({})).await;
-    client.report(&job, "complete", fence(&job)).await;
+    client.complete(&job).await;
     assert_ne!(client.enqueue(unique).await, id);
 }
 
@@ -50,8 +48,8 @@ async fn a_duplicate_of_a_unique_job_is_not_enqueued(client: Client) {
 async fn dead(client: &Client, count: usize, more: Value) -> BTreeSet<String> {
     let mut ids = BTreeSet::new();
     for _ in 0..count {
-        ids.insert(client.enqueue(more.clone()).await);
-        let job = client.take(json!({})).await;
+        let job = client.running(more.clone()).await;
+        ids.insert(id_of(&job).to_owned());
         let permanent = json!({"reason": "permanent", "message": "no"});
         client.fail(&job, &permanent).await;
     }
@@ -71,16 +69,13 @@ async fn dead_letters_are_listed_and_requeued(client: Client) {
     let cursor = listed["next_cursor"].as_str().unwrap();
     let path = format!("/v1/jobs?state=dead&kind=greet&reason=permanent&cursor={cursor}");
     let rest = client.get(&path).await;
-    let mut seen = listed["items"].as_array().unwrap().clone();
-    seen.extend(rest["items"].as_array().unwrap().clone());
-    let seen: BTreeSet<_> = seen
-        .iter()
-        .map(|job| job["id"].as_str().unwrap().to_owned())
-        .collect();
+    let seen = [&listed, &rest].map(|page| page["items"].as_array().unwrap());
+    let seen = seen.into_iter().flatten().map(|job| id_of(job).to_owned());
+    let seen: BTreeSet<_> = seen.collect();
     assert_eq!(seen, letters);
 
     let path = "/v1/dead-letters/replay";
-    let request = json!({"filter": {"kind": "greet", "reason": "permanent"}, "dry_run": true});
+    let mut request = json!({"filter": {"kind": "greet", "reason": "permanent"}, "dry_run": true});
     let planned = client
         .post_as_admin(path, request.clone())
         .expect_json(StatusCode::ACCEPTED)
@@ -90,14 +85,12 @@ async fn dead_letters_are_listed_and_requeued(client: Client) {
         assert_eq!(client.job(id).await["state"], "dead");
     }
 
-    let mut request = request;
     request["dry_run"] = json!(false);
     request["per_second"] = json!(2);
     let begun = client.post_as_admin(path, request).await;
     assert_eq!(begun.status(), StatusCode::ACCEPTED);
     eventually("all jobs are requeued", SOON, || async {
-        let waiting = client.get("/v1/jobs?state=waiting").await;
-        waiting["items"].as_array().unwrap().len() == letters.len()
+        client.count("/v1/jobs?state=waiting").await == letters.len()
     })
     .await;
     for id in &others {
@@ -110,16 +103,13 @@ async fn a_dead_letter_is_requeued_with_other_arguments(client: Client) {
     let id = letters.first().unwrap();
     let path = format!("/v1/jobs/{id}/retry");
     let edited = client.post_as_admin(&path, json!({"edit": {"size": null, "to": "Bob"}}));
-    let edited: Value = edited.await.json().await.unwrap();
+    let edited = edited.ok().await;
     assert_eq!(edited["state"], "waiting");
     assert_eq!(edited["failures"], 0);
     assert_eq!(edited["args"], json!({"name": "Ann", "to": "Bob"}));
     assert_eq!(edited["attempts"][0]["message"], "no");
-    let refused = problem(
-        client.post_as_admin(&path, json!({"edit": {}})).await,
-        "not-a-dead-letter",
-    )
-    .await;
+    let again = client.post_as_admin(&path, json!({"edit": {}})).await;
+    let refused = problem(again, "not-a-dead-letter").await;
     assert_eq!(refused["state"], "waiting");
     let job = client.take(json!({})).await;
     assert_eq!((&job["id"], &job["attempt"]), (&json!(id), &json!(2)));
@@ -131,7 +121,7 @@ async fn queues_show_waiting_jobs_and_times(client: Client) {
     }
     client.enqueue(json!({"delay_seconds": 600})).await;
     let job = client.take(json!({})).await;
-    client.report(&job, "complete", fence(&job)).await;
+    client.complete(&job).await;
     client.take(json!({})).await;
     let shown = client.get("/v1/queues?queue=mail").await;
     assert_eq!(shown["backlog"], 1);
@@ -151,14 +141,10 @@ async fn queues_show_waiting_jobs_and_times(client: Client) {
 
 async fn a_retrying_job_is_shown_and_can_run_now(client: Client) {
     dead(&client, 1, json!({})).await;
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
-    let path = format!("/v1/jobs/{id}/retry");
-    problem(
-        client.post_as_admin(&path, json!({})).await,
-        "not-a-dead-letter",
-    )
-    .await;
+    let job = client.running(json!({})).await;
+    let path = format!("/v1/jobs/{}/retry", id_of(&job));
+    let retry = || client.post_as_admin(&path, json!({}));
+    problem(retry().await, "not-a-dead-letter").await;
     let failure = json!({"reason": "error", "retry_after_seconds": 3600});
     client.fail(&job, &failure).await;
     let queue = &client.get("/v1/queues").await["items"][0];
@@ -168,11 +154,8 @@ async fn a_retrying_job_is_shown_and_can_run_now(client: Client) {
     );
     let waiting = client.get("/v1/jobs?state=waiting").await;
     assert_eq!(waiting["items"][0]["last_reason"], "error");
-    assert_eq!(
-        client.post_as_admin(&path, json!({})).await.status(),
-        StatusCode::OK
-    );
-    assert_eq!(client.take(json!({})).await["id"], id);
+    retry().ok().await;
+    assert_eq!(client.take(json!({})).await["id"], job["id"]);
 }
 
 async fn numbers_in_arguments_keep_their_digits(client: Client) {
@@ -180,8 +163,8 @@ async fn numbers_in_arguments_keep_their_digits(client: Client) {
     let post = async |key: &str, path: &str, body: &str| {
         let request = client.world.post_as(key, path);
         let request = request.header("content-type", "application/json");
-        let response = request.body(body.replace("NUMBERS", NUMBERS)).fetch().await;
-        response.text().await.unwrap()
+        let request = request.body(body.replace("NUMBERS", NUMBERS));
+        request.read_text().await
     };
     let one = r#"{"kind":"pay","queue":"mail","args":{"a": NUMBERS}}"#;
     let bulk = format!(r#"{{"jobs":[{one}]}}"#);
@@ -192,7 +175,7 @@ async fn numbers_in_arguments_keep_their_digits(client: Client) {
         assert_contains(&claimed, NUMBERS);
         let job = &serde_json::from_str::<Value>(&claimed).unwrap()["jobs"][0];
         client.fail(job, &json!({"reason": "permanent"})).await;
-        let path = format!("/v1/jobs/{}/retry", job["id"].as_str().unwrap());
+        let path = format!("/v1/jobs/{}/retry", id_of(job));
         let edited = post(&client.admin, &path, r#"{"edit":{"b":NUMBERS}}"#).await;
         assert_eq!(edited.matches(NUMBERS).count(), 2, "{edited}");
         client.take(json!({})).await;

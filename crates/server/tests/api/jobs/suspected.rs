@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use super::client::{Client, fence};
+use super::client::Client;
 
 on_both_databases! {
     a_suspected_job_runs_alone_without_help_from_its_worker
@@ -28,7 +28,7 @@ async fn a_job_is_quarantined_after_two_dead_workers(client: Client) {
     let both = client.claim(json!({"max": 2, "lease_seconds": 1})).await;
     assert_eq!(both.len(), 2);
     let healthy = both.iter().find(|job| job["id"] == neighbor).unwrap();
-    client.report(healthy, "complete", fence(healthy)).await;
+    client.complete(healthy).await;
     client.rescued(&id, "waiting").await;
     client.take(json!({"lease_seconds": 1})).await;
     client.rescued(&id, "dead").await;

@@ -2,8 +2,10 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_testkit::eventually;
 
-use super::client::{Client, IMPATIENT, fence, fence_with};
-use crate::world::{Fetch as _, Pending as _, SOON, client as http_client, problem};
+use super::client::{Client, IMPATIENT, fence};
+use crate::world::{
+    Fetch as _, Pending as _, SOON, client as http_client, header, id_of, merged, problem,
+};
 
 on_both_databases! {
     a_job_is_enqueued_claimed_extended_and_completed
@@ -30,11 +32,7 @@ async fn pages_of_large_jobs_end_early(client: Client) {
         let page = client.get(&path).await;
         assert!(page.to_string().len() < 1_100_000);
         let items = page["items"].as_array().unwrap();
-        found.extend(
-            items
-                .iter()
-                .map(|job| job["id"].as_str().unwrap().to_owned()),
-        );
+        found.extend(items.iter().map(|job| id_of(job).to_owned()));
         let Some(cursor) = page["next_cursor"].as_str() else {
             break;
         };
@@ -50,12 +48,9 @@ async fn a_job_is_enqueued_claimed_extended_and_completed(client: Client) {
     let body = json!({"kind": "greet", "queue": "mail", "args": {"name": "Ann"}, "priority": 2});
     let made = request.json(&body).fetch().await;
     assert_eq!(made.status(), StatusCode::CREATED);
-    let location = made.headers()["location"].to_str().unwrap().to_owned();
+    let location = header(&made, "location");
     let made: Value = made.json().await.unwrap();
-    assert_eq!(
-        location,
-        format!("/v1/jobs/{}", made["id"].as_str().unwrap())
-    );
+    assert_eq!(location, format!("/v1/jobs/{}", id_of(&made)));
     assert_eq!(client.get(&location).await["state"], "waiting");
 
     let job = client.take(json!({"max": 5})).await;
@@ -67,10 +62,8 @@ async fn a_job_is_enqueued_claimed_extended_and_completed(client: Client) {
     assert_eq!(client.claim(json!({})).await, Vec::<Value>::new());
 
     let news = json!({"progress": {"percent": 40, "message": "half"}, "lease_seconds": 60});
-    let kept = client
-        .report(&job, "heartbeat", fence_with(&job, &news))
-        .ok()
-        .await;
+    let news = merged(fence(&job), &news);
+    let kept = client.report(&job, "heartbeat", news).ok().await;
     assert_eq!(kept, json!({"cancel_requested": false}));
     let shown = client.get(&location).await;
     assert_eq!(shown["progress"], json!({"percent": 40, "message": "half"}));
@@ -94,24 +87,19 @@ async fn an_expired_fence_changes_nothing(client: Client) {
     assert_eq!(given["failures"], 0);
     let second = client.take(json!({})).await;
     assert_eq!(second["id"], json!(id));
-    for report in ["heartbeat", "complete", "fail"] {
-        let refused = client.report(&first, report, fence(&first)).await;
-        assert_eq!(refused.status(), StatusCode::CONFLICT);
-        problem(refused, "lease-lost").await;
-    }
+    let expired = fence(&first);
+    client
+        .refuses_reports(&first, &expired, 409, "lease-lost")
+        .await;
     // The current attempt number with an old lease is invalid too.
     let forged = json!({"attempt": second["attempt"], "lease": first["lease"]});
-    for report in ["heartbeat", "complete", "fail"] {
-        let refused = client.report(&second, report, forged.clone()).await;
-        problem(refused, "lease-lost").await;
-    }
+    client
+        .refuses_reports(&second, &forged, 409, "lease-lost")
+        .await;
     assert_eq!(client.job(&id).await["state"], "running");
     client.complete(&second).await;
-    problem(
-        client.report(&first, "complete", fence(&first)).await,
-        "lease-lost",
-    )
-    .await;
+    let late = client.report(&first, "complete", expired).await;
+    problem(late, "lease-lost").await;
 }
 
 async fn a_failing_job_is_retried_and_becomes_a_dead_letter(client: Client) {
@@ -133,17 +121,14 @@ async fn a_failing_job_is_retried_and_becomes_a_dead_letter(client: Client) {
     assert_eq!(reasons, [&json!("error"), &json!("panic")]);
     assert_eq!(dead["attempts"][0]["message"], "no paper");
 
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
-    let permanent = json!({"reason": "permanent"});
-    client.fail(&job, &permanent).await;
-    assert_eq!(client.job(&id).await["reason"], "permanent");
+    let job = client.running(json!({})).await;
+    client.fail(&job, &json!({"reason": "permanent"})).await;
+    assert_eq!(client.job(id_of(&job)).await["reason"], "permanent");
 
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
+    let job = client.running(json!({})).await;
     let later = json!({"reason": "snoozed", "retry_after_seconds": 3600});
     client.fail(&job, &later).await;
-    let shown = client.job(&id).await;
+    let shown = client.job(id_of(&job)).await;
     assert_eq!(shown["state"], "waiting");
     assert_eq!(shown["failures"], 0);
     assert!(shown["run_at"].as_str() > shown["created_at"].as_str());
@@ -162,10 +147,8 @@ async fn jobs_claimed_for_a_disconnected_client_return_to_the_queue(client: Clie
     let claim = claim.bearer_auth(&client.worker);
     let claim = claim.json(&json!({"worker": "impatient", "wait_seconds": 20}));
     assert!(claim.send().await.unwrap_err().is_timeout());
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
-    assert_eq!(job["id"], json!(id));
-    assert_eq!(client.job(&id).await["lost_leases"], 0);
+    let job = client.running(json!({})).await;
+    assert_eq!(client.job(id_of(&job)).await["lost_leases"], 0);
 }
 
 async fn a_batch_has_jobs_of_every_priority(client: Client) {
@@ -204,10 +187,12 @@ async fn a_lease_cannot_be_extended_beyond_the_timeout(client: Client) {
 }
 
 async fn a_heartbeat_reports_a_cancellation(client: Client) {
-    let id = client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
-    let path = format!("/v1/jobs/{id}/cancel");
-    let asked = client.post_as_admin(&path, json!({})).ok().await;
+    let cancel = async |id: &str| {
+        let path = format!("/v1/jobs/{id}/cancel");
+        client.post_as_admin(&path, json!({})).await
+    };
+    let job = client.running(json!({})).await;
+    let asked = cancel(id_of(&job)).ok().await;
     assert_eq!(asked["state"], "running");
     assert_eq!(asked["cancel_requested"], true);
     let pulse = client.report(&job, "heartbeat", fence(&job)).ok().await;
@@ -216,18 +201,13 @@ async fn a_heartbeat_reports_a_cancellation(client: Client) {
     let ended = client.fail(&job, &ends).await;
     assert_eq!(ended["state"], "cancelled");
     // A repeated request changes nothing.
-    let again = client.post_as_admin(&path, json!({})).await;
-    assert_eq!(again.status(), StatusCode::OK);
+    cancel(id_of(&job)).ok().await;
 
     let waiting = client.enqueue(json!({})).await;
-    let path = format!("/v1/jobs/{waiting}/cancel");
-    let ended = client.post_as_admin(&path, json!({})).ok().await;
-    assert_eq!(ended["state"], "cancelled");
-    client.enqueue(json!({})).await;
-    let job = client.take(json!({})).await;
-    client.report(&job, "complete", fence(&job)).await;
-    let path = format!("/v1/jobs/{}/cancel", job["id"].as_str().unwrap());
-    let refused = problem(client.post_as_admin(&path, json!({})).await, "job-ended").await;
+    assert_eq!(cancel(&waiting).ok().await["state"], "cancelled");
+    let job = client.running(json!({})).await;
+    client.complete(&job).await;
+    let refused = problem(cancel(id_of(&job)).await, "job-ended").await;
     assert_eq!(refused["state"], "completed");
 }
 
