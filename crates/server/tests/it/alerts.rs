@@ -10,7 +10,7 @@ use stanchion_testkit::{TempDir, eventually};
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
 use crate::process::{DEADLINE, directory_with_database, terminate};
-use crate::server::{Server, serve};
+use crate::server::{Server, id_of, serve};
 use crate::work::{metrics_at, work};
 
 /// Rule files of `deploy/prometheus`, each with the chapter that contains its runbook.
@@ -70,6 +70,13 @@ pub(crate) fn alerts(file: &str) -> Vec<Alert> {
         .collect()
 }
 
+/// Checks that the alerts of a file use only metrics of this `/metrics` response.
+fn assert_metrics_exist(file: &str, exposition: &str) {
+    let alerts = alerts(file);
+    let expressions = alerts.iter().map(|alert| alert.expr.as_str());
+    assert!(metrics_of_expressions(expressions, exposition) >= alerts.len());
+}
+
 /// Anchors of the headings of a page.
 fn anchors(page: &str) -> BTreeSet<String> {
     let headings = page.lines().filter(|line| line.starts_with('#'));
@@ -101,11 +108,7 @@ fn each_has_an_owner_and_a_runbook(alerts: &[Alert], chapter: &str) {
     let page = read(&format!("docs/{chapter}.md"));
     let anchors = anchors(&page);
     for alert in alerts {
-        let Alert {
-            labels,
-            annotations,
-            ..
-        } = alert;
+        let (labels, annotations) = (&alert.labels, &alert.annotations);
         assert!(!labels.owner.is_empty(), "{alert:?}");
         assert!(["page", "ticket"].contains(&&*labels.severity), "{alert:?}");
         // An absent metric has neither labels nor a value.
@@ -136,14 +139,10 @@ async fn create_all_outcomes(client: &JobsClient) {
         ("fail", json!({"reason": "error", "message": "later"})),
         ("fail", json!({"reason": "permanent", "message": "never"})),
     ];
-    for (job, (word, mut told)) in jobs.iter().zip(ends) {
-        let id = job["id"].as_str().expect("an id");
-        told["attempt"] = job["attempt"].clone();
-        told["lease"] = job["lease"].clone();
-        client.post(&format!("/v1/jobs/{id}/{word}"), told).await;
+    for (job, (report, body)) in jobs.iter().zip(ends) {
+        client.report(job, report, body).await;
     }
-    let lost = jobs[3]["id"].as_str().expect("an id");
-    client.job_in_state(lost, "waiting").await;
+    client.job_in_state(id_of(&jobs[3]), "waiting").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -165,21 +164,9 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
         r#"stanchion_jobs_lease_losses_total{queue="mail",seen_by="rescuer"} 1"#,
         "stanchion_jobs_claim_seconds_bucket{",
     ];
-    let wanted: Vec<String> = lanes.into_iter().chain(others.map(str::to_owned)).collect();
-    let missing = || async {
-        let shown = client.server.text("/metrics").await;
-        let missing = wanted.iter().filter(|start| {
-            let mut lines = shown.lines();
-            !lines.any(|line| line.starts_with(start.as_str()))
-        });
-        missing.cloned().collect::<Vec<_>>()
-    };
-    eventually("all metrics are shown", DEADLINE, || async {
-        let missing = missing().await;
-        eprintln!("missing: {missing:?}");
-        missing.is_empty()
-    })
-    .await;
+    for line in lanes.iter().map(String::as_str).chain(others) {
+        client.wait_for_metric(&format!("\n{line}")).await;
+    }
     let mut shown = client.server.text("/metrics").await;
     client.server.stop().await;
 
@@ -197,9 +184,7 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
     terminate(&supervisor).await;
     let count = metrics_of_dashboard("stanchion-jobs", &shown);
     assert!(count >= 22, "the dashboard uses only {count} metrics");
-    let alerts = alerts("jobs");
-    let expressions = alerts.iter().map(|alert| alert.expr.as_str());
-    assert!(metrics_of_expressions(expressions, &shown) >= alerts.len());
+    assert_metrics_exist("jobs", &shown);
 }
 
 #[tokio::test]
@@ -211,9 +196,7 @@ async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
         .await;
     let shown = server.text("/metrics").await;
     server.stop().await;
-    let alerts = alerts("service");
-    let expressions = alerts.iter().map(|alert| alert.expr.as_str());
-    assert!(metrics_of_expressions(expressions, &shown) >= alerts.len());
+    assert_metrics_exist("service", &shown);
 }
 
 /// A subscription sends an event to a queue, from which a source turns it into a job.
@@ -235,9 +218,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     let claim = json!({"worker": "w", "wait_seconds": 20});
     let claimed = shop.post("/v1/queues/copies/claim", claim).await;
     let job = &claimed["jobs"][0];
-    let path = format!("/v1/jobs/{}/complete", job["id"].as_str().expect("a job"));
-    let lease = json!({"attempt": job["attempt"], "lease": job["lease"]});
-    shop.post(&path, lease).await;
+    shop.report(job, "complete", json!({})).await;
     for line in [
         r#"stanchion_source_connected{source="in"} 1"#,
         r#"stanchion_source_messages_total{source="in",outcome="invalid"} 0"#,
@@ -247,8 +228,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     ] {
         shop.wait_for_metric(line).await;
     }
-    let (shown, alerts) = (shop.server.text("/metrics").await, alerts("events"));
-    let expressions = alerts.iter().map(|alert| alert.expr.as_str());
-    assert!(metrics_of_expressions(expressions, &shown) >= alerts.len());
+    let shown = shop.text("/metrics").await;
+    assert_metrics_exist("events", &shown);
     assert!(metrics_of_events_row(&shown) >= 10);
 }

@@ -5,12 +5,12 @@ mod meter;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use rusqlite::Connection;
 use serde_json::{Value, json};
-use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir};
+use stanchion_testkit::{Postgres, PostgresOptions, Process};
 
 use self::meter::Meter;
-use crate::process::{stanchion, succeed};
+use crate::process::{Arguments as _, stanchion, succeed};
+use crate::site::Site;
 
 /// Default number of movements. `STANCHION_AUDIT_MOVEMENTS` sets another multiple of 100.
 const MOVEMENTS: u64 = 20_000;
@@ -85,32 +85,26 @@ fn expected() -> BTreeSet<(String, String)> {
     EXPECTED.into_iter().map(owned).collect()
 }
 
-fn run_on_file(path: &Path, sql: &str) {
-    let connection = Connection::open(path).expect("the file");
-    connection.execute_batch(sql).expect("the script runs");
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
-    let directory = TempDir::new().expect("a directory");
-    succeed(stanchion(directory.path()).arg("migrate")).await;
-    let file = directory.path().join("shop.db");
-    run_on_file(&file, &script(include_str!("audits/fill_sqlite.sql")));
+    let site = Site::new().migrated().await;
+    let run = |sql: &str| site.connect().execute_batch(sql).expect("the script runs");
+    run(&script(include_str!("audits/fill_sqlite.sql")));
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);
     // Temporary files of SQLite are deleted with the directory.
-    let process = || stanchion(directory.path()).env("SQLITE_TMPDIR", directory.path());
-    import_products(process, directory.path()).await;
+    let process = || stanchion(site.path()).env("SQLITE_TMPDIR", site.path());
+    import_products(process, site.path()).await;
     assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
-    run_on_file(&file, include_str!("audits/breaches_sqlite.sql"));
+    run(include_str!("audits/breaches_sqlite.sql"));
     assert_eq!(breaches(process(), &meter).await, expected());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    let process = || stanchion(site.path()).on_database(postgres.url());
     succeed(process().arg("migrate")).await;
     postgres
         .psql(&script(include_str!("audits/fill_postgres.sql")))
@@ -118,7 +112,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     postgres.psql("ANALYZE").await;
     let meter = Meter::new("PostgreSQL", movements(), PEAK_BYTES);
     let meter = meter.with_postgres(postgres.pid().expect("it runs"), POSTGRES_PEAK_BYTES);
-    import_products(process, directory.path()).await;
+    import_products(process, site.path()).await;
     assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
     postgres
         .psql(include_str!("audits/breaches_postgres.sql"))

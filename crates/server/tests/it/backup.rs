@@ -14,10 +14,13 @@ use stanchion_media::demo::product_image;
 use stanchion_testkit::{Postgres, Process, S3, TempDir, assert_contains, eventually};
 
 use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, product, status};
+use crate::server::{Fetch as _, Server, id_of, status};
+use crate::site::Site;
 
 const SCOPES: &str =
     "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
+
+const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
 const NOT_IN_BACKUPS: [&str; 8] = [
@@ -55,7 +58,7 @@ fn process(directory: &Path, database: &str, arguments: &[&str]) -> Process {
 
 /// Restores the backup `one` to `database`, with the image store of `shop.db`.
 fn restore_beside(directory: &Path, database: &str) -> Process {
-    let media = format!("file:{}", media("sqlite:shop.db"));
+    let media = format!("file:{}", media(SHOP));
     process(directory, database, &["restore", "one"]).env("STANCHION_MEDIA__STORE", media)
 }
 
@@ -87,10 +90,8 @@ async fn upload(server: &Server, product: &str, number: u64) -> Value {
 
 async fn etag(server: &Server, path: &str) -> String {
     let response = server.anonymous(Method::GET, path).fetch().await;
-    response.headers()["etag"]
-        .to_str()
-        .expect("a tag")
-        .to_owned()
+    let tag = response.headers()["etag"].to_str();
+    tag.expect("a tag").to_owned()
 }
 
 fn reserve(server: &Server) -> RequestBuilder {
@@ -107,13 +108,10 @@ async fn fill(server: &Server) -> Vec<String> {
         "barcode": "4006381333931",
     });
     let tent = server.post("/v1/products", product).await;
-    let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
-    for sku in ["LAMP", "GONE"] {
-        assert_eq!(server.create(&server.key, sku).await.status(), 201);
-    }
-    let gone = &server.json("/v1/products").await["items"][0]["id"];
-    let gone = format!("/v1/products/{}", gone.as_str().expect("an id"));
-    server.delete(&gone).await;
+    let tent = format!("/v1/products/{}", id_of(&tent));
+    server.product("LAMP").await;
+    let gone = server.product("GONE").await;
+    server.delete(&format!("/v1/products/{gone}")).await;
 
     let uploaded = upload(server, &tent, 1).await;
     let image = uploaded["image_id"].as_str().expect("an id");
@@ -137,11 +135,8 @@ async fn fill(server: &Server) -> Vec<String> {
         "/v1/products?category=tests".to_owned(),
         "/v1/products?attr.color=moss".to_owned(),
         "/v1/stock/TENT".to_owned(),
-        format!(
-            "/v1/reservations/{}",
-            reserved["id"].as_str().expect("an id")
-        ),
-        format!("/v1/jobs/{}", job["id"].as_str().expect("an id")),
+        format!("/v1/reservations/{}", id_of(&reserved)),
+        format!("/v1/jobs/{}", id_of(&job)),
         "/v1/keys".to_owned(),
         "/v1/categories".to_owned(),
     ];
@@ -195,17 +190,15 @@ fn text(value: ValueRef<'_>) -> String {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
-    let directory = TempDir::new().expect("a directory");
-    let directory = directory.path();
+    let site = Site::new();
+    let directory = site.path();
     let postgres = Postgres::shared().await.empty_database().await;
-    let mut database = "sqlite:shop.db";
+    let mut database = SHOP;
     let mut server = start(directory, database).await;
     let key = server.key.clone();
     let paths = fill(&server).await;
-    let rare = Connection::open(directory.join("shop.db")).expect("a database");
-    let filled = rare.execute_batch(include_str!("backup/rare_rows.sql"));
-    filled.expect("a row in each table");
-    drop(rare);
+    let rare = include_str!("backup/rare_rows.sql");
+    site.connect().execute_batch(rare).expect("rare rows");
     let before = state(&server, &paths).await;
     let reserved = send(reserve(&server)).await;
     let rendition = before[1]["renditions"][0]["url"].as_str().expect("a URL");
@@ -234,12 +227,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let mut last = rows(&directory.join("last"));
     // Each hop has paused and resumed two switches.
     let trail = last.get_mut("stanchion_guard_entries").expect("a table");
-    assert_eq!(
-        trail
-            .extract_if(.., |row| row.contains("\"stanchion "))
-            .count(),
-        8
-    );
+    let hops = trail.extract_if(.., |row| row.contains("\"stanchion "));
+    assert_eq!(hops.count(), 8);
     let empty = first.iter().filter(|(_, rows)| rows.is_empty());
     let empty: Vec<&str> = empty.map(|(table, _)| table.as_str()).collect();
     // A new table needs a row in this test, or an exclusion in `src/backup/schema.rs`.
@@ -264,8 +253,7 @@ async fn trade(server: &Server, end: &AtomicBool) {
     while !end.load(Ordering::Relaxed) {
         number += 1;
         let sku = format!("LAMP-{number}");
-        let lamp = server.post("/v1/products", product(&sku)).await;
-        let lamp = format!("/v1/products/{}", lamp["id"].as_str().expect("an id"));
+        let lamp = format!("/v1/products/{}", server.product(&sku).await);
         upload(server, &lamp, number % 5).await;
         server.adjust("TENT", 1).await;
         let reservation = json!({"lines": [{"sku": "TENT", "quantity": 1}], "ttl_seconds": 60});
@@ -277,10 +265,10 @@ async fn trade(server: &Server, end: &AtomicBool) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
-    let directory = TempDir::new().expect("a directory");
-    let directory = directory.path();
+    let site = Site::new();
+    let directory = site.path();
     let postgres = Postgres::shared().await.empty_database().await;
-    for database in ["sqlite:shop.db", postgres.url()] {
+    for database in [SHOP, postgres.url()] {
         let server = start(directory, database).await;
         fill(&server).await;
         let (end, names) = (AtomicBool::new(false), ["one", "two"]);
@@ -308,111 +296,100 @@ fn find(directory: &Path, name: &str) -> PathBuf {
     found.expect("a file with this name")
 }
 
+/// Starts a server on `shop.db` with the data of [`fill`].
+async fn filled() -> (Site, Server) {
+    let site = Site::new();
+    let server = start(site.path(), SHOP).await;
+    fill(&server).await;
+    (site, server)
+}
+
 #[tokio::test]
 async fn missing_and_damaged_files_are_reported() {
-    let directory = TempDir::new().expect("a directory");
-    let directory = directory.path();
-    let (old, new) = ("sqlite:shop.db", "sqlite:new.db");
-    let server = start(directory, old).await;
-    fill(&server).await;
-    succeed(process(directory, old, &["backup", "one"])).await;
-    let error = fail(process(directory, old, &["backup", "one"])).await;
-    assert_contains(&error, "not empty");
-    let error = fail(process(directory, old, &["restore", "one"])).await;
-    assert_contains(&error, "in use or contains data");
+    let (site, _server) = filled().await;
+    let (directory, new, other) = (site.path(), "sqlite:new.db", "sqlite:other.db");
+    let fails = async |database: &str, arguments: &[&str], error: &str| {
+        assert_contains(&fail(process(directory, database, arguments)).await, error);
+    };
+    succeed(process(directory, SHOP, &["backup", "one"])).await;
+    fails(SHOP, &["backup", "one"], "not empty").await;
+    fails(SHOP, &["restore", "one"], "in use or contains data").await;
     succeed(process(directory, new, &["restore", "--check", "one"])).await;
-    let error = fail(process(directory, new, &["restore", "none"])).await;
-    assert_contains(&error, "no complete backup");
+    fails(new, &["restore", "none"], "no complete backup").await;
 
     let original = find(&directory.join("one/objects"), "o-");
     std::fs::write(&original, b"damaged").expect("a damaged file");
-    for arguments in [&["restore", "--check", "one"][..], &["restore", "one"]] {
-        let error = fail(process(directory, new, arguments)).await;
-        assert_contains(&error, "missing: o-");
-    }
+    fails(new, &["restore", "--check", "one"], "missing: o-").await;
+    fails(new, &["restore", "one"], "missing: o-").await;
     succeed(process(directory, new, &["audit"])).await;
     let (_, beside) = finish(restore_beside(directory, "sqlite:beside.db")).await;
-    let note = beside.stderr();
-    assert_contains(&note, "stanchion media adopt");
+    assert_contains(&beside.stderr(), "stanchion media adopt");
 
-    std::fs::remove_file(find(&directory.join(media(old)), "o-")).expect("a file");
-    let error = fail(process(directory, old, &["backup", "two"])).await;
-    assert_contains(&error, "missing: o-");
-    let database = directory.join("two/database.sqlite");
-    let mut bytes = std::fs::read(&database).expect("the database");
+    std::fs::remove_file(find(&directory.join(media(SHOP)), "o-")).expect("a file");
+    fails(SHOP, &["backup", "two"], "missing: o-").await;
+    let mut bytes = std::fs::read(directory.join("two/database.sqlite")).expect("the database");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
-    std::fs::write(&database, bytes).expect("a damaged database");
-    let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
-    assert_contains(&error, "the backup is damaged");
+    site.write("two/database.sqlite", bytes);
+    fails(other, &["restore", "two"], "the backup is damaged").await;
     std::fs::remove_file(directory.join("two/manifest.json")).expect("an interrupted backup");
-    let error = fail(process(directory, "sqlite:other.db", &["restore", "two"])).await;
-    assert_contains(&error, "no complete backup");
-    assert!(!directory.join("other.db").exists());
+    fails(other, &["restore", "two"], "no complete backup").await;
+    assert!(!site.has("other.db"));
+}
+
+/// Returns an original and a rendition in the image store of `shop.db`.
+fn two_images(site: &Site) -> [PathBuf; 2] {
+    ["/o-", ".webp"].map(|name| find(&site.path().join(media(SHOP)), name))
 }
 
 #[tokio::test]
 async fn truncated_images_are_not_certified() {
-    let directory = TempDir::new().expect("a directory");
-    let (directory, database) = (directory.path(), "sqlite:shop.db");
-    let server = start(directory, database).await;
-    fill(&server).await;
-    let files = ["/o-", ".webp"].map(|name| find(&directory.join(media(database)), name));
-    for file in &files {
+    let (site, _server) = filled().await;
+    for file in two_images(&site) {
         std::fs::write(file, b"").expect("a truncated file");
     }
     for arguments in [&["backup", "one"][..], &["restore", "--check", "one"]] {
-        let (_, ended) = finish(process(directory, database, arguments)).await;
-        let printed = ended.stdout();
-        let summary = "5 files of images; 2 missing";
-        assert_contains(&printed, summary);
+        let (_, ended) = finish(process(site.path(), SHOP, arguments)).await;
+        assert_contains(&ended.stdout(), "5 files of images; 2 missing");
     }
 }
 
 #[tokio::test]
 async fn a_restore_repairs_damaged_images_of_the_right_size() {
-    let directory = TempDir::new().expect("a directory");
-    let (directory, database) = (directory.path(), "sqlite:shop.db");
-    let server = start(directory, database).await;
-    fill(&server).await;
-    succeed(process(directory, database, &["backup", "one"])).await;
-    let files = ["/o-", ".webp"].map(|name| find(&directory.join(media(database)), name));
+    let (site, _server) = filled().await;
+    succeed(process(site.path(), SHOP, &["backup", "one"])).await;
+    let files = two_images(&site);
     let read = |file| std::fs::read(file).expect("an image");
     let intact = files.each_ref().map(read);
     for file in &files {
         std::fs::write(file, vec![0; read(file).len()]).expect("a damaged file");
     }
 
-    succeed(restore_beside(directory, "sqlite:new.db")).await;
+    succeed(restore_beside(site.path(), "sqlite:new.db")).await;
     assert!(files.each_ref().map(read) == intact, "still damaged");
 }
 
 #[tokio::test]
 async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
-    let directory = TempDir::new().expect("a directory");
-    let (directory, database) = (directory.path(), "sqlite:shop.db");
-    let server = start(directory, database).await;
-    fill(&server).await;
-    let store = directory.join(media(database));
+    let (site, _server) = filled().await;
+    let store = site.path().join(media(SHOP));
     for name in ["/o-"].into_iter().chain(["/r-"; 6]) {
         std::fs::remove_file(find(&store, name)).expect("an image");
     }
-    fail(process(directory, database, &["backup", "one"])).await;
+    fail(process(site.path(), SHOP, &["backup", "one"])).await;
     let owner = || std::fs::read_to_string(store.join("OWNER")).expect("an owner");
     let before = owner();
 
-    let note = fail(restore_beside(directory, "sqlite:new.db")).await;
+    let note = fail(restore_beside(site.path(), "sqlite:new.db")).await;
     assert_eq!(owner(), before, "{note}");
 }
 
 #[tokio::test]
 async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
-    let directory = TempDir::new().expect("a directory");
-    let directory = directory.path();
-    let database = "sqlite:shop.db";
+    let site = Site::new();
+    let (directory, database) = (site.path(), SHOP);
     let server = start(directory, database).await;
-    let tent = server.post("/v1/products", product("TENT")).await;
-    let tent = format!("/v1/products/{}", tent["id"].as_str().expect("an id"));
+    let tent = format!("/v1/products/{}", server.product("TENT").await);
     let before = etag(&server, &tent).await;
     server.stop().await;
     succeed(process(directory, database, &["media", "adopt"])).await;
@@ -429,12 +406,11 @@ async fn a_backup_can_be_stored_on_s3() {
     let with_cloud = |database, arguments: &[&str]| {
         process(directory, database, arguments).envs(cloud.settings())
     };
-    let old = "sqlite:shop.db";
-    let server = start(directory, old).await;
+    let server = start(directory, SHOP).await;
     let paths = fill(&server).await;
     let before = state(&server, &paths).await;
     let location = cloud.url("backups/monday");
-    succeed(with_cloud(old, &["backup", &location])).await;
+    succeed(with_cloud(SHOP, &["backup", &location])).await;
     succeed(with_cloud("sqlite:new.db", &["restore", &location])).await;
     succeed(with_cloud("sqlite:new.db", &["events", "resume"])).await;
     let restored = serve(directory, "sqlite:new.db", &server.key).await;

@@ -1,35 +1,31 @@
-use stanchion_testkit::{Postgres, TempDir, assert_contains};
+use stanchion_testkit::{Postgres, assert_contains, assert_lacks, eventually};
 
-use crate::process::{fail, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, fail, succeed};
+use crate::site::Site;
+
+const CHECK: &[&str] = &["serve", "--check"];
 
 #[tokio::test]
 async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
-    let directory = TempDir::new().expect("a directory");
-    let check = stanchion(directory.path())
-        .args(["serve", "--check", "--listen", "127.0.0.1:9"])
-        .env(
-            "STANCHION_AUTH__SECRET",
-            "hunter2hunter2hunter2hunter2hunter2",
-        );
-    let printed = succeed(check).await;
+    let site = Site::new();
+    let check = site.command(CHECK).args(["--listen", "127.0.0.1:9"]);
+    let printed = succeed(check.env("STANCHION_AUTH__SECRET", "hunter2".repeat(5))).await;
     assert_contains(&printed, "listen = \"127.0.0.1:9\"");
-    assert!(
-        printed.contains("secret = \"***\"") && !printed.contains("hunter2"),
-        "{printed}"
-    );
+    assert_contains(&printed, "secret = \"***\"");
+    assert_lacks(&printed, "hunter2");
     assert_contains(&printed, "does not exist yet");
-    assert!(!directory.path().join("shop.db").exists());
+    assert!(!site.has("shop.db"));
 
-    succeed(stanchion(directory.path()).arg("migrate")).await;
-    let printed = succeed(stanchion(directory.path()).args(["serve", "--check"])).await;
-    assert_contains(&printed, "the schema is up to date");
+    site.succeed(&["migrate"]).await;
+    assert_contains(&site.succeed(CHECK).await, "the schema is up to date");
 }
 
 #[tokio::test]
 async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
-    let directory = TempDir::new().expect("a directory");
-    let check = stanchion(directory.path()).args(["serve", "--check"]);
-    let check = check.env("STANCHION_DATABASE__URL", "postgres://127.0.0.1:1/shop");
+    let site = Site::new();
+    let check = site
+        .command(CHECK)
+        .on_database("postgres://127.0.0.1:1/shop");
     let complaint = fail(check.env("PGREQUIRESSL", "1")).await;
     assert_contains(&complaint, "PGREQUIRESSL");
 }
@@ -37,37 +33,31 @@ async fn a_variable_of_libpq_that_would_be_ignored_is_rejected() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let postgres = Postgres::start_durable().await;
     let database = postgres.empty_database().await;
-    let on_postgres = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = fail(on_postgres().args(["serve", "--check"])).await;
+    let command = |arguments| site.command(arguments).on_database(database.url());
+    let complaint = fail(command(CHECK)).await;
     assert_contains(&complaint, "run `stanchion migrate`");
-    succeed(on_postgres().arg("migrate")).await;
-    let printed = succeed(on_postgres().args(["serve", "--check"])).await;
+    succeed(command(&["migrate"])).await;
+    let printed = succeed(command(CHECK)).await;
     assert_contains(&printed, "may be LOST in a failover");
     assert_contains(&printed, "is NOT encrypted");
-    for (value, is_read_only) in [("on", true), ("off", false)] {
-        let name = database.name();
-        let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
-        postgres.psql(&set).await;
-        if is_read_only {
-            let complaint = fail(on_postgres().args(["serve", "--check"])).await;
-            assert_contains(&complaint, "read-only");
-        }
-    }
+    let alter = format!(
+        "ALTER DATABASE {} SET default_transaction_read_only",
+        database.name()
+    );
+    postgres.psql(&format!("{alter} = on")).await;
+    assert_contains(&fail(command(CHECK)).await, "read-only");
+    postgres.psql(&format!("{alter} = off")).await;
     database
         .psql("ALTER SYSTEM SET synchronous_standby_names = 'standby'")
         .await;
     database.psql("SELECT pg_reload_conf()").await;
-    stanchion_testkit::eventually(
-        "the setting is in effect",
-        crate::process::DEADLINE,
-        || async {
-            let printed = succeed(on_postgres().args(["serve", "--check"])).await;
-            printed.contains("survive a failover to a synchronous standby")
-        },
-    )
+    eventually("the setting is in effect", DEADLINE, || async {
+        let printed = succeed(command(CHECK)).await;
+        printed.contains("survive a failover to a synchronous standby")
+    })
     .await;
     // Without the standby all commits block, including the one that drops the database.
     database
@@ -78,15 +68,12 @@ async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover
 
 #[tokio::test]
 async fn a_check_fails_if_the_object_store_cannot_be_opened() {
-    let directory = TempDir::new().expect("a directory");
-    let with = |url: &str| {
-        let check = stanchion(directory.path()).args(["serve", "--check"]);
-        check.env("STANCHION_MEDIA__STORE", url)
-    };
+    let site = Site::new();
+    let with = |url: &str| site.command(CHECK).env("STANCHION_MEDIA__STORE", url);
     for url in ["s3:///images", "az:///images"] {
         let complaint = fail(with(url)).await;
         assert_contains(&complaint, "cannot open");
     }
     succeed(with("file:media")).await;
-    assert!(!directory.path().join("media").exists());
+    assert!(!site.has("media"));
 }

@@ -1,12 +1,11 @@
-use std::fs;
+use stanchion_testkit::{assert_contains, assert_lacks};
 
-use stanchion_testkit::{Postgres, TempDir, assert_contains};
-
-use crate::process::{Arguments as _, fail, finish, stanchion, succeed};
+use crate::process::{Arguments as _, assert_exit, fail, succeed};
+use crate::site::Site;
 
 #[tokio::test]
 async fn exit_codes_distinguish_success_failure_and_usage_errors() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     for (arguments, code) in [
         (&["--version"][..], 0),
         (&["--help"], 0),
@@ -17,45 +16,36 @@ async fn exit_codes_distinguish_success_failure_and_usage_errors() {
         (&["no-such-command"], 2),
         (&["import"], 2),
     ] {
-        let (status, running) = finish(stanchion(directory.path()).args(arguments)).await;
-        assert_eq!(
-            status.code(),
-            Some(code),
-            "{arguments:?}: {}",
-            running.stderr()
-        );
+        assert_exit(&site.command(arguments).start(), code).await;
     }
 }
 
 #[tokio::test]
 async fn an_invalid_configuration_is_reported_with_file_and_line() {
-    let directory = TempDir::new().expect("a directory");
-    fs::write(
-        directory.path().join("shop.toml"),
-        "[server]\nlisten = \"127.0.0.1:0\"\nmax_header = 5\n",
-    )
-    .expect("written");
-    let process = stanchion(directory.path()).args(["export", "--config", "shop.toml"]);
+    let site = Site::new();
+    let config = "[server]\nlisten = \"127.0.0.1:0\"\nmax_header = 5\n";
+    site.write("shop.toml", config);
+    let process = site.command(&["export", "--config", "shop.toml"]);
     let complaint = fail(process.env("STANCHION_AUTH__SECRET", "short-and-secret")).await;
     assert_contains(
         &complaint,
         "shop.toml, line 3: unknown key `server.max_header`",
     );
     assert_contains(&complaint, "STANCHION_AUTH__SECRET: `auth.secret` is ***");
-    assert!(!complaint.contains("short-and-secret"), "{complaint}");
-    assert!(!directory.path().join("shop.db").exists());
+    assert_lacks(&complaint, "short-and-secret");
+    assert!(!site.has("shop.db"));
 }
 
 #[tokio::test]
 async fn an_address_in_use_and_a_file_without_a_certificate_are_reported_once() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = taken.local_addr().expect("an address").to_string();
-    let serve = || stanchion(directory.path()).args(["serve", "--listen", &address]);
+    let serve = || site.command(&["serve", "--listen", &address]);
     let complaint = fail(serve()).await;
     assert_eq!(complaint.matches("in use").count(), 1, "{complaint}");
 
-    std::fs::write(directory.path().join("empty.pem"), "").expect("written");
+    site.write("empty.pem", "");
     let process = serve()
         .env("STANCHION_SERVER__TLS_CERTIFICATE", "empty.pem")
         .env("STANCHION_SERVER__TLS_KEY", "empty.pem");
@@ -66,47 +56,34 @@ async fn an_address_in_use_and_a_file_without_a_certificate_are_reported_once() 
 
 #[tokio::test]
 async fn a_database_that_cannot_be_opened_is_reported_without_its_password() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     for url in [
         "postgres://u:hunter2@127.0.0.1:1/d",
         "sqlite:/proc/none/shop.db",
     ] {
-        let complaint = fail(
-            stanchion(directory.path())
-                .arg("export")
-                .env("STANCHION_DATABASE__URL", url),
-        )
-        .await;
+        let complaint = fail(site.command(&["export"]).on_database(url)).await;
         assert_contains(&complaint, "cannot open");
-        assert!(!complaint.contains("hunter2"), "{complaint}");
+        assert_lacks(&complaint, "hunter2");
     }
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_old_postgres_schema_is_an_error_that_names_the_command() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = fail(process().arg("export")).await;
-    assert_contains(&complaint, "run `stanchion migrate`");
-    let printed = succeed(process().args(["migrate", "--json"])).await;
-    assert!(
-        printed.starts_with("{\"applied\":") && !printed.contains(":0}"),
-        "{printed}"
-    );
-    assert_eq!(
-        succeed(process().arg("migrate")).await,
-        "the schema is up to date\n"
-    );
-    succeed(process().arg("export")).await;
+    let site = Site::on_postgres().await;
+    assert_contains(&site.fail(&["export"]).await, "run `stanchion migrate`");
+    let printed = site.succeed(&["migrate", "--json"]).await;
+    assert!(printed.starts_with("{\"applied\":"), "{printed}");
+    assert_lacks(&printed, ":0}");
+    let again = site.succeed(&["migrate"]).await;
+    assert_eq!(again, "the schema is up to date\n");
+    site.succeed(&["export"]).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn auto_migrate_lets_every_command_migrate_postgres() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = stanchion(directory.path()).migrating(database.url());
-    assert_eq!(succeed(process.arg("export")).await, "");
+    let site = Site::on_postgres().await;
+    let export = site.command(&["export"]).migrating(site.postgres().url());
+    assert_eq!(succeed(export).await, "");
 }

@@ -3,19 +3,21 @@ use stanchion::config::{self, Config, ConfigError, Draft};
 use stanchion_kernel::settings::Secret;
 use stanchion_limits_api::{BackendWord, LimitEntry};
 use stanchion_ops::telemetry::LogFormat;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, assert_lacks};
 
 fn from_file(text: &str) -> Result<Config, ConfigError> {
     config::parse(text, [])
 }
 
 fn from_environment(variables: &[(&str, &str)]) -> Result<Config, ConfigError> {
-    config::parse(
-        "",
-        variables
-            .iter()
-            .map(|(n, v)| (n.to_string(), v.to_string())),
-    )
+    let owned = |(name, value): &(&str, &str)| (name.to_string(), value.to_string());
+    config::parse("", variables.iter().map(owned))
+}
+
+/// Checks that the error for a file contains `expected`.
+#[track_caller]
+fn assert_invalid(text: &str, expected: &str) {
+    assert_contains(&message(from_file(text)), expected);
 }
 
 fn message(result: Result<Config, ConfigError>) -> String {
@@ -109,8 +111,7 @@ fn the_error_for_an_unknown_key_contains_its_line_and_the_nearest_key() {
             "line 1: unknown key `server.listn`; the nearest is `server.listen`",
         ),
     ] {
-        let message = message(from_file(text));
-        assert_contains(&message, expected);
+        assert_invalid(text, expected);
     }
 }
 
@@ -132,31 +133,41 @@ fn the_error_for_an_unknown_variable_contains_the_nearest_key() {
 
 #[test]
 fn the_error_for_an_invalid_value_contains_the_valid_values() {
-    for (text, expected) in [
+    let server = [
         (
-            "[server]\nmax_headers = 5",
+            "max_headers = 5",
             "line 2: `server.max_headers` is 5 but must be an integer from 10 to 1000",
         ),
-        ("[server]\nmax_headers = -1", "is -1 but must be"),
+        ("max_headers = -1", "is -1 but must be"),
         (
-            "[jobs]\nmax_crashes = 1",
-            "is 1 but must be an integer from 2 to 100",
-        ),
-        (
-            "[server]\nmax_headers = 99999999999999999999",
+            "max_headers = 99999999999999999999",
             "contains a number that is too large",
         ),
+        ("listen = 'localhost'", "must be an address and a port"),
         (
-            "[server]\nlisten = \"localhost\"",
-            "must be an address and a port",
-        ),
-        (
-            "[server]\ntrusted_proxies = [\"10.0.0.0/33\"]",
+            "trusted_proxies = ['10.0.0.0/33']",
             "must be a list of IP networks",
         ),
         (
-            "[server]\ncors_origins = [\"https://a.example/path\"]",
+            "cors_origins = ['https://a.example/path']",
             "must be a list of origins",
+        ),
+        (
+            "tls_key = 'k.pem'",
+            "line 2: `server.tls_key` needs `server.tls_certificate`",
+        ),
+        (
+            "metrics_listen = '127.0.0.1:8080'",
+            "must differ from `server.listen`",
+        ),
+    ];
+    for (line, expected) in server {
+        assert_invalid(&format!("[server]\n{line}"), expected);
+    }
+    for (text, expected) in [
+        (
+            "[jobs]\nmax_crashes = 1",
+            "is 1 but must be an integer from 2 to 100",
         ),
         (
             "[telemetry]\nlog = \"xml\"",
@@ -168,20 +179,11 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
             "is \"mysql://root:***@h/d\" but must be",
         ),
         (
-            "[server]\ntls_key = \"k.pem\"",
-            "line 2: `server.tls_key` needs `server.tls_certificate`",
-        ),
-        (
             "[auth]\njwks = \"keys.json\"",
             "line 2: `auth.jwks` needs `auth.issuer`",
         ),
-        (
-            "[server]\nmetrics_listen = \"127.0.0.1:8080\"",
-            "must differ from `server.listen`",
-        ),
     ] {
-        let message = message(from_file(text));
-        assert_contains(&message, expected);
+        assert_invalid(text, expected);
     }
 }
 
@@ -220,21 +222,10 @@ fn limits_of_environment(value: &str) -> Result<Config, ConfigError> {
 
 /// A limit with default values, some of them replaced by `more`.
 fn limit_with(more: &str) -> String {
-    let fields = [
-        ("name", "\"a\""),
-        ("rate", "\"1/s\""),
-        ("burst", "1"),
-        ("per", "\"client\""),
-    ];
-    let is_kept = |name: &str| {
-        let mut lines = more.lines();
-        !lines.any(|line| line.starts_with(&format!("{name} =")))
-    };
-    let kept = fields.iter().filter(|(name, _)| is_kept(name));
-    let lines: Vec<_> = kept
-        .map(|(name, value)| format!("{name} = {value}"))
-        .collect();
-    format!("[[limiter.limits]]\n{}\n{more}\n", lines.join("\n"))
+    let table = |text: &str| text.parse::<toml::Table>().expect("TOML");
+    let mut limit = table("name = 'a'\nrate = '1/s'\nburst = 1\nper = 'client'");
+    limit.extend(table(more));
+    format!("[[limiter.limits]]\n{limit}")
 }
 
 /// Lines that make a limit invalid, with the expected message.
@@ -299,12 +290,9 @@ fn an_invalid_limit_is_reported_with_its_number_and_reason() {
         assert_contains(&message, "line 3: `limiter.limits` 1");
         assert!(message.contains(expected), "{more}: {message}");
     }
-    for (value, expected) in [
-        ("[1, {}]", "must be a list of tables"),
-        ("7", "must be a list of tables"),
-    ] {
+    for value in ["[1, {}]", "7"] {
         let message = message(limits_of_environment(value));
-        assert_contains(&message, expected);
+        assert_contains(&message, "must be a list of tables");
     }
 }
 
@@ -313,32 +301,15 @@ fn an_invalid_limit_is_reported_with_its_number_and_reason() {
 fn servers_that_share_buckets_must_be_able_to_reach_each_other() {
     let here = "peer_listen = \"10.0.0.1:7946\"";
     let roster = "peers = [\"10.0.0.1:7946\", \"10.0.0.2:7946\"]";
-    let with = |backend: &str, lines: &[&str]| {
-        let lines = lines.join("\n");
-        from_file(&format!("[limiter]\nbackend = \"{backend}\"\n{lines}"))
-    };
-    for (backend, lines, expected) in [
-        (
-            "gossip",
-            [roster, "", ""],
-            "`limiter.peer_listen` is needed",
-        ),
-        (
-            "gossip",
-            ["peer_listen = \"0.0.0.0:7946\"", "", ""],
-            "`limiter.peer_address` is needed",
-        ),
-        ("memory", [here, "", ""], "`limiter.peers` needs"),
-        (
-            "gossip",
-            [here, "peers = [\"a.internal\"]", ""],
-            "must be a list of hosts with ports",
-        ),
-    ] {
-        let message = message(with(backend, &lines));
-        assert!(message.contains(expected), "{backend} {lines:?}: {message}");
-    }
-    with("gossip", &[here]).expect("the first server has no peers");
+    let gossip = |lines: &str| format!("[limiter]\nbackend = 'gossip'\n{lines}");
+    assert_invalid(&gossip(roster), "`limiter.peer_listen` is needed");
+    let anywhere = gossip("peer_listen = '0.0.0.0:7946'");
+    assert_invalid(&anywhere, "`limiter.peer_address` is needed");
+    let memory = format!("[limiter]\nbackend = 'memory'\n{here}");
+    assert_invalid(&memory, "`limiter.peers` needs");
+    let without_port = gossip(&format!("{here}\npeers = ['a.internal']"));
+    assert_invalid(&without_port, "must be a list of hosts with ports");
+    from_file(&gossip(here)).expect("the first server has no peers");
 }
 
 #[test]
@@ -353,9 +324,8 @@ fn conflicting_limits_are_errors() {
 
 #[test]
 fn the_error_for_an_unknown_backend_lists_the_valid_ones() {
-    let backend = message(from_file("[limiter]\nbackend = \"etcd\""));
     let expected = "is \"etcd\" but must be one of database";
-    assert_contains(&backend, expected);
+    assert_invalid("[limiter]\nbackend = \"etcd\"", expected);
 }
 
 #[test]
@@ -370,22 +340,20 @@ fn the_examples_of_the_chapter_on_limits_are_valid() {
 
 #[test]
 fn a_redis_for_the_cache_needs_postgres_and_complete_settings() {
-    let check = |settings: &str| message(from_file(settings));
     let postgres = "[database]\nurl = \"postgres://shop@db/shop\"\n[cache]\n";
     let one = "redis_urls = [\"redis://a\"]";
     assert!(from_file(&format!("{postgres}{one}")).is_ok());
-    let sqlite = check(&format!("[cache]\n{one}"));
-    assert_contains(&sqlite, "`cache.redis_urls` needs a PostgreSQL server");
+    let sqlite = format!("[cache]\n{one}");
+    assert_invalid(&sqlite, "`cache.redis_urls` needs a PostgreSQL server");
     for (settings, expected) in [
         (
-            "redis_urls = [\"redis://a\", \"redis://b\"]",
+            "redis_urls = ['redis://a', 'redis://b']",
             "must have one URL",
         ),
         ("redis_cluster = true", "`cache.redis_urls` is needed"),
         ("redis_prefix = \"{shop}\"", "must not contain braces"),
     ] {
-        let found = check(&format!("{postgres}{settings}"));
-        assert_contains(&found, expected);
+        assert_invalid(&format!("{postgres}{settings}"), expected);
     }
 }
 
@@ -399,7 +367,7 @@ fn all_errors_are_reported_at_once() {
 fn a_syntax_error_contains_the_line_number_but_not_the_line() {
     let message = message(from_file("[database]\nurl = \"postgres://u:hunter2@h/d\n"));
     assert_contains(&message, "line 2: not TOML");
-    assert!(!message.contains("hunter2"), "{message}");
+    assert_lacks(&message, "hunter2");
 }
 
 #[test]
@@ -413,7 +381,7 @@ fn a_printed_configuration_contains_no_secret() {
         toml::to_string(&config).expect("serialisable")
     );
     assert_contains(&printed, "postgres://u:***@h/d");
-    assert!(!printed.contains("hunter2"), "{printed}");
+    assert_lacks(&printed, "hunter2");
     assert_eq!(
         config.auth.secret.as_ref().map(Secret::reveal),
         Some(secret)
@@ -424,7 +392,7 @@ fn a_printed_configuration_contains_no_secret() {
 fn the_error_for_a_short_secret_does_not_contain_it() {
     let message = message(from_file("[auth]\nsecret = \"hunter2\""));
     assert_contains(&message, "must be a string of at least 32 characters");
-    assert!(!message.contains("hunter2"), "{message}");
+    assert_lacks(&message, "hunter2");
 }
 
 #[test]

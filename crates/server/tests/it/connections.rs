@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 use reqwest::{Response, StatusCode};
-use stanchion_testkit::{Postgres, TempDir};
 
-use crate::process::Arguments as _;
-use crate::server::{Server, serve};
+use crate::server::Server;
+use crate::site::Site;
 
 /// `database.max_connections`, and three connections for the leases of jobs.
 const MOST: usize = 8 + 3;
@@ -17,11 +16,9 @@ const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
-    let postgres = Postgres::shared().await;
-    let database = postgres.empty_database().await;
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path())
-        .migrating(database.url())
+    let site = Site::on_postgres().await.migrated().await;
+    let process = site
+        .serve()
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
     let server = Server::with_key(process).await;
@@ -30,7 +27,13 @@ async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let statuses: BTreeSet<_> = created.iter().map(Response::status).collect();
     assert_eq!(statuses, [StatusCode::CREATED].into());
     // Idle connections stay open.
-    let open: usize = database.psql(COUNT).await.trim().parse().expect("a number");
+    let open: usize = site
+        .postgres()
+        .psql(COUNT)
+        .await
+        .trim()
+        .parse()
+        .expect("a number");
     assert!((8..=MOST).contains(&open), "{open} connections");
     server.stop().await;
 }

@@ -4,12 +4,12 @@
 mod faults;
 mod shop;
 
-use stanchion_testkit::{Postgres, Proxy, TempDir, assert_contains, eventually};
+use stanchion_testkit::{Postgres, Proxy, assert_contains, eventually};
 
 use self::faults::{ACQUIRE_TIMEOUT_MS, FaultPlan, Targets};
-use self::shop::{Shop, Stored, clients_key};
-use crate::process::{Arguments as _, DEADLINE, directory_with_database, stanchion, succeed};
-use crate::server::Server;
+use self::shop::{Shop, Stored};
+use crate::process::{Arguments as _, DEADLINE, stanchion, succeed};
+use crate::site::Site;
 
 /// Reservations, each with the idempotency key of its request.
 const STORED_ON_POSTGRES: &str = "SELECT r.id, q.key FROM stanchion_stock.reservations AS r
@@ -27,19 +27,18 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
     let faults = FaultPlan::new();
     let postgres = Postgres::start_durable().await;
     let proxies = [(); 2].map(|()| Proxy::start(("127.0.0.1", postgres.port())));
-    let directory = TempDir::new().expect("a directory");
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", postgres.url());
+    let site = Site::new();
+    let process = || stanchion(site.path()).on_database(postgres.url());
     succeed(process().arg("migrate")).await;
-    let key = clients_key(process()).await;
     let serve = |server: usize| {
         let [from, to] = [postgres.port(), proxies[server].addr().port()];
         let through = postgres.url().replace(&from.to_string(), &to.to_string());
-        stanchion(directory.path())
-            .env("STANCHION_DATABASE__URL", through)
+        stanchion(site.path())
+            .on_database(through)
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
             .serving()
     };
-    let shop = Shop::open(serve(0), serve(1), key).await;
+    let shop = Shop::open(serve(0), serve(1)).await;
     let targets = Targets {
         shop: &shop,
         postgres: &postgres,
@@ -51,9 +50,6 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
             faults.inject(number, &targets)
         })
         .await;
-    for server in &shop.servers {
-        server.read().await.stop().await;
-    }
     eventually("all connections are closed", DEADLINE, || async {
         postgres.psql(OPEN_CONNECTIONS).await.trim() == "0"
     })
@@ -70,25 +66,13 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_reservations_survive_kills_of_servers_on_one_file() {
-    let directory = directory_with_database().await;
-    let process = || stanchion(directory.path());
-    let key = clients_key(process()).await;
+    let site = Site::new().migrated().await;
+    let process = || site.command(&[]);
     let serve = || process().serving();
-    let shop = Shop::open(serve(), serve(), key).await;
-    let history = shop
-        .under_faults(&[60; 4], |round| {
-            let shop = &shop;
-            async move {
-                let mut server = shop.servers[round % 2].write().await;
-                server.running.kill9();
-                *server = Server::start(serve()).await;
-            }
-        })
-        .await;
-    for server in &shop.servers {
-        server.read().await.stop().await;
-    }
-    let database = rusqlite::Connection::open(directory.path().join("shop.db")).expect("the file");
+    let shop = Shop::open(serve(), serve()).await;
+    let crash = |round: usize| shop.crash(round % 2, serve());
+    let history = shop.under_faults(&[60; 4], crash).await;
+    let database = site.connect();
     let mut stored = database.prepare(STORED_ON_SQLITE).expect("a statement");
     let stored = stored.query_map([], |row| Ok((row.get(0)?, row.get(1)?)));
     let stored: Result<Stored, _> = stored.expect("rows").collect();

@@ -6,10 +6,11 @@ use std::path::Path;
 
 use reqwest::Method;
 use rusqlite::Connection;
-use stanchion_testkit::{Postgres, TempDir, assert_contains, eventually};
+use stanchion_testkit::assert_contains;
 
-use crate::process::{Arguments as _, DEADLINE, directory_with_database};
+use crate::process::directory_with_database;
 use crate::server::{Fetch as _, Server, serve};
+use crate::site::Site;
 
 /// Overwrites a table and its indexes.
 fn damage(database: &Path, table: &str) {
@@ -45,10 +46,7 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
     let database = directory.path().join("shop.db");
     damage(&database, "stanchion_stock_reservations");
     let server = Server::start(serve(directory.path())).await;
-    eventually("the server is not ready", DEADLINE, || async {
-        server.status("/readyz").await == 503
-    })
-    .await;
+    server.wait_for_status("/readyz", 503).await;
     assert_not_ready(&server).await;
     server.stop().await;
 }
@@ -56,14 +54,12 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn damage_that_a_request_finds_on_postgres_ends_readiness() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = serve(directory.path()).migrating(database.url());
-    let server = Server::with_key(process).await;
+    let site = Site::on_postgres().await.migrated().await;
+    let server = Server::with_key(site.serve()).await;
     let damage = "CREATE FUNCTION damage() RETURNS trigger LANGUAGE plpgsql AS
             $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'XX001'; END $$;
         CREATE TRIGGER damage BEFORE INSERT ON stanchion_catalog.products EXECUTE FUNCTION damage();";
-    database.psql(damage).await;
+    site.postgres().psql(damage).await;
     assert_eq!(server.status("/readyz").await, 200);
     assert_eq!(server.create(&server.key, "A").await.status(), 500);
     assert_not_ready(&server).await;

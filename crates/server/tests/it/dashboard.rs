@@ -1,6 +1,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use stanchion_testkit::assert_contains;
+
+use crate::alerts::read;
+use crate::server::Server;
+use crate::site::Site;
 
 /// The dashboards of `deploy/grafana`.
 const ALL: [&str; 2] = ["stanchion", "stanchion-jobs"];
@@ -9,9 +14,7 @@ const ALL: [&str; 2] = ["stanchion", "stanchion-jobs"];
 const EVENTS_ROW: &str = "Sources and subscriptions";
 
 fn dashboard(name: &str) -> Value {
-    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/grafana");
-    let text = std::fs::read_to_string(format!("{directory}/{name}.json"));
-    serde_json::from_str(&text.expect("a dashboard")).expect("JSON")
+    serde_json::from_str(&read(&format!("deploy/grafana/{name}.json"))).expect("JSON")
 }
 
 fn panels(dashboard: &Value) -> impl Iterator<Item = &Value> {
@@ -126,41 +129,22 @@ fn each_panel_is_complete(dashboard: &Value) {
         let place = &panel["gridPos"];
         let corner = (place["y"].as_u64(), place["x"].as_u64());
         assert!(places.insert(corner), "two panels at {corner:?}");
-        assert!(
-            ids.insert(panel["id"].as_u64()),
-            "two panels with the id {}",
-            panel["id"]
-        );
+        let (id, title) = (&panel["id"], &panel["title"]);
+        assert!(ids.insert(id.as_u64()), "two panels with the id {id}");
         if panel["type"] != "row" {
-            assert!(
-                panel["fieldConfig"]["defaults"]["unit"].is_string(),
-                "{}",
-                panel["title"]
-            );
-            assert!(
-                panel["description"]
-                    .as_str()
-                    .is_some_and(|text| !text.is_empty()),
-                "{}",
-                panel["title"]
-            );
+            let unit = &panel["fieldConfig"]["defaults"]["unit"];
+            let description = panel["description"].as_str().unwrap_or_default();
+            assert!(unit.is_string() && !description.is_empty(), "{title}");
         }
     }
 }
 
 #[tokio::test]
 async fn a_server_on_sqlite_has_metrics_of_its_writer() {
-    let directory = stanchion_testkit::TempDir::new().expect("a directory");
-    let server = crate::server::Server::with_key(crate::server::serve(directory.path())).await;
+    let site = Site::new();
+    let server = Server::with_key(site.serve()).await;
     let exposition = server.text("/metrics").await;
-    for name in [
-        "stanchion_db_write_queue_depth ",
-        "stanchion_db_group_commit_writes_bucket{",
-    ] {
-        assert!(
-            exposition.lines().any(|line| line.starts_with(name)),
-            "{name}"
-        );
-    }
+    assert_contains(&exposition, "\nstanchion_db_write_queue_depth ");
+    assert_contains(&exposition, "\nstanchion_db_group_commit_writes_bucket{");
     server.stop().await;
 }

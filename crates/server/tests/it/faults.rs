@@ -1,11 +1,11 @@
 use std::time::Duration;
 
 use reqwest::{Method, Response};
-use rusqlite::Connection;
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
 
-use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
-use crate::server::{Fetch as _, Server, product, serve};
+use crate::process::{Arguments as _, DEADLINE, fail};
+use crate::server::{Fetch as _, Server, product};
+use crate::site::Site;
 
 /// Creates a product of 9 kB.
 async fn create_large(server: &Server, sku: &str) -> Response {
@@ -29,13 +29,13 @@ async fn assert_few_errors_are_logged(server: &Server) {
 
 #[tokio::test]
 async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
-    let directory = TempDir::new().expect("a directory");
-    Server::with_key(serve(directory.path())).await.stop().await;
-    let size = std::fs::metadata(directory.path().join("shop.db"))
+    let site = Site::new();
+    Server::with_key(site.serve()).await.stop().await;
+    let size = std::fs::metadata(site.path().join("shop.db"))
         .expect("the file")
         .len();
     let bound = (size + 64 * 1024).to_string();
-    let process = serve(directory.path()).env("STANCHION_DATABASE__MAX_BYTES", &bound);
+    let process = site.serve().env("STANCHION_DATABASE__MAX_BYTES", &bound);
     let server = Server::with_key(process).await;
     let mut made = Vec::new();
     let refused = loop {
@@ -54,12 +54,9 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
     assert_few_errors_are_logged(&server).await;
     server.stop().await;
 
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    let exported = site.succeed(&["export"]).await;
     for sku in &made {
-        assert!(
-            exported.contains(&format!("\"{sku}\"")),
-            "{sku} was acknowledged"
-        );
+        assert_contains(&exported, &format!("\"{sku}\""));
     }
     let lines = (0..500).map(|n| {
         let mut line = product(&format!("MORE-{n}"));
@@ -67,13 +64,11 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
         line.to_string() + "\n"
     });
     let lines: String = lines.collect();
-    let import = stanchion(directory.path())
-        .args(["import", "-"])
-        .input(lines.as_bytes());
+    let import = site.command(&["import", "-"]).input(lines.as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__MAX_BYTES", &bound)).await;
     assert_contains(&complaint, "no space left");
     assert_eq!(
-        succeed(stanchion(directory.path()).arg("export")).await,
+        site.succeed(&["export"]).await,
         exported,
         "no part of the batch was imported"
     );
@@ -81,17 +76,19 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path()).env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
+    let site = Site::new();
+    let process = site
+        .serve()
+        .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "300");
     let server = Server::with_key(process).await;
-    let other = Connection::open(directory.path().join("shop.db")).expect("opened");
+    let other = site.connect();
     other.execute_batch("BEGIN IMMEDIATE").expect("locked");
     let refused = server.create(&server.key, "LOCK-1").await;
     assert_eq!(refused.status(), 503);
     assert!(refused.headers().contains_key("retry-after"));
     assert_eq!(server.status("/v1/products").await, 200);
-    let import = stanchion(directory.path())
-        .args(["import", "-"])
+    let import = site
+        .command(&["import", "-"])
         .input(product("LOCK-2").to_string().as_bytes());
     let complaint = fail(import.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "10")).await;
     assert_contains(&complaint, "busy");
@@ -105,11 +102,11 @@ async fn a_locked_sqlite_file_delays_writes_until_the_timeout_but_not_reads() {
 
 #[tokio::test]
 async fn a_file_that_is_not_a_database_is_reported_and_not_changed() {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path().join("shop.db");
+    let site = Site::new();
+    let path = site.path().join("shop.db");
     std::fs::write(&path, "important text, not a database\n".repeat(100)).expect("written");
     let before = std::fs::read(&path).expect("read");
-    let complaint = fail(serve(directory.path())).await;
+    let complaint = fail(site.serve()).await;
     assert_contains(&complaint, "cannot open sqlite:shop.db");
     assert_eq!(std::fs::read(&path).expect("read"), before);
 }
@@ -128,43 +125,40 @@ async fn metric(server: &Server, name: &str) -> f64 {
 
 #[tokio::test]
 async fn every_dependency_has_a_gauge() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     // No server listens on port 1.
-    let process = serve(directory.path())
+    let process = site
+        .serve()
         .env("STANCHION_LIMITER__BACKEND", "redis")
         .env("STANCHION_LIMITER__URLS", "redis://127.0.0.1:1")
         .env("STANCHION_AUTH__JWKS", "http://127.0.0.1:1/jwks")
         .env("STANCHION_AUTH__ISSUER", "https://issuer.example")
         .env("STANCHION_AUTH__AUDIENCE", "shop");
     let server = Server::with_key(process).await;
-    eventually("all states are known", DEADLINE, || async {
-        let exposition = server.text("/metrics").await;
-        let states = [
-            ("database", 1),
-            ("image_store", 1),
-            ("redis", 0),
-            ("issuer", 0),
-        ];
-        states.iter().all(|(name, state)| {
-            let line = format!("stanchion_dependency_up{{dependency=\"{name}\"}} {state}\n");
-            exposition.contains(&line)
-        })
-    })
-    .await;
+    for (name, state) in [
+        ("database", 1),
+        ("image_store", 1),
+        ("redis", 0),
+        ("issuer", 0),
+    ] {
+        let line = format!("stanchion_dependency_up{{dependency=\"{name}\"}} {state}\n");
+        server.wait_for_metric(&line).await;
+    }
     server.stop().await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let database = Postgres::shared().await.empty_database().await;
     let (name, user) = (database.name(), format!("{}_user", database.name()));
     database.psql(&format!("CREATE ROLE {user} LOGIN")).await;
     let owner = format!("ALTER DATABASE {name} OWNER TO {user}");
     database.psql(&owner).await;
     let url = database.url().replace("postgres@", &format!("{user}@"));
-    let process = serve(directory.path())
+    let process = site
+        .serve()
         .migrating(url)
         // Cached lists can be read without the database.
         .env("STANCHION_CACHE__L1_BYTES", "0")
@@ -172,10 +166,6 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     let server = Server::start(process).await;
     let end_sessions =
         format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{user}'");
-    let returns = |status| {
-        let server = &server;
-        move || async move { server.status("/v1/products").await == status }
-    };
     for (rejected, accepted, line) in [
         (
             "CONNECTION LIMIT 0",
@@ -188,13 +178,13 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
             .psql(&format!("ALTER ROLE {user} {rejected}"))
             .await;
         database.psql(&end_sessions).await;
-        eventually("requests fail", DEADLINE, returns(503)).await;
-        server.running.wait_for_line(line, DEADLINE).await;
+        server.wait_for_status("/v1/products", 503).await;
+        server.logs(line).await;
         assert_eq!(server.status("/v1/products").await, 503);
         database
             .psql(&format!("ALTER ROLE {user} {accepted}"))
             .await;
-        eventually("requests succeed again", DEADLINE, returns(200)).await;
+        server.wait_for_status("/v1/products", 200).await;
     }
     server.stop().await;
 }
@@ -202,17 +192,14 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_gauge_shows_that_postgres_is_read_only() {
-    let directory = TempDir::new().expect("a directory");
-    let postgres = Postgres::shared().await;
-    let database = postgres.empty_database().await;
-    let process = serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let server = Server::start(process.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
+    let site = Site::on_postgres().await.migrated().await;
+    let server = Server::start(site.serve()).await;
     for (value, gauge) in [("on", 1), ("off", 0)] {
-        let name = database.name();
+        let name = site.postgres().name();
         let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
-        postgres.psql(&set).await;
-        let is_shown = || async { metric(&server, "stanchion_db_read_only").await as u8 == gauge };
-        eventually("the gauge follows", DEADLINE, is_shown).await;
+        Postgres::shared().await.psql(&set).await;
+        let line = format!("\nstanchion_db_read_only {gauge}\n");
+        server.wait_for_metric(&line).await;
     }
     server.stop().await;
 }
@@ -227,10 +214,11 @@ async fn wait_for_counted_jobs(server: &Server) {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_server_returns_503_without_postgres_and_reconnects() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let process = serve(directory.path())
+    let process = site
+        .serve()
         .migrating(database.url())
         .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
@@ -260,7 +248,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         "cannot connect to 127.0.0.1:{}: connection refused",
         postgres.port()
     );
-    server.running.wait_for_line(&refused, DEADLINE).await;
+    server.logs(&refused).await;
     eventually("the metrics show the lost database", DEADLINE, || async {
         metric(&server, DATABASE_UP).await == 0.0
             && metric(&server, KEYS_LAG).await > 2.0
@@ -276,7 +264,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         "a dependency is unreachable",
         "a dependency is reachable again",
     ] {
-        server.running.wait_for_line(line, DEADLINE).await;
+        server.logs(line).await;
         let log = server.running.stderr();
         assert_eq!(log.matches(line).count(), 1, "{log}");
     }

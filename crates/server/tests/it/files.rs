@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::path::Path;
 
-use rusqlite::Connection;
-use stanchion_testkit::{Certificate, TempDir, assert_contains, eventually};
+use stanchion_testkit::{Certificate, Process, assert_contains, eventually};
 
-use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed, terminate};
-use crate::server::{Server, product, serve};
+use crate::process::{Arguments as _, DEADLINE, assert_exit, fail, stanchion, succeed, terminate};
+use crate::server::{Server, product, product_lines};
+use crate::site::Site;
 use crate::work::work;
 
 /// Names and contents of all files in a directory, except the index of a log, which contains the locks of readers.
@@ -25,7 +25,7 @@ fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
 
 #[tokio::test]
 async fn commands_in_a_wrong_directory_fail_with_its_path_and_create_nothing() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let commands: [&[&str]; 7] = [
         &["export"],
         &["audit"],
@@ -35,74 +35,62 @@ async fn commands_in_a_wrong_directory_fail_with_its_path_and_create_nothing() {
         &["key", "list"],
         &["work"],
     ];
-    let path = directory.path().join("shop.db");
+    let path = site.path().join("shop.db");
     for command in commands {
-        let complaint = fail(stanchion(directory.path()).args(command)).await;
+        let complaint = fail(stanchion(site.path()).args(command)).await;
         let expected = format!("there is no Stanchion database at {}", path.display());
         assert!(complaint.contains(&expected), "{command:?}: {complaint}");
-        assert_eq!(contents(directory.path()), BTreeMap::new(), "{command:?}");
+        assert_eq!(contents(site.path()), BTreeMap::new(), "{command:?}");
     }
-    let import = stanchion(directory.path()).args(["import", "--create", "-"]);
+    let import = site.command(&["import", "--create", "-"]);
     succeed(import.input(product("A-1").to_string().as_bytes())).await;
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    let exported = site.succeed(&["export"]).await;
     assert_eq!(exported.lines().count(), 1);
 }
 
 #[tokio::test]
 async fn a_pipe_is_rejected_as_a_file_of_the_configuration() {
-    let directory = TempDir::new().expect("a directory");
-    let pipe = directory.path().join("pipe");
-    let created = std::process::Command::new("mkfifo").arg(&pipe).status();
-    assert!(created.expect("mkfifo").success());
+    let site = Site::new();
+    succeed(Process::new("mkfifo").arg(site.path().join("pipe"))).await;
     let certificate = Certificate::for_loopback().certificate;
-    std::fs::write(directory.path().join("chain.pem"), certificate).expect("written");
-    for variables in [
-        &[
-            ("SERVER__TLS_CERTIFICATE", "pipe"),
-            ("SERVER__TLS_KEY", "pipe"),
-        ][..],
-        &[
-            ("SERVER__TLS_CERTIFICATE", "chain.pem"),
-            ("SERVER__TLS_KEY", "pipe"),
-        ],
-        &[
-            ("AUTH__JWKS", "pipe"),
-            ("AUTH__ISSUER", "shop"),
-            ("AUTH__AUDIENCE", "shop"),
-        ],
-        &[("DATABASE__URL", "sqlite:pipe")],
-        &[("MEDIA__DIRECTORY", "pipe")],
-        &[("MEDIA__STORE", "file:pipe")],
+    site.write("chain.pem", certificate);
+    let complaint = fail(site.serve().on_database("sqlite:pipe")).await;
+    assert_contains(&complaint, "pipe");
+    for config in [
+        "[server]\ntls_certificate = 'pipe'\ntls_key = 'pipe'",
+        "[server]\ntls_certificate = 'chain.pem'\ntls_key = 'pipe'",
+        "[auth]\njwks = 'pipe'\nissuer = 'shop'\naudience = 'shop'",
+        "[media]\ndirectory = 'pipe'",
+        "[media]\nstore = 'file:pipe'",
     ] {
-        let serve = stanchion(directory.path()).arg("serve");
-        let serve = variables.iter().fold(serve, |serve, (name, value)| {
-            serve.env(format!("STANCHION_{name}"), *value)
-        });
-        let complaint = fail(serve).await;
-        assert!(complaint.contains("pipe"), "{variables:?}: {complaint}");
+        site.write("shop.toml", config);
+        assert_contains(
+            &site.fail(&["serve", "--config", "shop.toml"]).await,
+            "pipe",
+        );
     }
 }
 
 #[tokio::test]
 async fn the_database_of_another_application_is_never_changed() {
     for journal in ["DELETE", "WAL"] {
-        let directory = TempDir::new().expect("a directory");
-        let other = Connection::open(directory.path().join("shop.db")).expect("opened");
+        let site = Site::new();
+        let other = site.connect();
         let script = format!(
             "PRAGMA application_id = 7; PRAGMA journal_mode = {journal}; CREATE TABLE notes (text TEXT);"
         );
         other.execute_batch(&script).expect("written");
         // The open connection keeps the log, which contains the table.
-        let before = contents(directory.path());
+        let before = contents(site.path());
         assert_eq!(before.contains_key("shop.db-wal"), journal == "WAL");
         for process in [
-            serve(directory.path()),
-            stanchion(directory.path()).arg("migrate"),
-            stanchion(directory.path()).arg("export"),
+            site.serve(),
+            site.command(&["migrate"]),
+            site.command(&["export"]),
         ] {
             let complaint = fail(process).await;
             assert_contains(&complaint, "of another application");
-            assert!(contents(directory.path()) == before, "{journal}");
+            assert!(contents(site.path()) == before, "{journal}");
         }
         drop(other);
     }
@@ -116,74 +104,51 @@ fn has_log(directory: &Path) -> bool {
 
 #[tokio::test]
 async fn a_stopped_server_leaves_all_data_in_one_file() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::with_key(serve(directory.path())).await;
+    let site = Site::new();
+    let server = Server::with_key(site.serve()).await;
     assert_eq!(server.create(&server.key, "LAST-1").await.status(), 201);
-    let exported = succeed(stanchion(directory.path()).arg("export")).await;
-    assert!(has_log(directory.path()), "the server still uses its log");
+    let exported = site.succeed(&["export"]).await;
+    assert!(has_log(site.path()), "the server still uses its log");
     terminate(&server.running).await;
-    assert!(!has_log(directory.path()), "{}", server.running.stderr());
-    let copy = TempDir::new().expect("a directory");
-    std::fs::copy(
-        directory.path().join("shop.db"),
-        copy.path().join("shop.db"),
-    )
-    .expect("copied");
-    assert_eq!(
-        succeed(stanchion(copy.path()).arg("export")).await,
-        exported
-    );
+    assert!(!has_log(site.path()), "{}", server.running.stderr());
+    let copy = Site::new();
+    std::fs::copy(site.path().join("shop.db"), copy.path().join("shop.db")).expect("copied");
+    assert_eq!(copy.succeed(&["export"]).await, exported);
 }
 
 #[tokio::test]
 async fn every_command_leaves_all_data_in_one_file() {
-    let directory = directory_with_database().await;
-    assert!(!has_log(directory.path()));
+    let site = Site::new().migrated().await;
+    assert!(!has_log(site.path()));
     let create = ["key", "create", "--name", "t", "--scopes", "ops"];
-    succeed(stanchion(directory.path()).args(create)).await;
-    assert!(!has_log(directory.path()));
+    succeed(stanchion(site.path()).args(create)).await;
+    assert!(!has_log(site.path()));
     let revoke = ["key", "revoke", "01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57"];
-    fail(stanchion(directory.path()).args(revoke)).await;
-    assert!(!has_log(directory.path()), "after an error");
-    let workers = work(directory.path())
-        .args(["--min", "2", "--max", "2"])
-        .start();
+    fail(stanchion(site.path()).args(revoke)).await;
+    assert!(!has_log(site.path()), "after an error");
+    let workers = work(site.path()).args(["--min", "2", "--max", "2"]).start();
     eventually("two workers run", DEADLINE, || async {
         workers.stdout().matches("Stanchion worker work-").count() == 2
     })
     .await;
     terminate(&workers).await;
-    assert!(!has_log(directory.path()), "{}", workers.stderr());
+    assert!(!has_log(site.path()), "{}", workers.stderr());
 }
 
 #[tokio::test]
 async fn an_interrupted_import_leaves_all_data_in_one_file() {
-    let directory = directory_with_database().await;
-    let fifo = directory.path().join("products");
-    let made = std::process::Command::new("mkfifo").arg(&fifo).status();
-    assert!(made.expect("mkfifo").success());
-    let import = stanchion(directory.path())
-        .args(["import", "products"])
-        .start();
-    let mut input = std::fs::File::options()
-        .write(true)
-        .open(&fifo)
-        .expect("a reader");
-    let lines = (0..2_000).map(|n| product(&format!("A-{n}")).to_string() + "\n");
-    input
-        .write_all(lines.collect::<String>().as_bytes())
-        .expect("written");
+    let site = Site::new().migrated().await;
+    let fifo = site.path().join("products");
+    succeed(Process::new("mkfifo").arg(&fifo)).await;
+    let import = site.command(&["import", "products"]).start();
+    let mut input = std::fs::File::create(&fifo).expect("a reader");
+    input.write_all(&product_lines(2_000)).expect("written");
     eventually("the import has begun", DEADLINE, || async {
-        has_log(directory.path())
+        has_log(site.path())
     })
     .await;
     import.terminate();
-    assert_eq!(
-        import.wait(DEADLINE).await.code(),
-        Some(130),
-        "{}",
-        import.stderr()
-    );
+    assert_exit(&import, 130).await;
     drop(input);
-    assert!(!has_log(directory.path()), "{}", import.stderr());
+    assert!(!has_log(site.path()), "{}", import.stderr());
 }

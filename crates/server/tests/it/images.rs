@@ -23,7 +23,7 @@ use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
 
 use crate::process::{Arguments as _, DEADLINE};
 use crate::server::Fetch as _;
-use client::{ImagesClient, image_id, lamp};
+use client::{ImagesClient, image_id, in_cloud, lamp};
 
 /// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
 async fn assert_life_cycle(client: &ImagesClient) {
@@ -35,15 +35,9 @@ async fn assert_life_cycle(client: &ImagesClient) {
     assert_eq!(ready["width"], 800);
     assert_eq!(ready["height"], 600);
     let sizes = ready["renditions"].as_array().expect("renditions").iter();
-    let sizes = sizes.map(|one| {
-        (
-            one["format"].clone(),
-            one["width"].clone(),
-            one["height"].clone(),
-        )
-    });
+    let sizes = sizes.map(|one| json!([one["format"], one["width"], one["height"]]));
     let expected = ["jpeg", "webp"].into_iter().flat_map(|format| {
-        [(800, 600), (600, 450), (200, 150)].map(|(w, h)| (json!(format), json!(w), json!(h)))
+        [(800, 600), (600, 450), (200, 150)].map(|(w, h)| json!([format, w, h]))
     });
     assert!(sizes.eq(expected), "{ready}");
     for rendition in ready["renditions"].as_array().expect("renditions") {
@@ -55,12 +49,7 @@ async fn assert_life_cycle(client: &ImagesClient) {
         json!([ready]),
         "the image is part of its product"
     );
-    let job = client
-        .get(&format!(
-            "/v1/jobs/{}",
-            taken["job_id"].as_str().expect("an id")
-        ))
-        .await;
+    let job = client.job_of(&taken).await;
     assert_eq!(job["state"], "completed");
     assert_eq!(job["attempt"], 1);
 
@@ -69,10 +58,7 @@ async fn assert_life_cycle(client: &ImagesClient) {
     assert_eq!(client.upload(&product, bytes.clone()).await, taken);
     assert_eq!(client.upload_form(&product, bytes).await, taken);
 
-    let removed = client
-        .send(Method::DELETE, &format!("/v1/images/{image}"))
-        .await;
-    assert_eq!(removed.status(), StatusCode::NO_CONTENT);
+    client.delete(&format!("/v1/images/{image}")).await;
     client.is_gone(&format!("/v1/images/{image}")).await;
     let url = ready["renditions"][0]["url"].as_str().expect("a URL");
     assert_deleted(client, url).await;
@@ -80,10 +66,7 @@ async fn assert_life_cycle(client: &ImagesClient) {
 
 /// Waits until a rendition is deleted. A client with a cached copy gets 404, too.
 async fn assert_deleted(client: &ImagesClient, url: &str) {
-    eventually("the rendition is deleted", DEADLINE, || async {
-        client.send(Method::GET, url).await.status() == StatusCode::NOT_FOUND
-    })
-    .await;
+    client.wait_for_status(url, 404).await;
     let tag = url.replace("/media/", "\"") + "\"";
     let cached = client.request(Method::GET, url);
     let cached = cached.header("if-none-match", tag).fetch().await;
@@ -106,8 +89,11 @@ async fn images_can_be_stored_on_s3_and_postgres() {
     let (database, cloud) = (Postgres::shared().await, S3::start().await);
     let database = database.empty_database().await;
     let process = |process: Process| {
-        let process = process.migrating(database.url());
-        ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings())
+        in_cloud(
+            process.migrating(database.url()),
+            cloud.url("images"),
+            cloud.settings(),
+        )
     };
     assert_life_cycle(&ImagesClient::with(process).await).await;
 }
@@ -116,8 +102,7 @@ async fn images_can_be_stored_on_s3_and_postgres() {
 #[ignore = "needs Azurite"]
 async fn images_can_be_stored_on_azure() {
     let cloud = Azure::start().await;
-    let process =
-        |process: Process| ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings());
+    let process = |process: Process| in_cloud(process, cloud.url("images"), cloud.settings());
     assert_life_cycle(&ImagesClient::with(process).await).await;
 }
 
@@ -141,12 +126,7 @@ async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
         "two originals with six renditions each"
     );
     client.delete(&format!("/v1/products/{deleted}")).await;
-    eventually(
-        "only the files of the other product are left",
-        DEADLINE,
-        || async { client.stored().len() == 7 },
-    )
-    .await;
+    client.wait_for_files(7).await;
     client.is_gone(&format!("/v1/images/{}", images[1])).await;
     for rendition in ready["renditions"].as_array().expect("renditions") {
         client.assert_served(rendition).await;

@@ -1,57 +1,55 @@
 //! The OTLP receiver, the routes and the commands for incidents.
 
 use std::io::Write as _;
+use std::ops::Deref;
 
-use reqwest::{Client, Method, RequestBuilder};
+use reqwest::{Body, Client, Method, RequestBuilder};
 use serde_json::Value;
 use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
+use stanchion_testkit::{Postgres, PostgresOptions, Process, assert_contains, eventually};
 
 use crate::events::shop::{SECRET, Webhook};
-use crate::process::{DEADLINE, fail, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve, status};
+use crate::process::{Arguments as _, DEADLINE, fail, new_key, succeed};
+use crate::server::{Fetch as _, Server, status};
+use crate::site::Site;
 
 const PROTOBUF: &str = "application/x-protobuf";
 
 struct Receiver {
     server: Server,
     url: String,
-    key: String,
-    directory: TempDir,
+    site: Site,
+}
+
+impl Deref for Receiver {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
 }
 
 impl Receiver {
     async fn start(variables: &[(&str, &str)]) -> Self {
-        let directory = TempDir::new().expect("a directory");
+        let site = Site::new();
         // The key is older than the server, because the change feed removes a new key from the cache for a moment.
-        let command = || stanchion(directory.path()).envs(variables.iter().copied());
+        let command = || site.command(&[]).envs(variables.iter().copied());
         succeed(command().arg("migrate")).await;
         let key = new_key(command(), "ops,telemetry:write").await;
-        let process =
-            serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
-        let server = Server::start(process.envs(variables.iter().copied())).await;
-        let line = server.running.wait_for_line("  OTLP ", DEADLINE).await;
-        Self {
-            server,
-            url: line.rsplit(' ').next().expect("a URL").to_owned(),
-            key,
-            directory,
-        }
+        let process = command().env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
+        let mut server = Server::start(process.serving()).await;
+        server.key = key;
+        let line = server.logs("  OTLP ").await;
+        let url = line.rsplit(' ').next().expect("a URL").to_owned();
+        Self { server, url, site }
     }
 
-    fn export(
-        &self,
-        key: &str,
-        media_type: &str,
-        body: impl Into<reqwest::Body>,
-    ) -> RequestBuilder {
-        Client::new()
-            .post(format!("{}/v1/traces", self.url))
-            .bearer_auth(key)
-            .header("content-type", media_type)
-            .body(body)
+    fn export(&self, key: &str, media_type: &str, body: impl Into<Body>) -> RequestBuilder {
+        let request = Client::new().post(format!("{}/v1/traces", self.url));
+        let request = request.header("content-type", media_type);
+        request.bearer_auth(key).body(body)
     }
 
     async fn text(&self, path: &str) -> String {
@@ -61,47 +59,35 @@ impl Receiver {
         text
     }
 
-    fn command(&self, arguments: &[&str]) -> stanchion_testkit::Process {
-        stanchion(self.directory.path()).args(arguments).args([
-            "--server",
-            &self.server.base,
-            "--key",
-            &self.key,
-        ])
+    /// Returns a command line that calls this server.
+    fn command(&self, line: &str) -> Process {
+        let command = self.site.command(&[]).args(line.split(' '));
+        command.args(["--server", &self.base, "--key", &self.key])
     }
 
     async fn wait_for(&self, path: &str, text: &str) {
-        eventually(text, DEADLINE, async || {
-            self.text(path).await.contains(text)
-        })
-        .await;
+        let is_shown = async || self.text(path).await.contains(text);
+        eventually(text, DEADLINE, is_shown).await;
     }
 }
 
 /// Returns requests that became slow `seconds` ago. They continue into the future, so that the shift lasts on a slow machine.
 fn shift(seconds: i64) -> Vec<u8> {
-    let (now, operation) = (
-        Clock::system().now().as_micros(),
-        Operation {
-            service: "web".into(),
-            name: "GET /cart".into(),
-        },
-    );
-    let span = |n: i64| {
-        Span::request(
-            (n + 1_000) as u128,
-            operation.clone(),
-            now + n * SECOND / 10,
-            if n < -10 * seconds { 2_000 } else { 90_000 },
-        )
+    let now = Clock::system().now().as_micros();
+    let operation = Operation {
+        service: "web".into(),
+        name: "GET /cart".into(),
     };
-    encode(
-        Signal::Traces,
-        &Batch {
-            spans: (-900..500).map(span).collect(),
-            ..Batch::default()
-        },
-    )
+    let span = |n: i64| {
+        let (id, start) = ((n + 1_000) as u128, now + n * SECOND / 10);
+        let duration = if n < -10 * seconds { 2_000 } else { 90_000 };
+        Span::request(id, operation.clone(), start, duration)
+    };
+    let batch = Batch {
+        spans: (-900..500).map(span).collect(),
+        ..Batch::default()
+    };
+    encode(Signal::Traces, &batch)
 }
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -119,7 +105,7 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
     ])
     .await;
     assert_contains(
-        &succeed(receiver.command(&["investigate"])).await,
+        &succeed(receiver.command("investigate")).await,
         "no incident",
     );
     let message = gzip(&shift(30));
@@ -143,18 +129,14 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
 
     receiver.wait_for("/v1/incidents", "GET /cart").await;
     let incident: Value =
-        serde_json::from_str(&succeed(receiver.command(&["investigate", "--json"])).await).unwrap();
+        serde_json::from_str(&succeed(receiver.command("investigate --json")).await).unwrap();
     assert_eq!(incident["cause"]["service"], "web");
     let id = incident["id"].as_str().unwrap();
     let opened = pager.event("incident.opened", id).await;
     assert_eq!(opened["data"]["finding"]["cause"]["service"], "web");
     let report = format!("/v1/incidents/{id}/report");
-    assert!(
-        receiver
-            .text(&report)
-            .await
-            .starts_with("# The p95 of GET /cart in web rose")
-    );
+    let markdown = receiver.text(&report).await;
+    assert!(markdown.starts_with("# The p95 of GET /cart in web rose"));
     assert_contains(
         &receiver.text(&format!("{report}?format=html")).await,
         "<svg",
@@ -166,30 +148,19 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
 async fn the_receiver_checks_key_type_size_and_rate() {
     let receiver =
         Receiver::start(&[("STANCHION_TELEMETRY__OTLP_BYTES_PER_SECOND", "10000")]).await;
-    let (key, other) = (
-        &receiver.key,
-        new_key(stanchion(receiver.directory.path()), "ops").await,
-    );
-    let without_ids = receiver.export(
-        key,
-        "application/json",
-        r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{}]}]}]}"#,
-    );
-    assert_eq!(
-        without_ids.read_json().await["partialSuccess"]["rejectedSpans"],
-        "1"
-    );
+    let key = &receiver.key;
+    let other = new_key(receiver.site.command(&[]), "ops").await;
+    let without_ids = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{}]}]}]}"#;
+    let without_ids = receiver.export(key, "application/json", without_ids);
+    let partial = &without_ids.read_json().await["partialSuccess"];
+    assert_eq!(partial["rejectedSpans"], "1");
+    let bomb = receiver.export(key, PROTOBUF, gzip(&vec![0; 5 << 20]));
     for (request, expected) in [
         (receiver.export("wrong", PROTOBUF, ""), 401),
         (receiver.export(&other, PROTOBUF, ""), 403),
         (receiver.export(key, "text/plain", ""), 415),
         (receiver.export(key, PROTOBUF, "damaged"), 400),
-        (
-            receiver
-                .export(key, PROTOBUF, gzip(&vec![0; 5 << 20]))
-                .header("content-encoding", "gzip"),
-            413,
-        ),
+        (bomb.header("content-encoding", "gzip"), 413),
     ] {
         assert_eq!(status(request).await, expected);
     }
@@ -212,18 +183,7 @@ async fn a_server_forwards_its_requests_to_another() {
         ("STANCHION_INCIDENT__FORWARD_KEY", &receiver.key),
     ])
     .await;
-    succeed(sender.command(&[
-        "mitigate",
-        "start",
-        "test",
-        "--disable",
-        "search",
-        "--ttl",
-        "5m",
-        "--reason",
-        "test",
-    ]))
-    .await;
+    succeed(sender.command("mitigate start test --disable search --ttl 5m --reason test")).await;
     eventually("an alert", DEADLINE, async || {
         assert_eq!(sender.server.status("/v1/products?q=lamp").await, 503);
         receiver
@@ -255,7 +215,7 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
     receiver.wait_for("/v1/incidents", "GET /cart").await;
     assert_contains(&receiver.text("/v1/incidents").await, "\"complete\":false");
     assert_contains(
-        &succeed(receiver.command(&["investigate"])).await,
+        &succeed(receiver.command("investigate")).await,
         "Cause: Slow code in web",
     );
     postgres.start_again().await;
@@ -269,33 +229,28 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
 #[tokio::test]
 async fn drills_need_a_demo_server() {
     assert_contains(
-        &fail(Receiver::start(&[]).await.command(&["drill", "hot-sku"])).await,
+        &fail(Receiver::start(&[]).await.command("drill hot-sku")).await,
         "`--demo`",
     );
 }
 
 #[tokio::test]
 async fn files_are_investigated_without_a_database() {
-    let directory = TempDir::new().unwrap();
-    let investigate = || stanchion(directory.path()).args(["investigate", "--json", "."]);
+    let site = Site::new();
+    let investigate = || site.command(&["investigate", "--json", "."]);
     assert_contains(&fail(investigate()).await, "no telemetry");
-    std::fs::write(
-        directory.path().join("normal.csv"),
-        "time,carts_cpu\n1,5\n2,6\n3,5\n",
-    )
-    .unwrap();
+    site.write("normal.csv", "time,carts_cpu\n1,5\n2,6\n3,5\n");
     for (cpu, cause) in [
         (5, r#""cause":null"#),
         (90, r#""cause":{"kind":"cpu-load","service":"carts""#),
     ] {
-        std::fs::write(
-            directory.path().join("anomalous.csv"),
+        site.write(
+            "anomalous.csv",
             format!("time,carts_cpu\n4,{cpu}\n5,{cpu}\n"),
-        )
-        .unwrap();
+        );
         assert_contains(&succeed(investigate()).await, cause);
     }
-    assert!(!directory.path().join("shop.db").exists());
+    assert!(!site.has("shop.db"));
 }
 
 #[cfg(feature = "otlp")]

@@ -6,11 +6,11 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Process, TempDir, assert_contains, eventually, hold};
+use stanchion_testkit::{Process, TempDir, assert_contains, hold};
 
 use crate::alerts::in_repository;
-use crate::process::{DEADLINE, directory_with_database, fail, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve};
+use crate::process::{directory_with_database, fail, new_key, stanchion, succeed};
+use crate::server::{Fetch as _, Server, id_of, serve};
 
 /// A server that detects expired leases quickly, with a key for jobs.
 pub(crate) struct JobsClient {
@@ -44,7 +44,7 @@ impl JobsClient {
     pub(crate) async fn enqueue(&self, kind: &str, args: Value) -> String {
         let body = json!({"kind": kind, "queue": "mail", "args": args});
         let made = self.post("/v1/jobs", body).await;
-        made["id"].as_str().expect("an id").to_owned()
+        id_of(&made).to_owned()
     }
 
     /// Enqueues a greeting whose name is JSON text.
@@ -55,6 +55,12 @@ impl JobsClient {
             .header("content-type", "application/json")
             .body(body);
         assert_eq!(request.fetch().await.status(), 201);
+    }
+
+    /// Claims a job with a lease of this duration.
+    async fn claim(&self, lease_seconds: u64) -> Value {
+        let claim = json!({"worker": "test", "lease_seconds": lease_seconds});
+        self.post("/v1/queues/mail/claim", claim).await["jobs"][0].take()
     }
 
     pub(crate) async fn job(&self, id: &str) -> Value {
@@ -90,19 +96,14 @@ async fn a_server_without_a_worker_still_detects_expired_leases() {
 
 async fn assert_retried_after_a_lost_lease(client: JobsClient) {
     let id = client.enqueue("greet", json!({"name": "Ann"})).await;
-    let claim = json!({"worker": "dies", "lease_seconds": 1});
-    let claimed = client.post("/v1/queues/mail/claim", claim).await;
-    assert_eq!(claimed["jobs"][0]["id"], json!(id));
+    assert_eq!(client.claim(1).await["id"], id);
     let again = client.job_in_state(&id, "waiting").await;
     assert_eq!(again["failures"], 0);
     assert_eq!(again["lost_leases"], 1);
     assert_eq!(again["alone"], true);
-    eventually("the lost lease is counted", DEADLINE, || async {
-        let shown = client.server.text("/metrics").await;
-        let lost = r#"stanchion_jobs_lease_losses_total{queue="mail",seen_by="rescuer"} 1"#;
-        shown.contains(lost) && shown.contains("stanchion_jobs_in_flight{")
-    })
-    .await;
+    let lost = r#"stanchion_jobs_lease_losses_total{queue="mail",seen_by="rescuer"} 1"#;
+    client.wait_for_metric(lost).await;
+    client.wait_for_metric("stanchion_jobs_in_flight{").await;
     client.server.stop().await;
 }
 
@@ -111,8 +112,7 @@ async fn a_paused_server_waits_a_whole_lease_for_heartbeats() {
     let (client, clock) = (JobsClient::open().await, Clock::system());
     let id = client.enqueue("greet", json!({"name": "Ann"})).await;
     let lease = Duration::from_secs(3);
-    let claim = json!({"worker": "healthy", "lease_seconds": lease.as_secs()});
-    client.post("/v1/queues/mail/claim", claim).await;
+    client.claim(lease.as_secs()).await;
     client.server.running.pause().await;
     hold("the server accepts no heartbeats", lease).await;
     let resumed = clock.monotonic();
@@ -145,12 +145,10 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
     let mut dead = Vec::new();
     for name in ["a", "b", "c"] {
         dead.push(client.enqueue("greet", json!({"name": name})).await);
-        let claimed = client.post("/v1/queues/mail/claim", json!({"worker": "t"}));
-        let claimed = claimed.await["jobs"][0].clone();
-        let path = format!("/v1/jobs/{}/fail", dead[dead.len() - 1]);
-        let failure = json!({"attempt": claimed["attempt"], "lease": claimed["lease"],
-            "reason": "permanent", "message": "no\u{1b}[2J"});
-        client.post(&path, failure).await;
+        let failure = json!({"reason": "permanent", "message": "no\u{1b}[2J"});
+        client
+            .report(&client.claim(600).await, "fail", failure)
+            .await;
     }
     let waiting = client.enqueue("other", json!({})).await;
     let list = succeed(client.command(&["list", "--state", "dead", "--json"])).await;
@@ -158,15 +156,13 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
         .lines()
         .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect();
-    let newest_first = listed.iter().map(|job| job["id"].as_str().expect("an id"));
+    let newest_first = listed.iter().map(id_of);
     let ids: Vec<_> = newest_first.rev().collect();
     assert_eq!(ids, dead);
     let shown = succeed(client.command(&["get", &dead[0]])).await;
 
-    assert!(
-        shown.contains(r#"{"name":"a"}"#) && shown.contains("permanent"),
-        "{shown}"
-    );
+    assert_contains(&shown, r#"{"name":"a"}"#);
+    assert_contains(&shown, "permanent");
     assert!(!shown.contains('\u{1b}'), "{shown}");
 
     let retried = client.command(&["requeue", &dead[0], "--edit", r#"{"name":"z"}"#, "--json"]);
@@ -194,26 +190,15 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
-    let (client, number) = (
-        JobsClient::open().await,
-        "123456789012345678901234567890.10",
-    );
+    let client = JobsClient::open().await;
+    let number = "123456789012345678901234567890.10";
     client.enqueue_text(number).await;
-    let claim = || {
-        client.post(
-            "/v1/queues/mail/claim",
-            json!({"worker": "test", "lease_seconds": 600}),
-        )
-    };
-    let job = &claim().await["jobs"][0];
-    let id = job["id"].as_str().expect("an id");
-    let failure = json!({"attempt": 1, "lease": job["lease"], "reason": "error", "retry_after_seconds": 3600});
-    client.post(&format!("/v1/jobs/{id}/fail"), failure).await;
+    let job = client.claim(600).await;
+    let failure = json!({"reason": "error", "retry_after_seconds": 3600});
+    client.report(&job, "fail", failure).await;
     assert_contains(&succeed(client.command(&["list"])).await, "error");
-    assert_contains(
-        &succeed(client.command(&["requeue", id, "--json"])).await,
-        number,
-    );
-    assert_eq!(claim().await["jobs"][0]["id"], id);
+    let requeued = succeed(client.command(&["requeue", id_of(&job), "--json"])).await;
+    assert_contains(&requeued, number);
+    assert_eq!(client.claim(600).await["id"], job["id"]);
     client.server.stop().await;
 }

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{
-    Postgres, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
-};
+use stanchion_testkit::{Process, Redis, RedisOptions, assert_contains, eventually};
 
 use crate::process::{new_key, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve, status};
+use crate::site::Site;
 
 /// Time until another server uses a changed limit. It is usually one or two seconds, and longer on a busy machine.
 const WITHIN: Duration = Duration::from_secs(8);
@@ -24,31 +23,24 @@ fn limited(directory: &Path, limits: &str) -> Process {
 }
 
 async fn get(server: &Server, path: &str) -> Response {
-    let request = server.anonymous(Method::GET, path);
-    request.fetch().await
+    server.anonymous(Method::GET, path).fetch().await
 }
 
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_share_a_changed_limit() {
-    let directory = TempDir::new().expect("a directory");
-    assert_change_is_shared(directory.path(), |process| process).await;
+    assert_change_is_shared(Site::new()).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_share_a_changed_limit() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let url = database.url().to_owned();
-    let on = |process: Process| process.env("STANCHION_DATABASE__URL", &url);
-    succeed(on(stanchion(directory.path())).arg("migrate")).await;
-    assert_change_is_shared(directory.path(), on).await;
+    assert_change_is_shared(Site::on_postgres().await.migrated().await).await;
 }
 
-async fn assert_change_is_shared(directory: &Path, on: impl Fn(Process) -> Process) {
-    let first = Server::start(on(serve(directory))).await;
-    let second = Server::start(on(serve(directory))).await;
-    let key = &new_key(on(stanchion(directory)), "limits:admin,limits:check").await;
+async fn assert_change_is_shared(site: Site) {
+    let first = Server::start(site.serve()).await;
+    let second = Server::start(site.serve()).await;
+    let key = &new_key(site.command(&[]), "limits:admin,limits:check").await;
     for burst in [5, 7] {
         let body = json!({"rate": {"tokens": 1000, "period_seconds": 1}, "burst": burst});
         let put = first.with(key, Method::PUT, "/v1/limits/mails").json(&body);
@@ -73,8 +65,8 @@ async fn assert_change_is_shared(directory: &Path, on: impl Fn(Process) -> Proce
 
 #[tokio::test]
 async fn the_default_limit_applies_only_to_anonymous_callers() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path());
+    let site = Site::new();
+    let process = site.serve();
     let server = Server::with_key(process.env("STANCHION_LIMITER__ENABLED", "true")).await;
     let response = get(&server, "/v1/products?limit=1").await;
     assert_eq!(response.status(), 200);
@@ -96,9 +88,9 @@ async fn the_default_limit_applies_only_to_anonymous_callers() {
 
 #[tokio::test]
 async fn configured_limits_replace_the_default_and_reject_with_429() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let limits = "[{ name = 'tiny', rate = '1/s', burst = 1, per = 'client' }]";
-    let server = Server::start(limited(directory.path(), limits)).await;
+    let server = Server::start(limited(site.path(), limits)).await;
     assert_eq!(server.status("/v1/products").await, 200);
     eventually("a further request is rejected", MINUTE, || async {
         let response = get(&server, "/v1/products").await;
@@ -117,9 +109,9 @@ async fn configured_limits_replace_the_default_and_reject_with_429() {
 
 #[tokio::test]
 async fn limits_can_be_disabled() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let limits = "[{ name = 'never', rate = '1/day', burst = 1, per = 'global' }]";
-    let process = limited(directory.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
+    let process = limited(site.path(), limits).env("STANCHION_LIMITER__ENABLED", "false");
     let server = Server::start(process).await;
     for _ in 0..3 {
         assert_eq!(get(&server, "/v1/products").await.status(), 200);
@@ -144,13 +136,13 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
         (", shared = false", [0, 0]),
         (", initial = 'full'", [1, 1]),
     ] {
-        let directory = TempDir::new().expect("a directory");
+        let site = Site::new();
         let limits =
             format!("[{{ name = 'daily', rate = '1/day', burst = 1, per = 'route'{more} }}]");
-        let server = Server::start(limited(directory.path(), &limits)).await;
+        let server = Server::start(limited(site.path(), &limits)).await;
         assert_eq!(admitted(&server, "/v1/products").await, 1, "{more}");
         server.stop().await;
-        let server = Server::start(limited(directory.path(), &limits)).await;
+        let server = Server::start(limited(site.path(), &limits)).await;
         let found = [
             admitted(&server, "/v1/products").await,
             admitted(&server, "/v1/categories").await,
@@ -163,11 +155,11 @@ async fn a_daily_limit_starts_full_and_a_restart_grants_nothing_twice() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_daily_limit_starts_full_in_a_new_redis() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let redis = Redis::start(RedisOptions::default()).await;
     let limits = "[{ name = 'daily', rate = '1/24h', burst = 1, per = 'route' }]";
     let process = || {
-        limited(directory.path(), limits)
+        limited(site.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__REPLY_MS", "2000")
             .env("STANCHION_LIMITER__URLS", redis.url())
@@ -184,9 +176,9 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
 
 #[tokio::test]
 async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let limits = "[{ name = 'daily', rate = '1/day', burst = 1, per = 'client', shared = false }]";
-    let process = limited(directory.path(), limits)
+    let process = limited(site.path(), limits)
         .env("STANCHION_LIMITER__IPV6_PREFIX", "48")
         .env("STANCHION_SERVER__TRUSTED_PROXIES", "127.0.0.1/32");
     let server = Server::start(process).await;
@@ -196,21 +188,18 @@ async fn the_networks_of_an_ipv6_prefix_share_a_bucket() {
         ("2001:db8:2:1::1", 200),
     ] {
         let request = server.anonymous(Method::GET, "/v1/products");
-        assert_eq!(
-            status(request.header("x-forwarded-for", client)).await,
-            expected,
-            "{client}"
-        );
+        let request = request.header("x-forwarded-for", client);
+        assert_eq!(status(request).await, expected, "{client}");
     }
     server.stop().await;
 }
 
 #[tokio::test]
 async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
-    let directory = TempDir::new().expect("a directory");
-    let process = || serve(directory.path()).env("STANCHION_LIMITER__BACKEND", "memory");
+    let site = Site::new();
+    let process = || site.serve().env("STANCHION_LIMITER__BACKEND", "memory");
     let first = Server::start(process()).await;
-    let key = &new_key(stanchion(directory.path()), "limits:admin,limits:check").await;
+    let key = &new_key(stanchion(site.path()), "limits:admin,limits:check").await;
     let put = async |tokens: u64| {
         let body = json!({"rate": {"tokens": tokens, "period_seconds": 86_400}, "burst": 5});
         assert!(status(first.with(key, Method::PUT, "/v1/limits/mails").json(&body)).await < 300);
@@ -235,18 +224,18 @@ async fn a_slower_rate_takes_no_tokens_from_unused_buckets() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let redis = Redis::start(RedisOptions::default()).await;
     let limits =
         "[{ name = 'mails', rate = '1000/s', burst = 10, per = 'check', fallback = 'share' }]";
     let process = || {
-        limited(directory.path(), limits)
+        limited(site.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
             .env("STANCHION_LIMITER__URLS", redis.url())
     };
     let first = Server::start(process()).await;
     let second = Server::start(process()).await;
-    let key = &new_key(stanchion(directory.path()), "limits:check").await;
+    let key = &new_key(stanchion(site.path()), "limits:check").await;
     redis.kill9();
     let check = async |server: &Server, cost: u64| {
         let request = server.with(key, Method::POST, "/v1/limits/check");

@@ -35,6 +35,7 @@ mod runbook;
 mod search;
 mod server;
 mod shared_limits;
+mod site;
 #[cfg(feature = "otlp")]
 mod spans;
 mod statements;

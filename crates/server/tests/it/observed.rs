@@ -1,10 +1,10 @@
 //! Logs and metrics of a running server.
 
 use serde_json::Value;
-use stanchion_testkit::{TempDir, assert_contains};
+use stanchion_testkit::assert_contains;
 
-use crate::process::DEADLINE;
-use crate::server::{Fetch as _, Server, serve};
+use crate::server::{Fetch as _, Server};
+use crate::site::Site;
 use crate::work::metrics_at;
 
 /// Trace id of the client.
@@ -22,13 +22,14 @@ pub(crate) async fn request_in_trace(server: &Server, path: &str) {
 
 #[tokio::test]
 async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path())
+    let site = Site::new();
+    let process = site
+        .serve()
         .env("STANCHION_TELEMETRY__LOG", "json")
         .env("STANCHION_TELEMETRY__LEVEL", "info,stanchion_web=debug");
     let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
-    let line = server.running.wait_for_line(TRACE, DEADLINE).await;
+    let line = server.logs(TRACE).await;
     let line: Value = serde_json::from_str(&line).expect("JSON");
     assert_eq!(line["level"], "DEBUG");
     assert_eq!(line["trace_id"], TRACE);
@@ -42,11 +43,13 @@ async fn log_lines_of_a_request_contain_the_trace_id_of_the_client() {
 
 #[tokio::test]
 async fn metrics_can_have_a_separate_listener() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path()).env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
+    let site = Site::new();
+    let process = site
+        .serve()
+        .env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0");
     let server = Server::start(process).await;
     assert_eq!(server.status("/metrics").await, 404);
-    let line = server.running.wait_for_line("  metrics ", DEADLINE).await;
+    let line = server.logs("  metrics ").await;
     let url = line.split_whitespace().last().expect("a URL");
     let exposition = metrics_at(url).await;
     assert_contains(&exposition, "stanchion_build_info");

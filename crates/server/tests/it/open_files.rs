@@ -4,7 +4,7 @@ use std::path::Path;
 
 use stanchion_testkit::{Process, TempDir};
 
-use crate::process::{Arguments as _, DEADLINE, configured};
+use crate::process::{Arguments as _, configured};
 use crate::server::Server;
 
 /// Starts a server after this `ulimit` command.
@@ -22,14 +22,8 @@ async fn a_server_raises_its_soft_limit_on_open_files() {
     let limits = format!("/proc/{}/limits", server.running.pid());
     let limits = std::fs::read_to_string(limits).expect("limits");
     let files = limits.lines().find(|line| line.contains("Max open files"));
-    let [.., soft, hard, _unit] = *files
-        .expect("a line")
-        .split_whitespace()
-        .collect::<Vec<_>>()
-    else {
-        panic!("{limits}");
-    };
-    assert_eq!(soft, hard);
+    let words: Vec<_> = files.expect("a line").split_whitespace().collect();
+    assert_eq!(words[3], words[4], "the soft and the hard limit");
     server.stop().await;
 }
 
@@ -38,6 +32,6 @@ async fn a_hard_limit_below_the_maximum_number_of_connections_is_logged() {
     let directory = TempDir::new().expect("a directory");
     let server = start(directory.path(), "ulimit -n 500").await;
     let warning = "the limit on open files is too low for `server.max_connections`";
-    server.running.wait_for_line(warning, DEADLINE).await;
+    server.logs(warning).await;
     server.stop().await;
 }

@@ -5,10 +5,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use rustix::process::geteuid;
-use stanchion_testkit::{Process, TempDir, eventually};
+use stanchion_testkit::{Process, eventually};
 
-use crate::process::{DEADLINE, directory_with_database, fail, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, fail, succeed};
 use crate::server::Server;
+use crate::site::Site;
 
 fn set_mode(path: &Path, mode: u32) {
     set_permissions(path, Permissions::from_mode(mode)).expect("our own file");
@@ -22,17 +23,15 @@ pub(crate) fn with_permissions(directory: &Path) -> Process {
     } else {
         Process::new(binary)
     };
-    process
-        .cwd(directory)
-        .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
+    process.cwd(directory).on_database("sqlite:shop.db")
 }
 
 #[tokio::test]
 async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
-    let directory = directory_with_database().await;
-    let path = directory.path().join("shop.db");
+    let site = Site::new().migrated().await;
+    let path = site.path().join("shop.db");
     // Stores the identity of the database.
-    succeed(stanchion(directory.path()).arg("export")).await;
+    site.succeed(&["export"]).await;
     set_mode(&path, 0o444);
     let user = geteuid().as_raw();
     let expected = format!(
@@ -40,10 +39,10 @@ async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
         path.display()
     );
     for command in [&["serve", "--listen", "127.0.0.1:0"][..], &["work"]] {
-        let complaint = fail(with_permissions(directory.path()).args(command)).await;
+        let complaint = fail(with_permissions(site.path()).args(command)).await;
         assert!(complaint.contains(&expected), "{command:?}: {complaint}");
     }
-    succeed(with_permissions(directory.path()).arg("export")).await;
+    succeed(with_permissions(site.path()).arg("export")).await;
 }
 
 /// Paths in a directory that other users can access, and the number of all files.
@@ -70,21 +69,21 @@ fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
 
 #[tokio::test]
 async fn new_files_are_readable_by_their_owner_only() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+    let site = Site::new();
+    let server = Server::demo(site.path()).await;
     // The database, its log with an index, and originals.
-    let has_images = || async { shared_paths(directory.path()).1 > 6 };
+    let has_images = || async { shared_paths(site.path()).1 > 6 };
     eventually("images are stored", DEADLINE, has_images).await;
     server.stop().await;
-    assert_eq!(shared_paths(directory.path()).0, Vec::<String>::new());
+    assert_eq!(shared_paths(site.path()).0, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn a_public_file_with_secrets_causes_a_warning() {
-    let directory = directory_with_database().await;
-    let config = directory.path().join("stanchion.toml");
+    let site = Site::new().migrated().await;
+    let config = site.path().join("stanchion.toml");
     let secret = "[auth]\nsecret = \"0123456789abcdef0123456789abcdef\"\n";
-    set_mode(directory.path(), 0o755);
+    set_mode(site.path(), 0o755);
     for (text, mode, is_warned) in [
         (secret, 0o644, true),
         (secret, 0o640, false),
@@ -92,8 +91,7 @@ async fn a_public_file_with_secrets_causes_a_warning() {
     ] {
         std::fs::write(&config, text).expect("written");
         set_mode(&config, mode);
-        let process =
-            stanchion(directory.path()).args(["key", "list", "--config", "stanchion.toml"]);
+        let process = site.command(&["key", "list", "--config", "stanchion.toml"]);
         let (status, running) = crate::process::finish(process).await;
         assert!(status.success());
         let log = running.stderr();

@@ -1,12 +1,11 @@
 //! A server behind `PgBouncer` in transaction mode, with fewer connections than clients.
 
 use futures_util::future::join_all;
-use reqwest::Method;
 use serde_json::json;
 use stanchion_testkit::{PgBouncer, Postgres, TempDir, assert_contains};
 
-use crate::process::{new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, product, serve};
+use crate::process::{Arguments as _, new_key, stanchion, succeed};
+use crate::server::{Server, id_of, serve};
 
 const CLIENTS: usize = 32;
 /// Tokens of a limit that all clients check.
@@ -15,14 +14,12 @@ const BURST: usize = 20;
 /// Uses the catalog, stock, jobs and limits. Returns whether the limit allowed the check.
 async fn client(server: &Server, number: usize) -> bool {
     let sku = format!("POOL-{number}");
-    let created = server.post("/v1/products", product(&sku)).await;
-    let path = format!("/v1/products/{}", created["id"].as_str().expect("an id"));
+    let path = format!("/v1/products/{}", server.product(&sku).await);
     assert_eq!(server.json(&path).await["sku"], sku.as_str());
 
     let lines = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 60});
     let reserved = server.post("/v1/reservations", lines).await;
-    let id = reserved["id"].as_str().expect("an id");
-    let commit = format!("/v1/reservations/{id}/commit");
+    let commit = format!("/v1/reservations/{}/commit", id_of(&reserved));
     server.post(&commit, json!({})).await;
 
     let job = json!({"kind": "greet", "queue": "pool", "args": {}});
@@ -30,14 +27,10 @@ async fn client(server: &Server, number: usize) -> bool {
     let claim = json!({"worker": sku, "wait_seconds": 20});
     let claimed = server.post("/v1/queues/pool/claim", claim).await;
     let job = &claimed["jobs"][0];
-    let complete = format!("/v1/jobs/{}/complete", job["id"].as_str().expect("a job"));
-    let fence = json!({"attempt": job["attempt"], "lease": job["lease"]});
-    server.post(&complete, fence).await;
+    server.report(job, "complete", json!({})).await;
 
     let check = json!({"limit": "pool", "key": "k"});
-    let checked = server.request(Method::POST, "/v1/limits/check");
-    let checked = checked.json(&check).read_json().await;
-    checked["allowed"] == true
+    server.post("/v1/limits/check", check).await["allowed"] == true
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -50,7 +43,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let pooled = pooler.url(database.url());
     let on = |process: stanchion_testkit::Process| {
         process
-            .env("STANCHION_DATABASE__URL", &pooled)
+            .on_database(&pooled)
             .env("STANCHION_DATABASE__POOLER", "transaction")
             .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "30000")
@@ -63,9 +56,8 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let key = new_key(on(stanchion(directory.path())), scopes).await;
     let mut server = Server::start(on(serve(directory.path()))).await;
     server.key = key;
-    server.post("/v1/products", product("HOT")).await;
-    let adjust = json!({"delta": CLIENTS + 7});
-    server.post("/v1/stock/HOT/adjustments", adjust).await;
+    server.product("HOT").await;
+    server.adjust("HOT", CLIENTS as i64 + 7).await;
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 86_400}, "burst": BURST});
     server.put("/v1/limits/pool", limit).await;
 

@@ -29,6 +29,8 @@ pub(crate) fn configured(process: Process, directory: &Path) -> Process {
 pub(crate) trait Arguments {
     /// Runs a server on a free port.
     fn serving(self) -> Self;
+    /// Uses the database at `url`.
+    fn on_database(self, url: impl AsRef<OsStr>) -> Self;
     /// Uses the database at `url`, and creates its tables.
     fn migrating(self, url: impl AsRef<OsStr>) -> Self;
 }
@@ -38,8 +40,12 @@ impl Arguments for Process {
         self.args(["serve", "--listen", "127.0.0.1:0"])
     }
 
-    fn migrating(self, url: impl AsRef<OsStr>) -> Self {
+    fn on_database(self, url: impl AsRef<OsStr>) -> Self {
         self.env("STANCHION_DATABASE__URL", url)
+    }
+
+    fn migrating(self, url: impl AsRef<OsStr>) -> Self {
+        self.on_database(url)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
     }
 }
@@ -58,15 +64,17 @@ pub(crate) async fn finish(process: Process) -> (ExitStatus, Running) {
     (status, running)
 }
 
+/// Waits until a process exits with this code.
+pub(crate) async fn assert_exit(running: &Running, code: i32) {
+    let status = running.wait(DEADLINE).await;
+    let output = running.stdout() + &running.stderr();
+    assert_eq!(status.code(), Some(code), "{status}\n{output}");
+}
+
 /// Runs a command, expects success and returns its standard output.
 pub(crate) async fn succeed(process: Process) -> String {
-    let (status, running) = finish(process).await;
-    assert!(
-        status.success(),
-        "{status}\n{}{}",
-        running.stdout(),
-        running.stderr()
-    );
+    let running = process.start();
+    assert_exit(&running, 0).await;
     running.stdout()
 }
 
@@ -78,9 +86,7 @@ pub(crate) async fn import(process: Process, lines: &[u8]) -> String {
 /// Stops a process with SIGTERM and expects exit code 0.
 pub(crate) async fn terminate(running: &Running) {
     running.terminate();
-    let status = running.wait(DEADLINE).await;
-    let output = running.stdout() + &running.stderr();
-    assert_eq!(status.code(), Some(0), "{output}");
+    assert_exit(running, 0).await;
 }
 
 /// Creates an API key with these scopes.
@@ -92,13 +98,7 @@ pub(crate) async fn new_key(process: Process, scopes: &str) -> String {
 
 /// Runs a command, expects exit code 1 and returns its standard error.
 pub(crate) async fn fail(process: Process) -> String {
-    let (status, running) = finish(process).await;
-    assert_eq!(
-        status.code(),
-        Some(1),
-        "{}{}",
-        running.stdout(),
-        running.stderr()
-    );
+    let running = process.start();
+    assert_exit(&running, 1).await;
     running.stderr()
 }

@@ -61,7 +61,7 @@ async fn a_standby_of_postgres_can_be_read() {
     let other = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let url = postgres.url();
-    let process = || stanchion(other.path()).env("STANCHION_DATABASE__URL", &url);
+    let process = || stanchion(other.path()).on_database(&url);
     succeed(process().arg("migrate")).await;
     fill(process).await;
     let signal = postgres.directory().join("data/standby.signal");

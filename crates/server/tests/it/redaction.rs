@@ -1,10 +1,11 @@
 //! Secrets in the output of the server, and on the network.
 
 use stanchion::config;
-use stanchion_testkit::{TempDir, assert_contains};
+use stanchion_testkit::{assert_contains, assert_lacks};
 
-use crate::process::{fail, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::process::{Arguments as _, fail, succeed};
+use crate::server::Server;
+use crate::site::Site;
 
 const PASSWORD: &str = "hunter2x";
 
@@ -52,7 +53,7 @@ fn no_configuration_key_shows_the_password_of_a_url() {
                 let file = shown(&format!("[{section}]\n{name} = {value}"), &[]);
                 assert!(!file.contains(PASSWORD), "{} = {value}: {file}", key.name);
                 let variable = shown("", &[(key.variable(), value)]);
-                assert!(!variable.contains(PASSWORD), "{variable}");
+                assert_lacks(&variable, PASSWORD);
             }
             let plain = shown("", &[(key.variable(), url.to_owned())]);
             assert!(!plain.contains(PASSWORD), "{} = {url}: {plain}", key.name);
@@ -76,10 +77,10 @@ fn a_url_in_the_place_of_a_key_does_not_show_its_password() {
 
 #[tokio::test]
 async fn errors_logs_and_the_greeting_contain_no_password() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let with_tokens = || {
         // No server listens on port 1.
-        serve(directory.path())
+        site.serve()
             .env("STANCHION_AUTH__JWKS", "http://u:hunter2x@127.0.0.1:1/jwks")
             .env(
                 "STANCHION_AUTH__ISSUER",
@@ -89,25 +90,25 @@ async fn errors_logs_and_the_greeting_contain_no_password() {
     };
     let printed = succeed(with_tokens().arg("--check")).await;
     assert_contains(&printed, "jwks = \"http://***@127.0.0.1:1/jwks\"");
-    assert!(!printed.contains(PASSWORD), "{printed}");
+    assert_lacks(&printed, PASSWORD);
 
     let server = Server::start(with_tokens()).await;
     server.stop().await;
     let logged = server.running.stdout() + &server.running.stderr();
     assert_contains(&logged, "cannot read the JWKS");
-    assert!(!logged.contains(PASSWORD), "{logged}");
+    assert_lacks(&logged, PASSWORD);
 
     let url = "postgres://u:hunter2x@127.0.0.1:1/d";
-    let error = fail(serve(directory.path()).env("STANCHION_DATABASE__URL", url)).await;
+    let error = fail(site.serve().on_database(url)).await;
     assert_contains(&error, "postgres://u:***@127.0.0.1:1/d");
-    assert!(!error.contains(PASSWORD), "{error}");
+    assert_lacks(&error, PASSWORD);
 }
 
 #[tokio::test]
 async fn a_public_address_without_tls_causes_a_warning() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let warning = "API keys can be read on the network";
-    let public = || stanchion(directory.path()).args(["serve", "--listen", "0.0.0.0:0"]);
+    let public = || site.command(&["serve", "--listen", "0.0.0.0:0"]);
     let server = Server::start(public()).await;
     assert_eq!(server.status("/metrics").await, 401);
     server.stop().await;
@@ -117,14 +118,14 @@ async fn a_public_address_without_tls_causes_a_warning() {
     assert_contains(&printed, warning);
     let behind_a_proxy = public().env("STANCHION_SERVER__TRUSTED_PROXIES", "10.0.0.0/8");
     let printed = succeed(behind_a_proxy.arg("--check")).await;
-    assert!(!printed.contains(warning), "{printed}");
+    assert_lacks(&printed, warning);
 }
 
 #[tokio::test]
 async fn unknown_parameters_of_the_database_url_are_not_logged() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let url = format!("postgres://u@127.0.0.1:1/d?sslpassword={PASSWORD}");
-    let process = stanchion(directory.path()).args(["serve", "--check"]);
-    let complaint = fail(process.env("STANCHION_DATABASE__URL", url)).await;
-    assert!(!complaint.contains(PASSWORD), "{complaint}");
+    let process = site.command(&["serve", "--check"]);
+    let complaint = fail(process.on_database(url)).await;
+    assert_lacks(&complaint, PASSWORD);
 }

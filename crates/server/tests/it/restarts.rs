@@ -57,35 +57,26 @@ impl Balancer {
         while !self.has_ended.load(Ordering::Relaxed) {
             requests.tick().await;
             let next = self.next.fetch_add(1, Ordering::Relaxed);
-            let server = {
-                let ready = self.ready.lock().expect("no panic");
-                ready.get(next % ready.len().max(1)).cloned()
-            };
-            let Some(server) = server else {
-                let failure = "no server is ready".to_owned();
-                self.failures.lock().expect("no panic").push(failure);
-                continue;
-            };
-            let response = client.get(format!("{server}/v1/categories")).send().await;
-            let response = response.and_then(reqwest::Response::error_for_status);
-            match response {
-                Ok(_) => {
-                    self.answered.fetch_add(1, Ordering::Relaxed);
-                }
-                Err(error) => {
-                    let failure = format!("{error:?}");
-                    self.failures.lock().expect("no panic").push(failure);
-                }
+            match self.send(&client, next).await {
+                Ok(()) => _ = self.answered.fetch_add(1, Ordering::Relaxed),
+                Err(failure) => self.failures.lock().expect("no panic").push(failure),
             }
         }
     }
 
-    fn add(&self, server: &Server) {
-        let mut servers = self.servers.lock().expect("no panic");
-        servers.push(server.base.clone());
+    async fn send(&self, client: &Client, next: usize) -> Result<(), String> {
+        let ready = self.ready.lock().expect("no panic").clone();
+        let server = ready.get(next % ready.len().max(1));
+        let url = format!("{}/v1/categories", server.ok_or("no server is ready")?);
+        let response = client.get(url).send().await;
+        let response = response.and_then(reqwest::Response::error_for_status);
+        response.map(drop).map_err(|error| format!("{error:?}"))
     }
 
-    async fn has_seen(&self, server: &Server) {
+    /// Adds a server, and waits until its check succeeds.
+    async fn add(&self, server: &Server) {
+        let base = server.base.clone();
+        self.servers.lock().expect("no panic").push(base);
         stanchion_testkit::eventually("the server is ready", DEADLINE, || async {
             self.ready.lock().expect("no panic").contains(&server.base)
         })
@@ -101,15 +92,12 @@ async fn a_rolling_restart_fails_no_request() {
     };
     let balancer = Arc::new(Balancer::default());
     let mut servers = vec![start().await, start().await];
-    for server in &servers {
-        balancer.add(server);
-    }
     let checks = tokio::spawn({
         let balancer = Arc::clone(&balancer);
         async move { balancer.check().await }
     });
     for server in &servers {
-        balancer.has_seen(server).await;
+        balancer.add(server).await;
     }
     let clients = (0..CLIENTS).map(|n| {
         let client = match n % 2 {
@@ -122,8 +110,7 @@ async fn a_rolling_restart_fails_no_request() {
     let clients: Vec<_> = clients.collect();
     for _ in 0..3 {
         let new = start().await;
-        balancer.add(&new);
-        balancer.has_seen(&new).await;
+        balancer.add(&new).await;
         servers.push(new);
         let old = servers.remove(0);
         terminate(&old.running).await;
@@ -134,10 +121,6 @@ async fn a_rolling_restart_fails_no_request() {
         task.await.expect("no panic");
     }
     let failures = balancer.failures.lock().expect("no panic");
-    assert!(
-        failures.is_empty(),
-        "{} failures: {failures:#?}",
-        failures.len()
-    );
+    assert!(failures.is_empty(), "{failures:#?}");
     assert!(balancer.answered.load(Ordering::Relaxed) > 100);
 }

@@ -1,85 +1,52 @@
-use std::path::Path;
 use std::time::Duration;
 
 use reqwest::Method;
-use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, eventually};
+use stanchion_testkit::{assert_contains, eventually};
 
-use crate::process::{fail, stanchion, succeed};
-use crate::server::{Server, serve, status};
+use crate::process::succeed;
+use crate::server::{Server, id_of, status};
+use crate::site::Site;
 
 /// One second is promised; the rest allows for a busy machine.
 const WITHIN: Duration = Duration::from_secs(4);
 
 #[tokio::test]
 async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
-    let directory = TempDir::new().expect("a directory");
-    reject_a_revoked_key(directory.path(), |process| process).await;
+    reject_a_revoked_key(Site::new()).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_reject_a_revoked_key() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let url = database.url().to_owned();
-    let on = |process: Process| process.env("STANCHION_DATABASE__URL", &url);
-    succeed(on(stanchion(directory.path())).arg("migrate")).await;
-    reject_a_revoked_key(directory.path(), on).await;
+    reject_a_revoked_key(Site::on_postgres().await.migrated().await).await;
 }
 
-async fn reject_a_revoked_key(directory: &Path, on: impl Fn(Process) -> Process) {
-    let first = Server::start(on(serve(directory))).await;
-    let second = Server::start(on(serve(directory))).await;
-    let create = [
-        "key",
-        "create",
-        "--name",
-        "shop",
-        "--scopes",
-        "ops,catalog:write",
-        "--expires",
-        "1d",
-        "--json",
-    ];
+async fn reject_a_revoked_key(site: Site) {
+    let first = Server::start(site.serve()).await;
+    let second = Server::start(site.serve()).await;
+    let create = "key create --name shop --scopes ops,catalog:write --expires 1d --json";
     for revoke_by_command in [true, false] {
-        let made = succeed(on(stanchion(directory)).args(create)).await;
+        let made = succeed(site.command(&[]).args(create.split(' '))).await;
         let made: serde_json::Value = serde_json::from_str(&made).expect("JSON");
-        let (id, key) = (
-            made["id"].as_str().expect("an id"),
-            made["key"].as_str().expect("a key"),
-        );
-        for server in [&first, &second] {
-            assert_eq!(status(server.with(key, Method::GET, "/v1/keys")).await, 200);
-        }
+        let (id, key) = (id_of(&made), made["key"].as_str().expect("a key"));
+        let list = |server: &Server| status(server.with(key, Method::GET, "/v1/keys"));
+        assert_eq!([list(&first).await, list(&second).await], [200, 200]);
         if revoke_by_command {
-            succeed(on(stanchion(directory)).args(["key", "revoke", id])).await;
+            site.succeed(&["key", "revoke", id]).await;
         } else {
             let revoke = first.with(key, Method::DELETE, &format!("/v1/keys/{id}"));
             assert_eq!(status(revoke).await, 204);
-            assert_eq!(
-                status(first.with(key, Method::GET, "/v1/keys")).await,
-                401,
-                "the server that revokes a key rejects it immediately"
-            );
+            assert_eq!(list(&first).await, 401, "this server knows it immediately");
         }
         for server in [&first, &second] {
-            eventually("the revoked key is rejected", WITHIN, || async {
-                status(server.with(key, Method::GET, "/v1/keys")).await == 401
-            })
-            .await;
+            let is_rejected = async || list(server).await == 401;
+            eventually("the revoked key is rejected", WITHIN, is_rejected).await;
         }
-        let complaint = fail(on(stanchion(directory)).args(["key", "revoke", id])).await;
+        let complaint = site.fail(&["key", "revoke", id]).await;
         assert_contains(&complaint, "cannot revoke key");
     }
-    let listed = succeed(on(stanchion(directory)).args(["key", "list"])).await;
-    assert_eq!(
-        listed
-            .lines()
-            .filter(|line| line.contains("revoked 2"))
-            .count(),
-        2,
-        "{listed}"
-    );
+    let listed = site.succeed(&["key", "list"]).await;
+    assert_eq!(listed.matches("revoked 2").count(), 2, "{listed}");
     first.stop().await;
     second.stop().await;
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Process, Running, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::process::{Arguments as _, DEADLINE, new_key, stanchion};
+use crate::process::{Arguments as _, DEADLINE, assert_exit, new_key, stanchion};
 
 pub(crate) struct Server {
     pub(crate) running: Running,
@@ -141,10 +141,18 @@ impl Server {
         self.until(&path, |job| job["state"] == state).await
     }
 
+    /// Sends `complete` or `fail` for a claimed job. The fence is added to `body`.
+    pub(crate) async fn report(&self, job: &Value, report: &str, mut body: Value) {
+        body["attempt"] = job["attempt"].clone();
+        body["lease"] = job["lease"].clone();
+        let path = format!("/v1/jobs/{}/{report}", id_of(job));
+        self.post(&path, body).await;
+    }
+
     /// Creates an active product and returns its id.
     pub(crate) async fn product(&self, sku: &str) -> String {
         let created = self.post("/v1/products", product(sku)).await;
-        created["id"].as_str().expect("an id").to_owned()
+        id_of(&created).to_owned()
     }
 
     /// Changes the units on hand of a SKU.
@@ -156,6 +164,17 @@ impl Server {
     pub(crate) async fn set_switch(&self, name: &str, enabled: bool) {
         let path = format!("/v1/switches/{name}");
         self.put(&path, json!({"enabled": enabled})).await;
+    }
+
+    /// Waits until a GET without a credential has this status; 0 stands for no response.
+    pub(crate) async fn wait_for_status(&self, path: &str, status: u16) {
+        let has_status = async || self.status(path).await == status;
+        eventually(&format!("{status} for {path}"), DEADLINE, has_status).await;
+    }
+
+    /// Waits for a line of output that contains `text`, and returns it.
+    pub(crate) async fn logs(&self, text: &str) -> String {
+        self.running.wait_for_line(text, DEADLINE).await
     }
 
     /// Waits until the metrics contain `text`.
@@ -172,11 +191,8 @@ impl Server {
     /// The body of a successful GET without a credential.
     pub(crate) async fn text(&self, path: &str) -> String {
         let response = self.anonymous(Method::GET, path).fetch().await;
-        assert!(
-            response.status().is_success(),
-            "{path}: {}",
-            response.status()
-        );
+        let status = response.status();
+        assert!(status.is_success(), "{path}: {status}");
         response.text().await.expect("a body")
     }
 
@@ -194,8 +210,7 @@ impl Server {
     /// Stops the server with SIGINT and expects exit code 0.
     pub(crate) async fn stop(&self) {
         self.running.interrupt();
-        let status = self.running.wait(DEADLINE).await;
-        assert_eq!(status.code(), Some(0), "{}", self.running.stderr());
+        assert_exit(&self.running, 0).await;
     }
 }
 
@@ -234,6 +249,17 @@ pub(crate) async fn status(request: RequestBuilder) -> u16 {
         .send()
         .await
         .map_or(0, |response| response.status().as_u16())
+}
+
+/// Returns the field `id` of a resource.
+pub(crate) fn id_of(resource: &Value) -> &str {
+    resource["id"].as_str().expect("an id")
+}
+
+/// Returns the lines of an import of `count` products.
+pub(crate) fn product_lines(count: usize) -> Vec<u8> {
+    let line = |n| format!("{}\n", product(&format!("P-{n}")));
+    (0..count).map(line).collect::<String>().into_bytes()
 }
 
 pub(crate) fn product(sku: &str) -> Value {

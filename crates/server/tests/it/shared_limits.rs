@@ -7,11 +7,12 @@ use reqwest::{Client, Method};
 use serde_json::{Value, json};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
-    Postgres, Process, Redis, RedisOptions, TempDir, assert_contains, eventually, free_port,
+    Postgres, Process, Redis, RedisOptions, assert_contains, assert_lacks, eventually, free_port,
 };
 
 use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve};
+use crate::site::Site;
 
 fn on_redis(process: Process, redis: &Redis) -> Process {
     process
@@ -52,8 +53,7 @@ async fn two_servers(
     directory: &Path,
     configure: impl Fn(Process, usize) -> Process,
 ) -> (Server, Server) {
-    let demo = configure(serve(directory), 0);
-    let first = Server::with_key(demo).await;
+    let first = Server::with_key(configure(serve(directory), 0)).await;
     let second = Server::start(configure(serve(directory), 1)).await;
     (first, second)
 }
@@ -70,8 +70,10 @@ fn with_gossip() -> impl Fn(Process, usize) -> Process {
     }
 }
 
-/// Checks that two servers together admit at most the limit.
-async fn assert_shared(first: &Server, second: &Server) {
+/// Starts two servers, and checks that together they admit at most the limit.
+async fn assert_shared(configure: impl Fn(Process) -> Process) {
+    let site = Site::new();
+    let (first, second) = &two_servers(site.path(), |process, _| configure(process)).await;
     put_limit(first, "shared", "deny").await;
     let key = &first.key;
     eventually("the bucket is full for both", DEADLINE, || async {
@@ -83,54 +85,39 @@ async fn assert_shared(first: &Server, second: &Server) {
     let mut admitted = 0;
     for n in 0..40 {
         let server = if n % 2 == 0 { first } else { second };
-        admitted += u64::from(check(server, key, "shared", 1).await.1);
+        admitted += u32::from(check(server, key, "shared", 1).await.1);
     }
     let seconds = (clock.monotonic() - began).as_secs_f64();
     let given = 4.0 * (seconds + 1.0);
-    assert!(
-        f64::from(u32::try_from(admitted).expect("few")) <= given,
-        "{admitted} in {seconds} s"
-    );
+    assert!(f64::from(admitted) <= given, "{admitted} in {seconds} s");
+    first.stop().await;
+    second.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn two_servers_over_one_redis_share_a_limit() {
-    let directory = TempDir::new().expect("a directory");
     let redis = Redis::start(RedisOptions::default()).await;
-    let on_redis = |process, _| on_redis(process, &redis);
-    let (first, second) = two_servers(directory.path(), on_redis).await;
-    assert_shared(&first, &second).await;
-    first.stop().await;
-    second.stop().await;
+    assert_shared(|process| on_redis(process, &redis)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn two_servers_on_one_postgres_share_a_limit_without_redis() {
-    let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
-    let on_postgres = |process: Process, _| process.migrating(database.url());
-    let (first, second) = two_servers(directory.path(), on_postgres).await;
-    assert_shared(&first, &second).await;
-    first.stop().await;
-    second.stop().await;
+    assert_shared(|process| process.migrating(database.url())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_servers_on_one_file_share_a_limit() {
-    let directory = TempDir::new().expect("a directory");
-    let (first, second) = two_servers(directory.path(), |process, _| process).await;
-    assert_shared(&first, &second).await;
-    first.stop().await;
-    second.stop().await;
+    assert_shared(|process| process).await;
 }
 
 #[cfg(feature = "gossip")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_exchange_admitted_tokens_by_gossip() {
-    let directory = TempDir::new().expect("a directory");
-    let (first, second) = two_servers(directory.path(), with_gossip()).await;
+    let site = Site::new();
+    let (first, second) = two_servers(site.path(), with_gossip()).await;
     put_limit(&first, "shared", "deny").await;
     let key = &first.key;
     let full = async |server| remaining(server, key, "shared").await == Some(20);
@@ -150,10 +137,9 @@ async fn servers_exchange_admitted_tokens_by_gossip() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let redis = Redis::start(RedisOptions::default()).await;
-    let demo = on_redis(serve(directory.path()), &redis);
-    let server = Server::with_key(demo).await;
+    let server = Server::with_key(on_redis(site.serve(), &redis)).await;
     for fallback in ["deny", "share"] {
         put_limit(&server, fallback, fallback).await;
     }
@@ -183,9 +169,9 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_check_reports_the_effect_of_a_redis_failover() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let redis = Redis::start(RedisOptions::default()).await;
-    let check = || on_redis(stanchion(directory.path()), &redis).args(["serve", "--check"]);
+    let check = || on_redis(stanchion(site.path()), &redis).args(["serve", "--check"]);
     let printed = succeed(check().env("STANCHION_LIMITER__LEASES", "false")).await;
     assert_contains(&printed, "# a failover of Redis admits nothing beyond");
     let _replica = Redis::start(RedisOptions {
@@ -195,34 +181,33 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
     .await;
     redis.wait_for_replicas(1).await;
     let printed = succeed(check()).await;
-    assert!(
-        printed.contains("TWICE") && printed.contains("min-replicas-to-write"),
-        "{printed}"
-    );
+    assert_contains(&printed, "TWICE");
+    assert_contains(&printed, "min-replicas-to-write");
 }
 
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_wrong_password_for_redis_is_reported_at_the_start() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let redis = Redis::start(RedisOptions {
         password: Some("right".to_owned()),
         ..RedisOptions::default()
     })
     .await;
     let url = format!("redis://:wrong@127.0.0.1:{}/", redis.port());
-    let wrong = on_redis(serve(directory.path()), &redis).env("STANCHION_LIMITER__URLS", url);
+    let wrong = on_redis(site.serve(), &redis).env("STANCHION_LIMITER__URLS", url);
     let complaint = fail(wrong).await;
     assert_contains(&complaint, "Redis refuses");
-    assert!(!complaint.contains("wrong@"), "{complaint}");
+    assert_lacks(&complaint, "wrong@");
 }
 
 #[tokio::test]
 #[ignore = "needs Envoy"]
 async fn the_service_for_envoy_listens_on_its_configured_address() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let address = format!("127.0.0.1:{}", free_port());
-    let process = serve(directory.path())
+    let process = site
+        .serve()
         .env("STANCHION_LIMITER__ENVOY_LISTEN", &address)
         .env(
             "STANCHION_LIMITER__ENVOY_RULES",

@@ -1,23 +1,23 @@
 //! Export of spans to a collector, in builds with the feature `otlp`.
 
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::body::Bytes;
 use axum::routing::post;
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::eventually;
 use tokio::net::TcpListener;
 
 use crate::observed::{PARENT, TRACE, request_in_trace};
 use crate::process::DEADLINE;
-use crate::server::{Server, serve};
+use crate::server::Server;
+use crate::site::Site;
 
 /// Requests that a collector received.
 pub(crate) type Received = Arc<Mutex<Vec<Vec<u8>>>>;
 
-/// Starts a fake OTLP collector, which stores the bodies of all exports of spans and returns 200.
-pub(crate) async fn collector() -> (SocketAddr, Received) {
+/// Starts a fake OTLP collector, which stores the bodies of all exports of spans and returns 200. Returns its URL.
+pub(crate) async fn collector() -> (String, Received) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
     let received = Received::default();
@@ -25,7 +25,7 @@ pub(crate) async fn collector() -> (SocketAddr, Received) {
     let store = async move |body: Bytes| kept.lock().expect("no panic").push(body.to_vec());
     let router = Router::new().route("/v1/traces", post(store));
     tokio::spawn(axum::serve(listener, router).into_future());
-    (address, received)
+    (format!("http://{address}"), received)
 }
 
 /// Bodies of the requests that a collector received.
@@ -35,20 +35,17 @@ pub(crate) fn bodies(received: &Received) -> Vec<Vec<u8>> {
 
 #[tokio::test]
 async fn exported_spans_continue_the_trace_of_the_client() {
-    let directory = TempDir::new().expect("a directory");
-    let (address, received) = collector().await;
-    let process = serve(directory.path())
-        .env(
-            "STANCHION_TELEMETRY__OTLP_EXPORT",
-            format!("http://{address}"),
-        )
+    let site = Site::new();
+    let (url, received) = collector().await;
+    let process = site
+        .serve()
+        .env("STANCHION_TELEMETRY__OTLP_EXPORT", url)
         .env("STANCHION_TELEMETRY__SERVICE_NAME", "shop-under-test");
     let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
     server.stop().await;
     let holds = |wanted: &[u8]| {
-        let received = received.lock().expect("no panic");
-        let mut received = received.iter();
+        let mut received = bodies(&received).into_iter();
         received.any(|request| request.windows(wanted.len()).any(|bytes| bytes == wanted))
     };
     eventually("the span has arrived", DEADLINE, || async {
@@ -70,9 +67,10 @@ async fn exported_spans_continue_the_trace_of_the_client() {
 
 #[tokio::test]
 async fn an_unreachable_collector_does_not_block_the_server() {
-    let directory = TempDir::new().expect("a directory");
-    let process =
-        serve(directory.path()).env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");
+    let site = Site::new();
+    let process = site
+        .serve()
+        .env("STANCHION_TELEMETRY__OTLP_EXPORT", "http://127.0.0.1:1");
     let server = Server::start(process).await;
     request_in_trace(&server, "/v1/categories").await;
     server.stop().await;

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, StatementStatus};
+use stanchion::modules::MIGRATIONS;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Statement, Store, StoreConfig, StoreError};
-use stanchion_testkit::TempDir;
+use stanchion_testkit::SqliteFile;
 
 /// Columns of a product for the placeholders of the catalog.
 const PLACEHOLDERS: [(&str, &str); 3] = [
@@ -97,24 +98,11 @@ fn count(connection: &Connection, sql: &str) -> Option<i32> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_prepares_no_statement_again_for_other_values() {
-    let directory = TempDir::new().expect("a directory");
-    let config = StoreConfig::new(format!(
-        "sqlite:{}",
-        directory.path().join("shop.db").display()
-    ));
+    let file = SqliteFile::temporary();
+    let config = StoreConfig::new(file.url());
     let store = Store::open(config, Clock::system(), Entropy::system());
     let store = store.await.expect("a database");
-    let migrations = [
-        stanchion_store::MIGRATIONS,
-        stanchion_web::keys::MIGRATIONS,
-        stanchion_catalog::MIGRATIONS,
-        stanchion_stock::MIGRATIONS,
-        stanchion_jobs::MIGRATIONS,
-        stanchion_limiter::registry::MIGRATIONS,
-        stanchion_guard::MIGRATIONS,
-        stanchion_incident::MIGRATIONS,
-    ];
-    store.migrate(&migrations).await.expect("tables");
+    store.migrate(&MIGRATIONS).await.expect("tables");
     let Backend::Sqlite(sqlite) = store.backend() else {
         panic!("SQLite")
     };

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use reqwest::Method;
-use rusqlite::Connection;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, eventually};
+use stanchion_testkit::{assert_contains, eventually};
 
-use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server, serve};
+use crate::process::{DEADLINE, finish, new_key, stanchion};
+use crate::server::{Fetch as _, Server, id_of};
+use crate::site::Site;
 
 /// Time until an expired reservation is released, long enough for a busy machine.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -24,8 +24,8 @@ async fn available(server: &Server, sku: &str) -> i64 {
 }
 
 /// Starts a server with five units of the product `A`.
-async fn server_with_stock(directory: &TempDir) -> Server {
-    let server = Server::with_key(serve(directory.path())).await;
+async fn server_with_stock(site: &Site) -> Server {
+    let server = Server::with_key(site.serve()).await;
     assert_eq!(server.create(&server.key, "A").await.status(), 201);
     server.adjust("A", 5).await;
     server
@@ -33,8 +33,8 @@ async fn server_with_stock(directory: &TempDir) -> Server {
 
 #[tokio::test]
 async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::demo(directory.path()).await;
+    let site = Site::new();
+    let server = Server::demo(site.path()).await;
     let list = server.json("/v1/products?limit=200").await;
     let items = list["items"].as_array().expect("a list").clone();
     for item in items.iter().step_by(50) {
@@ -44,14 +44,14 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let sku = items[0]["sku"].as_str().expect("a SKU").to_owned();
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);
-    let said = succeed(stanchion(directory.path()).arg("audit")).await;
+    let said = site.succeed(&["audit"]).await;
     assert_contains(&said, "the ledger is consistent");
     server.stop().await;
 
-    let database = Connection::open(directory.path().join("shop.db")).expect("the file");
+    let database = site.connect();
     let broken = "UPDATE stanchion_stock_stock SET on_hand = on_hand + 1 WHERE sku = ?1";
     database.execute(broken, [&sku]).expect("broken");
-    let audit = stanchion(directory.path()).args(["audit", "--json"]);
+    let audit = site.command(&["audit", "--json"]);
     let (status, running) = finish(audit).await;
     assert_eq!(status.code(), Some(1));
     let said = running.stdout();
@@ -59,42 +59,32 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let finding: Value = serde_json::from_str(first).expect("JSON");
     assert_eq!(finding["breach"], "on_hand");
     assert_eq!(finding["subject"], json!(sku));
-    assert!(
-        fail(stanchion(directory.path()).arg("audit"))
-            .await
-            .is_empty()
-    );
+    assert_eq!(site.fail(&["audit"]).await, "");
 }
 
 #[tokio::test]
 async fn an_expired_reservation_is_released_and_cannot_be_committed() {
-    let directory = TempDir::new().expect("a directory");
-    let server = server_with_stock(&directory).await;
+    let site = Site::new();
+    let server = server_with_stock(&site).await;
     let line = json!({"lines": [{"sku": "A", "quantity": 3}], "ttl_seconds": 1});
-    let (status, reserved) = post(&server, "/v1/reservations", line).await;
-    assert_eq!(status, 201, "{reserved}");
+    let reserved = server.post("/v1/reservations", line).await;
     eventually("the units are available again", RELEASE_TIMEOUT, || async {
         available(&server, "A").await == 5
     })
     .await;
-    let path = format!(
-        "/v1/reservations/{}/commit",
-        reserved["id"].as_str().expect("an id")
-    );
+    let path = format!("/v1/reservations/{}/commit", id_of(&reserved));
     let (status, late) = post(&server, &path, json!({})).await;
-    assert_eq!(
-        (status, &late["type"]),
-        (409, &json!("/problems/reservation-settled"))
-    );
+    assert_eq!(status, 409);
+    assert_eq!(late["type"], "/problems/reservation-settled");
     assert_eq!(late["reservation"]["state"], "expired");
     server.stop().await;
 }
 
 #[tokio::test]
 async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
-    let directory = TempDir::new().expect("a directory");
-    let server = server_with_stock(&directory).await;
-    let key = |scopes: &'static str| new_key(stanchion(directory.path()), scopes);
+    let site = Site::new();
+    let server = server_with_stock(&site).await;
+    let key = |scopes: &'static str| new_key(stanchion(site.path()), scopes);
     let (till, other) = (key("stock:write").await, key("stock:write").await);
     let (reader, stranger) = (key("stock:read").await, key("catalog:write").await);
     let line = json!({"lines": [{"sku": "A", "quantity": 1}]});
@@ -110,7 +100,7 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     assert_eq!(status, 201, "{others}");
     assert_ne!(others["id"], made["id"], "another caller used the key");
 
-    let path = format!("/v1/reservations/{}", made["id"].as_str().expect("an id"));
+    let path = format!("/v1/reservations/{}", id_of(&made));
     let request = server.with(&reader, Method::GET, &path);
     let (status, seen) = request.status_and_json().await;
     assert_eq!((status, &seen["id"]), (200, &made["id"]));
@@ -126,11 +116,11 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     server.stop().await;
 }
 
-/// Changes the stock of a product while another client keeps its table locked. `process` has the settings of the database.
-async fn change_locked_stock(process: impl Fn() -> Process, lock: impl AsyncFnOnce()) -> Server {
-    succeed(process().arg("migrate")).await;
-    let serve = process()
-        .serving()
+/// Changes the stock of a product while another client keeps its table locked.
+async fn change_locked_stock(site: &Site, lock: impl AsyncFnOnce()) -> Server {
+    site.succeed(&["migrate"]).await;
+    let serve = site
+        .serve()
         .env("STANCHION_STOCK__DEADLINE_MS", "300")
         // Without its own deadline, the change would wait for these timeouts.
         .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "3600000")
@@ -149,14 +139,10 @@ async fn change_locked_stock(process: impl Fn() -> Process, lock: impl AsyncFnOn
 
 #[tokio::test]
 async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
-    let directory = TempDir::new().expect("a directory");
-    let mut other = None;
-    let lock = async || {
-        let connection = Connection::open(directory.path().join("shop.db")).expect("the file");
-        connection.execute_batch("BEGIN IMMEDIATE").expect("a lock");
-        other = Some(connection);
-    };
-    let server = change_locked_stock(|| stanchion(directory.path()), lock).await;
+    let site = Site::new();
+    let other = site.connect();
+    let lock = async || other.execute_batch("BEGIN IMMEDIATE").expect("a lock");
+    let server = change_locked_stock(&site, lock).await;
     drop(other);
     server.stop().await;
 }
@@ -164,16 +150,14 @@ async fn a_locked_sqlite_file_delays_a_change_of_stock_until_its_deadline() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_table_of_postgres_delays_a_change_of_stock_until_its_deadline() {
-    let directory = TempDir::new().expect("a directory");
-    let database = Postgres::shared().await.empty_database().await;
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let other = PgConnection::connect(database.url()).await;
+    let site = Site::on_postgres().await;
+    let other = PgConnection::connect(site.postgres().url()).await;
     let mut other = other.expect("a session");
     let lock = async || {
         let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_stock.stock");
         lock.execute(&mut other).await.expect("a lock");
     };
-    let server = change_locked_stock(process, lock).await;
+    let server = change_locked_stock(&site, lock).await;
     other.close().await.expect("the lock is free");
     server.stop().await;
 }

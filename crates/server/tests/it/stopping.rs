@@ -1,11 +1,12 @@
 use std::time::Duration;
 
-use stanchion_testkit::{TempDir, assert_contains, eventually};
+use stanchion_testkit::assert_contains;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::process::{DEADLINE, directory_with_database, stanchion};
-use crate::server::{Server, product, serve};
+use crate::process::{DEADLINE, assert_exit};
+use crate::server::{Server, product};
+use crate::site::Site;
 
 /// Sends the first part of an import.
 async fn unfinished_import(server: &Server) -> TcpStream {
@@ -31,15 +32,12 @@ async fn send_chunk(stream: &mut TcpStream, line: &str) {
 
 #[tokio::test]
 async fn open_requests_finish_after_ctrl_c() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::with_key(serve(directory.path())).await;
+    let site = Site::new();
+    let server = Server::with_key(site.serve()).await;
     let mut import = unfinished_import(&server).await;
     server.running.interrupt();
-    server.running.wait_for_line("stopping", DEADLINE).await;
-    eventually("new connections are rejected", DEADLINE, || async {
-        server.status("/healthz").await == 0
-    })
-    .await;
+    server.logs("stopping").await;
+    server.wait_for_status("/healthz", 0).await;
 
     send_chunk(&mut import, &product("SLOW-2").to_string()).await;
     import.write_all(b"0\r\n\r\n").await.expect("written");
@@ -50,15 +48,16 @@ async fn open_requests_finish_after_ctrl_c() {
         .expect("a result");
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
     assert_contains(&response, "\"created\":2");
-    let status = server.running.wait(DEADLINE).await;
-    assert_eq!(status.code(), Some(0));
+    assert_exit(&server.running, 0).await;
     assert_contains(&server.running.stderr(), "all requests finished");
 }
 
 #[tokio::test]
 async fn connections_are_closed_after_the_drain_timeout() {
-    let directory = TempDir::new().expect("a directory");
-    let process = serve(directory.path()).env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
+    let site = Site::new();
+    let process = site
+        .serve()
+        .env("STANCHION_SERVER__DRAIN_TIMEOUT_MS", "100");
     let server = Server::with_key(process).await;
     let _import = unfinished_import(&server).await;
     server.running.terminate();
@@ -69,25 +68,24 @@ async fn connections_are_closed_after_the_drain_timeout() {
 
 #[tokio::test]
 async fn a_second_signal_stops_the_server_immediately() {
-    let directory = TempDir::new().expect("a directory");
-    let server = Server::with_key(serve(directory.path())).await;
+    let site = Site::new();
+    let server = Server::with_key(site.serve()).await;
     let _import = unfinished_import(&server).await;
     server.running.interrupt();
-    server.running.wait_for_line("stopping", DEADLINE).await;
+    server.logs("stopping").await;
     server.running.interrupt();
     assert_eq!(server.running.wait(DEADLINE).await.code(), Some(130));
 }
 
 #[tokio::test]
 async fn sighup_ends_neither_a_server_nor_a_worker() {
-    let directory = directory_with_database().await;
-    let server = Server::start(serve(directory.path())).await;
-    let worker = stanchion(directory.path()).arg("work").start();
+    let site = Site::new().migrated().await;
+    let server = Server::start(site.serve()).await;
+    let worker = site.command(&["work"]).start();
     worker.wait_for_line("Stanchion worker", DEADLINE).await;
     for process in [&server.running, &worker] {
         process.hang_up();
         process.interrupt();
-        let status = process.wait(DEADLINE).await;
-        assert_eq!(status.code(), Some(0), "{}", process.stderr());
+        assert_exit(process, 0).await;
     }
 }

@@ -53,7 +53,7 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
     std::fs::write(directory.path().join("chain.pem"), &third.certificate).expect("written");
     server.running.hang_up();
     let rejected = "cannot load the renewed certificate";
-    server.running.wait_for_line(rejected, DEADLINE).await;
+    server.logs(rejected).await;
     assert!(is_served(&server, &second).await, "the key does not match");
     write(directory.path(), &third);
     eventually("the changed files are noticed", DEADLINE, || {

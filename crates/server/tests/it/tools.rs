@@ -10,3 +10,14 @@ mod locking;
 mod previous;
 mod promtool;
 mod workers;
+
+use std::process::Command;
+
+/// Runs a tool. Returns whether it succeeded, and all its output.
+fn run(command: &mut Command) -> (bool, String) {
+    let ended = command.output();
+    let ended = ended.expect("`cargo xtask test --all -p stanchion` installs the tool");
+    let output = [ended.stdout, ended.stderr].concat();
+    let output = String::from_utf8_lossy(&output).into_owned();
+    (ended.status.success(), output)
+}

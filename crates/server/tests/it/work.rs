@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Process, Running, TempDir, assert_contains, eventually};
+use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, eventually};
 
-use crate::process::{DEADLINE, directory_with_database, finish, stanchion, succeed, terminate};
+use crate::process::{DEADLINE, assert_exit, stanchion, succeed, terminate};
+use crate::site::Site;
 
 pub(crate) fn work(directory: &Path) -> Process {
     stanchion(directory)
@@ -29,11 +30,8 @@ fn started(supervisor: &Running) -> Vec<u32> {
         .filter(|line| line.contains("a worker was started"));
     let pid = |line: &str| {
         let (_, rest) = line.split_once("pid=")?;
-        let digits = |c: char| c.is_ascii_digit();
-        let from = rest.find(digits)?;
-        let rest = &rest[from..];
-        let to = rest.find(|c: char| !digits(c)).unwrap_or(rest.len());
-        rest[..to].parse().ok()
+        let mut numbers = rest.split(|c: char| !c.is_ascii_digit());
+        numbers.find_map(|number| number.parse().ok())
     };
     lines.filter_map(pid).collect()
 }
@@ -50,14 +48,13 @@ async fn two_workers(directory: &Path) -> (Running, Vec<u32>) {
     supervisor
         .wait_for_line("runs 2 to 3 workers", DEADLINE)
         .await;
-    eventually("two workers run", DEADLINE, || async {
+    let count = || {
         supervisor
             .stdout()
             .matches("Stanchion worker work-")
             .count()
-            == 2
-    })
-    .await;
+    };
+    eventually("two workers run", DEADLINE, async || count() == 2).await;
     let pids = started(&supervisor);
     assert_eq!(pids.len(), 2, "{}", supervisor.stderr());
     (supervisor, pids)
@@ -65,8 +62,8 @@ async fn two_workers(directory: &Path) -> (Running, Vec<u32>) {
 
 #[tokio::test]
 async fn a_worker_has_metrics_and_stops_gracefully() {
-    let directory = directory_with_database().await;
-    let worker = work(directory.path()).start();
+    let site = Site::new().migrated().await;
+    let worker = work(site.path()).start();
     let line = worker.wait_for_line("metrics    http", DEADLINE).await;
     eventually("the worker has metrics", DEADLINE, || async {
         let shown = metrics_at(&line).await;
@@ -80,12 +77,9 @@ async fn a_worker_has_metrics_and_stops_gracefully() {
 
 #[tokio::test]
 async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end() {
-    let directory = directory_with_database().await;
-    let (supervisor, pids) = two_workers(directory.path()).await;
-    let killed = std::process::Command::new("kill")
-        .args(["-9", &pids[0].to_string()])
-        .status();
-    assert!(killed.expect("kill").success());
+    let site = Site::new().migrated().await;
+    let (supervisor, pids) = two_workers(site.path()).await;
+    succeed(Process::new("kill").args(["-9", &pids[0].to_string()])).await;
     supervisor.wait_for_line("a worker died", DEADLINE).await;
     eventually("the worker is replaced", DEADLINE, || async {
         started(&supervisor).len() == 3
@@ -107,8 +101,8 @@ async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end
 
 #[tokio::test]
 async fn workers_end_when_their_supervisor_is_killed() {
-    let directory = directory_with_database().await;
-    let (supervisor, pids) = two_workers(directory.path()).await;
+    let site = Site::new().migrated().await;
+    let (supervisor, pids) = two_workers(site.path()).await;
     assert!(pids.iter().all(|pid| is_running(*pid)));
     supervisor.kill9();
     eventually("both workers have ended", DEADLINE, || async {
@@ -119,10 +113,10 @@ async fn workers_end_when_their_supervisor_is_killed() {
 
 #[tokio::test]
 async fn workers_read_the_configuration_of_their_supervisor() {
-    let directory = directory_with_database().await;
-    let file = directory.path().join("stanchion.toml");
+    let site = Site::new().migrated().await;
+    let file = site.path().join("stanchion.toml");
     std::fs::write(&file, "[telemetry]\nlog = \"json\"\n").expect("written");
-    let process = work(directory.path()).args(["--min", "1", "--max", "1"]);
+    let process = work(site.path()).args(["--min", "1", "--max", "1"]);
     let supervisor = process.arg("--config").arg(&file).start();
     supervisor.wait_for_line("Stanchion worker", DEADLINE).await;
     terminate(&supervisor).await;
@@ -133,7 +127,7 @@ async fn workers_read_the_configuration_of_their_supervisor() {
 
 #[tokio::test]
 async fn contradictory_arguments_are_rejected() {
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let cases: [&[&str]; 4] = [
         &["--min", "3", "--max", "2"],
         &["--min", "3"],
@@ -141,12 +135,11 @@ async fn contradictory_arguments_are_rejected() {
         &["--worker-name", "me"],
     ];
     for arguments in cases {
-        let (status, running) =
-            finish(stanchion(directory.path()).arg("work").args(arguments)).await;
-        assert_eq!(status.code(), Some(2), "{arguments:?} {}", running.stderr());
+        let running = site.command(&["work"]).args(arguments).start();
+        assert_exit(&running, 2).await;
         assert!(!running.stderr().is_empty());
     }
-    let help = succeed(stanchion(directory.path()).args(["work", "--help"])).await;
+    let help = site.succeed(&["work", "--help"]).await;
     assert_contains(&help, "Example: stanchion work --min 1 --max 8");
-    assert!(!help.contains("--supervisor"), "{help}");
+    assert_lacks(&help, "--supervisor");
 }

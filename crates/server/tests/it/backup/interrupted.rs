@@ -12,8 +12,8 @@ use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::objects::{ObjectKey, Objects};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError};
-use stanchion_testkit::{Postgres, TempDir};
-use tokio::sync::watch;
+use stanchion_testkit::{Postgres, SqliteFile, TempDir, assert_matches};
+use tokio::sync::Notify;
 
 /// Defines a test for each database. An attribute of a case applies to its test on SQLite.
 macro_rules! on_both {
@@ -22,9 +22,8 @@ macro_rules! on_both {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             $(#[$mark])?
             async fn $case() {
-                let directory = super::TempDir::new().unwrap();
-                let url = format!("sqlite:{}/shop.db", directory.path().display());
-                super::$case(super::Shop::new(&url).await).await;
+                let file = super::SqliteFile::temporary();
+                super::$case(super::Shop::new(&file.url()).await).await;
             })+
         }
         mod on_postgres {
@@ -104,23 +103,21 @@ impl Shop {
     async fn back_up(&self, name: &str, interrupt: bool) -> Option<Manifest> {
         let path = self.path(name);
         let new = NewArchive::open(path.to_str().unwrap(), &[], self.directory.path()).unwrap();
-        let (tell, told) = watch::channel(false);
-        let on_event = &mut |event| {
-            tell.send_replace(is_object(&event));
-        };
-        let created = new.create((&self.store, &self.objects), &SCHEMA, on_event);
-        until(interrupt.then_some(told), created).await
+        let source = (&self.store, &self.objects);
+        until(interrupt, async |on_event| {
+            new.create(source, &SCHEMA, on_event).await
+        })
+        .await
     }
 
     async fn restore(&self, name: &str, url: &str, interrupt: bool) -> Option<Manifest> {
         let archive = Archive::open(self.path(name).to_str().unwrap(), &[]).unwrap();
         let target = self.target(url).await.unwrap();
-        let (tell, told) = watch::channel(false);
-        let on_event = &mut |event| {
-            tell.send_replace(is_object(&event));
-        };
-        let restored = archive.restore(&target, &SCHEMA, self.directory.path(), on_event);
-        until(interrupt.then_some(told), restored).await
+        let directory = self.directory.path();
+        until(interrupt, async |on_event| {
+            archive.restore(&target, &SCHEMA, directory, on_event).await
+        })
+        .await
     }
 
     async fn target(&self, url: &str) -> Result<Target, ArchiveError> {
@@ -130,25 +127,21 @@ impl Shop {
     }
 }
 
-fn is_object(event: &Event) -> bool {
-    matches!(event, Event::Objects(Counts { objects: 1.., .. }))
-}
-
-/// Runs an operation. With `told`, drops it after its first object, as a signal does.
+/// Runs an operation. With `interrupt`, drops it after its first object, as a signal does.
 async fn until(
-    told: Option<watch::Receiver<bool>>,
-    run: impl Future<Output = Result<Manifest, ArchiveError>>,
+    interrupt: bool,
+    run: impl AsyncFnOnce(&mut (dyn FnMut(Event) + Send)) -> Result<Manifest, ArchiveError>,
 ) -> Option<Manifest> {
-    let interrupted = async {
-        match told {
-            Some(mut told) => drop(told.wait_for(|told| *told).await),
-            None => std::future::pending().await,
+    let copied = Notify::new();
+    let mut on_event = |event| {
+        if let Event::Objects(Counts { objects: 1.., .. }) = event {
+            copied.notify_one();
         }
     };
     tokio::select! {
         biased;
-        () = interrupted => None,
-        done = run => Some(done.unwrap()),
+        () = copied.notified(), if interrupt => None,
+        done = run(&mut on_event) => Some(done.unwrap()),
     }
 }
 
@@ -179,10 +172,7 @@ async fn an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated(shop: Shop
     for url in [sqlite.as_str(), postgres.url()] {
         assert!(shop.restore("monday", url, true).await.is_none());
         let used = use_database(url).await;
-        assert!(
-            matches!(used, Err(StoreError::IncompleteRestore(_))),
-            "{used:?}"
-        );
+        assert_matches!(used, Err(StoreError::IncompleteRestore(_)));
         shop.restore("monday", url, false).await.unwrap();
         use_database(url).await.unwrap();
         let refused = shop.target(url).await;
@@ -215,10 +205,8 @@ async fn unreadable_objects_are_reported_and_the_others_are_copied(shop: Shop) {
     std::os::unix::fs::symlink("media", shop.path("media")).unwrap();
     let failed = new("tuesday").unwrap();
     let failed = failed.create(source, &SCHEMA, &mut on_event).await;
-    assert!(
-        matches!(failed, Err(ArchiveError::Unreadable { .. })),
-        "without the whole object store the backup fails: {failed:?}"
-    );
+    // Without the whole object store, the backup fails.
+    assert_matches!(failed, Err(ArchiveError::Unreadable { .. }));
     assert_eq!(missing, ["o-7", "o-7", "o-8"]);
 }
 

@@ -7,7 +7,6 @@ use stanchion_testkit::{Direction, Postgres, Process, Proxy, eventually, hold};
 
 use super::shop::Shop;
 use crate::process::DEADLINE;
-use crate::server::Server;
 
 /// A fault. The number is the index of a server.
 #[derive(Clone, Copy, Debug)]
@@ -70,16 +69,9 @@ impl FaultPlan {
         let (mut kills, mut losses) = (KILLS, LOSSES);
         shuffle(&mut kills, &dice);
         shuffle(&mut losses, &dice);
-        let mut kills = kills.into_iter();
-        let in_turn = losses
-            .into_iter()
-            .flat_map(|loss| [Some(loss), kills.next()]);
-        Self(
-            in_turn
-                .flatten()
-                .map(|fault| PlannedFault::new(fault, &dice))
-                .collect(),
-        )
+        let in_turn = losses.into_iter().zip(kills).flat_map(<[_; 2]>::from);
+        let planned = in_turn.map(|fault| PlannedFault::new(fault, &dice));
+        Self(planned.collect())
     }
 
     /// Number of acknowledged reservations before each fault.
@@ -97,11 +89,7 @@ impl FaultPlan {
         targets.wait_for_traffic(planned.bytes).await;
         eprintln!("{planned:?}");
         match planned.fault {
-            Fault::ServerDies(server) => {
-                let mut running = targets.shop.servers[server].write().await;
-                running.running.kill9();
-                *running = Server::start((targets.serve)(server)).await;
-            }
+            Fault::ServerDies(server) => targets.shop.crash(server, (targets.serve)(server)).await,
             Fault::PostgresDies => {
                 targets.postgres.kill9().await;
                 targets.postgres.start_again().await;

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use stanchion_testkit::{Process, assert_contains};
 use tokio::sync::{RwLock, mpsc};
 
-use crate::process::{DEADLINE, new_key};
-use crate::server::{Fetch as _, Server, product};
+use crate::process::DEADLINE;
+use crate::server::{Server, id_of};
 
 const UNITS: i64 = 100_000;
 const CLIENTS: usize = 8;
@@ -31,24 +31,15 @@ pub(super) type Stored = Vec<(String, String)>;
 
 impl Shop {
     /// Starts the servers and adds stock.
-    pub(super) async fn open(first: Process, second: Process, key: String) -> Arc<Self> {
-        let servers = [
-            RwLock::new(Server::start(first).await),
-            RwLock::new(Server::start(second).await),
-        ];
-        let shop = Self {
-            servers,
-            key,
+    pub(super) async fn open(first: Process, second: Process) -> Arc<Self> {
+        let first = Server::with_key(first).await;
+        first.product("HOT").await;
+        first.adjust("HOT", UNITS).await;
+        Arc::new(Self {
+            key: first.key.clone(),
+            servers: [first, Server::start(second).await].map(RwLock::new),
             attempted: Mutex::default(),
-        };
-        let server = shop.servers[0].read().await;
-        let made = server.create(&shop.key, "HOT").await;
-        assert_eq!(made.status(), 201, "{}", product("HOT"));
-        let request = server.with(&shop.key, Method::POST, "/v1/stock/HOT/adjustments");
-        let received = request.json(&json!({"delta": UNITS})).fetch().await;
-        assert_eq!(received.status(), 200);
-        drop(server);
-        Arc::new(shop)
+        })
     }
 
     /// Reserves a unit, with retries until a server acknowledges it.
@@ -64,7 +55,7 @@ impl Shop {
             match response {
                 Ok(response) if response.status() == 201 => {
                     if let Ok(made) = response.json::<Value>().await {
-                        return made["id"].as_str().expect("an id").to_owned();
+                        return id_of(&made).to_owned();
                     }
                 }
                 Ok(response) if response.status().is_server_error() || response.status() == 409 => {
@@ -93,7 +84,7 @@ impl Shop {
 
     /// Runs the clients and injects the faults, each after a number of acknowledged reservations.
     ///
-    /// Returns all acknowledged reservations. Some of them follow the last fault.
+    /// Stops the servers, and returns all acknowledged reservations. Some of them follow the last fault.
     pub(super) async fn under_faults<Fut>(
         self: &Arc<Self>,
         acknowledged_between: &[usize],
@@ -121,7 +112,17 @@ impl Shop {
         for client in join_all(clients).await {
             client.expect("no client got an unexpected response");
         }
+        for server in &self.servers {
+            server.read().await.stop().await;
+        }
         history
+    }
+
+    /// Kills a server and starts it again.
+    pub(super) async fn crash(&self, server: usize, serve: Process) {
+        let mut server = self.servers[server].write().await;
+        server.running.kill9();
+        *server = Server::start(serve).await;
     }
 
     /// Calls [`check_history`] with the requests of the clients.
@@ -194,9 +195,4 @@ async fn acknowledge(
                 .expect("running clients"),
         );
     }
-}
-
-/// Creates an API key for the clients.
-pub(super) async fn clients_key(process: Process) -> String {
-    new_key(process, "catalog:write,stock:write,stock:read").await
 }

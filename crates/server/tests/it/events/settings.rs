@@ -1,6 +1,6 @@
 //! Settings that cannot work.
 
-use stanchion_testkit::{TempDir, assert_contains, free_address};
+use stanchion_testkit::{TempDir, assert_contains, assert_lacks, free_address};
 
 use super::shop::{SECRET, Webhook, configured};
 use crate::process::{fail, succeed};
@@ -13,52 +13,46 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
         free_address()
     );
     let signed = format!("{hook}secrets = ['{SECRET}']\n");
+    let short = format!("{hook}secrets = ['secret-path']");
+    let mistyped = format!("{signed}types = ['products.*']");
     let cases = [
         (
-            "media.inbox = 'file:typo'".to_owned(),
+            "media.inbox = 'file:typo'",
             "the directory typo does not exist",
         ),
+        ("[sources]\nurl = 'amqp://host'", "write [sources.NAME]"),
         (
-            "[sources]\nurl = 'amqp://host'".to_owned(),
-            "write [sources.NAME]",
-        ),
-        (
-            "[sources.a]\nurll = 'amqp://host'".to_owned(),
+            "[sources.a]\nurll = 'amqp://host'",
             "unknown key `sources.a.urll`",
         ),
         (
-            "[sources.a]\nformat = 'xml'".to_owned(),
+            "[sources.a]\nformat = 'xml'",
             "`sources.a.format` is \"xml\"",
         ),
         (
-            "[sources.a]\nformat = 's3'".to_owned(),
+            "[sources.a]\nformat = 's3'",
             "`sources.a.url`: this key is required",
         ),
         #[cfg(not(feature = "amqp"))]
         (
-            "[sources.a]\nurl = 'amqp://u:secret-path@host?queue=q'".to_owned(),
+            "[sources.a]\nurl = 'amqp://u:secret-path@host?queue=q'",
             "`sources.a.url`: this build lacks the feature `amqp`",
         ),
         (
-            hook.clone(),
+            &hook,
             "`subscriptions.shop.secrets`: a webhook needs a secret",
         ),
+        (&short, "`subscriptions.shop.secrets` is ***"),
         (
-            format!("{hook}secrets = ['secret-path']"),
-            "`subscriptions.shop.secrets` is ***",
-        ),
-        (
-            format!("{signed}types = ['products.*']"),
+            &mistyped,
             "`subscriptions.shop.types`: [\"products.*\"] matches no event; list one or more of product.created",
         ),
-        (signed, "`subscriptions.shop`: error sending request"),
+        (&signed, "`subscriptions.shop`: error sending request"),
     ];
     for (config, expected) in cases {
-        let error = fail(configured(&directory, &config).args(["serve", "--check"])).await;
-        assert!(
-            error.contains(expected) && !error.contains("secret-path"),
-            "{config}\n{error}"
-        );
+        let error = fail(configured(&directory, config).args(["serve", "--check"])).await;
+        assert_contains(&error, expected);
+        assert_lacks(&error, "secret-path");
     }
 }
 
@@ -70,8 +64,6 @@ async fn a_subscription_can_come_from_the_environment() {
         .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__SECRETS", SECRET);
     let shown = succeed(check.args(["serve", "--check"])).await;
     assert_contains(&shown, "# subscriptions.my_shop: http://127.0.0.1:");
-    assert!(
-        !shown.contains("secret-path") && !shown.contains(SECRET),
-        "{shown}"
-    );
+    assert_lacks(&shown, "secret-path");
+    assert_lacks(&shown, SECRET);
 }

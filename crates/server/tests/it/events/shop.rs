@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::Value;
 use stanchion_testkit::{Database, Postgres, Process, TempDir, eventually};
+use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::process::{Arguments as _, DEADLINE, stanchion};
@@ -73,6 +74,12 @@ impl Shop {
         self.command.without_args()
     }
 
+    /// Returns a command that uses the database `copy.db` and its own image store.
+    pub(crate) fn on_copy(&self) -> Process {
+        let copy = self.command().on_database("sqlite:copy.db");
+        copy.env("STANCHION_MEDIA__STORE", "file:copy")
+    }
+
     /// Starts a further server with these settings. The key is the same.
     pub(crate) async fn serve(&self, command: Process) -> Server {
         let mut server = Server::start(command.serving()).await;
@@ -108,10 +115,8 @@ pub(crate) struct Webhook {
 impl Webhook {
     /// Starts an endpoint that accepts every event.
     pub(crate) async fn start() -> Self {
-        let state = Arc::new(Mutex::new((
-            Box::new(|_: &Value| Some(204_u16)) as Rule,
-            Vec::new(),
-        )));
+        let accept: Rule = Box::new(|_| Some(204));
+        let state = Arc::new(Mutex::new((accept, Vec::new())));
         let shared = Arc::clone(&state);
         let handle = async move |headers: HeaderMap, body: String| {
             let event = serde_json::from_str(&body).unwrap_or_default();
@@ -133,17 +138,12 @@ impl Webhook {
                 None => std::future::pending().await,
             }
         };
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
-            .await
-            .expect("a port");
-        let url = format!(
-            "http://{}/secret-path",
-            listener.local_addr().expect("an address")
-        );
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let address = listener.local_addr().expect("an address");
         let router = axum::Router::new().fallback(handle);
         let server = tokio::spawn(async { axum::serve(listener, router).await.expect("a server") });
         Self {
-            url,
+            url: format!("http://{address}/secret-path"),
             state,
             _server: AbortOnDropHandle::new(server),
         }
@@ -177,15 +177,10 @@ impl Webhook {
 
     /// Waits until an event with this type and subject is accepted, and returns it.
     pub(crate) async fn event(&self, r#type: &str, subject: &str) -> Value {
-        let find = || {
-            self.accepted()
-                .into_iter()
-                .find(|event| event["type"] == r#type && event["subject"] == subject)
-        };
-        eventually(&format!("{type} of {subject}"), DEADLINE, || async {
-            find().is_some()
-        })
-        .await;
+        let is_wanted = |event: &Value| event["type"] == r#type && event["subject"] == subject;
+        let find = || self.accepted().into_iter().find(is_wanted);
+        let name = format!("{type} of {subject}");
+        eventually(&name, DEADLINE, async || find().is_some()).await;
         find().expect("an event")
     }
 }

@@ -1,14 +1,15 @@
 //! Subscriptions to webhooks. Each case runs on both databases.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{assert_contains, eventually, hold};
 
-use super::shop::{Shop, Webhook};
+use super::shop::{Request, Shop, Webhook};
 use crate::process::{DEADLINE, finish, succeed};
-use crate::server::product;
+use crate::server::{id_of, product_lines};
 
 macro_rules! on_both {
     ($($case:ident),*) => {$(
@@ -36,12 +37,8 @@ on_both!(
 );
 
 async fn rename(shop: &Shop, id: &str, name: &str) {
-    shop.ok(
-        Method::PATCH,
-        &format!("/v1/products/{id}"),
-        json!({"name": name}),
-    )
-    .await;
+    let path = format!("/v1/products/{id}");
+    shop.ok(Method::PATCH, &path, json!({"name": name})).await;
 }
 
 /// Waits until the first subscription fulfills a condition, and returns it.
@@ -60,26 +57,19 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     assert_eq!(event["data"], json!({"key": id, "version": 1}));
     let headers = &all.requests()[0].headers;
     assert_eq!(headers["content-type"], "application/cloudevents+json");
-    assert_eq!(headers["webhook-id"], event["id"].as_str().expect("an id"));
+    assert_eq!(headers["webhook-id"], id_of(&event));
 
     stock_changes_its_level(&shop, &all, &stock).await;
 
     let other = shop.product("B-2").await;
     rename(&shop, &other, "Lamp").await;
     shop.delete(&format!("/v1/products/{other}")).await;
-    assert_eq!(
-        all.event("product.deleted", &other).await["data"]["version"],
-        3
-    );
-    assert_eq!(
-        all.event("product.updated", &other).await["data"]["version"],
-        2
-    );
+    for (kind, version) in [("product.deleted", 3), ("product.updated", 2)] {
+        assert_eq!(all.event(kind, &other).await["data"]["version"], version);
+    }
     let shown = subscription(&shop, |it| it["backlog"] == 0).await;
-    assert_eq!(
-        (&shown["connection"], &shown["last_error"]),
-        (&json!("connected"), &Value::Null)
-    );
+    assert_eq!(shown["connection"], "connected");
+    assert_eq!(shown["last_error"], Value::Null);
     assert!(!shown.to_string().contains("secret-path"), "{shown}");
 }
 
@@ -90,14 +80,10 @@ async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
     let reserve = |quantity, ttl| json!({"lines": [{"sku": "A-1", "quantity": quantity}], "ttl_seconds": ttl});
     shop.post("/v1/reservations", reserve(4, 600)).await;
     let short = shop.post("/v1/reservations", reserve(1, 1)).await;
-    all.event("reservation.expired", short["id"].as_str().expect("an id"))
-        .await;
+    all.event("reservation.expired", id_of(&short)).await;
     let levels = || {
-        let mut types: Vec<Value> = stock
-            .accepted()
-            .iter()
-            .map(|event| event["type"].clone())
-            .collect();
+        let events = stock.accepted().into_iter();
+        let mut types: Vec<Value> = events.map(|event| event["type"].clone()).collect();
         types.dedup();
         types
     };
@@ -117,16 +103,9 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     hook.respond(|_| Some(307));
     let mut shop = start(&hook.section("shop", "product.*")).await;
     let first = shop.product("A-1").await;
-    let attempts = || {
-        hook.requests()
-            .into_iter()
-            .map(|request| request.headers)
-            .collect::<Vec<_>>()
-    };
+    let timestamp = |request: &Request| request.headers["webhook-timestamp"].clone();
     eventually("a retry has a new timestamp", DEADLINE, || async {
-        attempts()
-            .windows(2)
-            .any(|two| two[0]["webhook-timestamp"] != two[1]["webhook-timestamp"])
+        HashSet::<_>::from_iter(hook.requests().iter().map(timestamp)).len() > 1
     })
     .await;
     hook.respond(|_| Some(503));
@@ -145,14 +124,10 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     let _standby = shop.serve(shop.command()).await;
     subscription(&shop, |it| it["backlog"] == 0).await;
     for id in [&first, &second] {
-        let events = hook
-            .accepted()
-            .into_iter()
-            .filter(|event| event["subject"] == *id);
-        let versions: Vec<Value> = events
-            .map(|event| event["data"]["version"].clone())
-            .collect();
-        assert_eq!(versions, Vec::from_iter(1..=10));
+        let mut events = hook.accepted();
+        events.retain(|event| event["subject"] == *id);
+        let versions = events.iter().map(|event| event["data"]["version"].clone());
+        assert_eq!(Vec::from_iter(versions), Vec::from_iter(1..=10));
     }
     assert_eq!(
         hook.event("product.created", &first).await,
@@ -163,13 +138,8 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
 
 async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
-    hook.respond(|event| {
-        Some(if event["type"] == "product.updated" {
-            422
-        } else {
-            204
-        })
-    });
+    let is_rejected = |event: &Value| event["type"] == "product.updated";
+    hook.respond(move |event| Some(if is_rejected(event) { 422 } else { 204 }));
     let shop = start(&hook.section("shop", "*")).await;
     let id = shop.product("A-1").await;
     rename(&shop, &id, "Lamp").await;
@@ -177,30 +147,21 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     shop.product("B-2").await;
     hook.event("product.deleted", &id).await;
     subscription(&shop, |it| it["backlog"] == 0).await;
-    let jobs = "/v1/jobs?kind=event.deliver";
-    let job = shop
-        .until(jobs, |list| list["items"][0]["failures"].as_u64() > Some(0))
-        .await["items"][0]
-        .clone();
-    let job = format!("/v1/jobs/{}", job["id"].as_str().expect("an id"));
+    let has_failed = |list: &Value| list["items"][0]["failures"].as_u64() > Some(0);
+    let jobs = shop.until("/v1/jobs?kind=event.deliver", has_failed).await;
+    let job = id_of(&jobs["items"][0]);
     let forged = json!({"edit": {"event": {"type": "product.deleted"}}});
-    assert_eq!(
-        shop.call(Method::POST, &format!("{job}/retry"), &forged)
-            .await
-            .0,
-        403
-    );
+    let retry = format!("/v1/jobs/{job}/retry");
+    assert_eq!(shop.call(Method::POST, &retry, &forged).await.0, 403);
 
     hook.respond(|_| Some(204));
-    shop.until(&job, |job| job["state"] == "completed").await;
+    shop.job_in_state(job, "completed").await;
     let rejected = hook
         .requests()
         .into_iter()
-        .find(|request| request.status == Some(422));
-    assert_eq!(
-        hook.event("product.updated", &id).await,
-        rejected.expect("a request").event
-    );
+        .find(|it| it.status == Some(422));
+    let accepted = hook.event("product.updated", &id).await;
+    assert_eq!(accepted, rejected.expect("a request").event);
 }
 
 async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
@@ -210,22 +171,14 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     hanging.respond(|_| None);
     let mut shop =
         start(&(hanging.section("hanging", "*") + &other.section("other", "stock.*"))).await;
-    let lines: String = (0..10_000)
-        .map(|number| format!("{}\n", product(&format!("P-{number}"))))
-        .collect();
-    succeed(shop.command().args(["import", "-"]).input(lines.as_bytes())).await;
+    let lines = product_lines(10_000);
+    succeed(shop.command().args(["import", "-"]).input(&lines)).await;
     shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
     subscription(&shop, |it| it["backlog"] == 10_000).await;
     shop.server.running.interrupt();
-    assert!(
-        shop.server
-            .running
-            .wait(Duration::from_secs(12))
-            .await
-            .success(),
-        "a request hangs for 15 s"
-    );
+    let exit = shop.running.wait(Duration::from_secs(12)).await;
+    assert!(exit.success(), "a request hangs for 15 s");
 
     shop.server = shop.serve(shop.command()).await;
     let skipped = shop
@@ -243,14 +196,8 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
 async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
     let mut shop = start(&hook.section("shop", "*")).await;
-    let typo = shop
-        .call(
-            Method::PUT,
-            "/v1/switches/subscription.shpo",
-            &json!({"enabled": false}),
-        )
-        .await;
-    assert_eq!(typo.0, 404);
+    let (typo, off) = ("/v1/switches/subscription.shpo", json!({"enabled": false}));
+    assert_eq!(shop.call(Method::PUT, typo, &off).await.0, 404);
     shop.set_switch("subscription.shop", false).await;
     hold(
         "the pause reaches the subscription",
@@ -263,27 +210,20 @@ async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&s
     })
     .await;
     assert!(hook.requests().is_empty());
-    succeed(
-        shop.command()
-            .args(["events", "resume", "--subscription", "shop"]),
-    )
-    .await;
+    let resume = ["events", "resume", "--subscription", "shop"];
+    succeed(shop.command().args(resume)).await;
     let original = hook.event("product.created", &id).await;
     succeed(shop.command().args(["backup", "monday"])).await;
     shop.server.stop().await;
 
-    let copy = shop
-        .command()
-        .env("STANCHION_DATABASE__URL", "sqlite:copy.db")
-        .env("STANCHION_MEDIA__STORE", "file:copy");
-    let (_, restore) = finish(copy.without_args().args(["restore", "monday"])).await;
+    let (_, restore) = finish(shop.on_copy().args(["restore", "monday"])).await;
     assert_contains(&restore.stderr(), "run: stanchion events resume");
-    shop.server = shop.serve(copy.without_args()).await;
+    shop.server = shop.serve(shop.on_copy()).await;
     shop.product("B-2").await;
     hold("a paused copy sends nothing", Duration::from_secs(1)).await;
     assert_eq!(subscription(&shop, |_| true).await["paused"], true);
     assert_eq!(hook.requests().len(), 1);
-    succeed(copy.args(["events", "resume"])).await;
+    succeed(shop.on_copy().args(["events", "resume"])).await;
     hook.event("feed.gap", "feed").await;
     let next = hook
         .event("product.created", &shop.product("C-3").await)

@@ -10,10 +10,10 @@ use stanchion_jobs::Jobs;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_media::demo::product_image;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::{Process, TempDir, eventually};
 
 use super::samples::{exif, jpeg_with, scene};
-use crate::process::{new_key, stanchion};
+use crate::process::{Arguments as _, DEADLINE, new_key, stanchion};
 use crate::server::{Fetch as _, Server, serve};
 use crate::work::work;
 
@@ -41,7 +41,7 @@ impl ImagesClient {
     /// Starts the server and creates a key, both with a changed configuration.
     pub(super) async fn with(change: impl Fn(Process) -> Process) -> Self {
         let directory = TempDir::new().expect("a directory");
-        let mut server = Server::start(change(Self::process(directory.path()))).await;
+        let mut server = Server::start(change(Self::quick(serve(directory.path())))).await;
         let scopes = "catalog:read,catalog:write,jobs:admin,jobs:work";
         server.key = new_key(change(stanchion(directory.path())), scopes).await;
         Self { server, directory }
@@ -52,25 +52,12 @@ impl ImagesClient {
         Self::with(|process| process.env(name, value)).await
     }
 
-    /// Stores the images of the server in a cloud.
-    pub(super) fn in_cloud(
-        process: Process,
-        url: String,
-        settings: Vec<(String, String)>,
-    ) -> Process {
-        process.env("STANCHION_MEDIA__STORE", url).envs(settings)
-    }
-
-    /// The server with short intervals, so that it soon deletes files and retries the jobs of dead workers.
-    fn process(directory: &Path) -> Process {
-        Self::quick(serve(directory))
-    }
-
     /// Returns the command of a supervisor whose workers render the images of this server.
     pub(super) fn work(&self) -> Process {
         Self::quick(work(self.directory.path()))
     }
 
+    /// Sets short intervals, so that a process soon deletes files and retries the jobs of dead workers.
     fn quick(process: Process) -> Process {
         process
             .env("STANCHION_MEDIA__STORE", "file:media")
@@ -84,7 +71,7 @@ impl ImagesClient {
     /// Returns a command that uses another database with the images of this server.
     pub(super) fn with_database(&self, url: &str, arguments: &[&str]) -> Process {
         let process = Self::quick(stanchion(self.directory.path()));
-        process.env("STANCHION_DATABASE__URL", url).args(arguments)
+        process.on_database(url).args(arguments)
     }
 
     /// Copies the database of this server to the file `name`.
@@ -100,7 +87,7 @@ impl ImagesClient {
     /// Starts the server again in the same directory.
     pub(super) async fn restart(&mut self) {
         let key = self.key.clone();
-        self.server = Server::start(Self::process(self.directory.path())).await;
+        self.server = Server::start(Self::quick(serve(self.directory.path()))).await;
         self.server.key = key;
     }
 
@@ -109,11 +96,7 @@ impl ImagesClient {
     }
 
     pub(super) async fn is_gone(&self, path: &str) {
-        assert_eq!(
-            self.send(Method::GET, path).await.status(),
-            StatusCode::NOT_FOUND,
-            "{path}"
-        );
+        assert_eq!(self.send(Method::GET, path).await.status(), 404, "{path}");
     }
 
     /// Sends an upload with these bytes as its body.
@@ -158,6 +141,18 @@ impl ImagesClient {
         image
     }
 
+    /// Returns the job in the response to an upload.
+    pub(super) async fn job_of(&self, accepted: &Value) -> Value {
+        let id = accepted["job_id"].as_str().expect("an id");
+        self.get(&format!("/v1/jobs/{id}")).await
+    }
+
+    /// Waits until the object store has this number of files.
+    pub(super) async fn wait_for_files(&self, count: usize) {
+        let has_count = async || self.stored().len() == count;
+        eventually(&format!("{count} files are stored"), DEADLINE, has_count).await;
+    }
+
     pub(super) async fn image_is(&self, image: &str, state: &str) {
         let path = format!("/v1/images/{image}");
         self.until(&path, |image| image["state"] == state).await;
@@ -181,35 +176,28 @@ impl ImagesClient {
         let bytes = whole.bytes().await.expect("bytes");
         assert_eq!(json!(bytes.len()), rendition["bytes"]);
 
-        let part = get()
-            .header(RANGE, "bytes=2-5")
-            .header(IF_RANGE, &tag)
-            .fetch()
-            .await;
+        let ranged = |method, range: &str| self.anonymous(method, url).header(RANGE, range);
+        let part = ranged(Method::GET, "bytes=2-5").header(IF_RANGE, &tag);
+        let part = part.fetch().await;
         assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
-        let range = format!("bytes 2-5/{}", bytes.len());
-        assert_eq!(part.headers()["content-range"], range.as_str());
+        let length = bytes.len();
+        assert_eq!(
+            part.headers()["content-range"],
+            format!("bytes 2-5/{length}")
+        );
         assert_eq!(part.bytes().await.expect("bytes"), bytes[2..6]);
-        let beyond = get()
-            .header(RANGE, format!("bytes={}-", bytes.len()))
-            .fetch()
-            .await;
+        let beyond = ranged(Method::GET, &format!("bytes={length}-"));
+        let beyond = beyond.fetch().await;
         assert_eq!(beyond.status(), StatusCode::RANGE_NOT_SATISFIABLE);
-        let size = format!("bytes */{}", bytes.len());
-        assert_eq!(beyond.headers()["content-range"], size.as_str());
+        assert_eq!(
+            beyond.headers()["content-range"],
+            format!("bytes */{length}")
+        );
         let known = get().header(IF_NONE_MATCH, &tag).fetch().await;
         assert_eq!(known.status(), StatusCode::NOT_MODIFIED);
-        let head = self
-            .server
-            .anonymous(Method::HEAD, url)
-            .header(RANGE, "bytes=2-5")
-            .fetch()
-            .await;
+        let head = ranged(Method::HEAD, "bytes=2-5").fetch().await;
         assert_eq!(head.status(), StatusCode::OK);
-        assert_eq!(
-            head.headers()["content-length"],
-            bytes.len().to_string().as_str()
-        );
+        assert_eq!(head.headers()["content-length"], length.to_string());
     }
 
     /// Returns the files in the object store, without those that describe its owner.
@@ -235,6 +223,11 @@ async fn accepted(response: Response) -> Value {
     let body: Value = response.json().await.expect("JSON");
     assert_eq!(status, StatusCode::ACCEPTED, "{body}");
     body
+}
+
+/// Stores the images of a server in a cloud.
+pub(super) fn in_cloud(process: Process, url: String, settings: Vec<(String, String)>) -> Process {
+    process.env("STANCHION_MEDIA__STORE", url).envs(settings)
 }
 
 /// Returns a generated JPEG image.

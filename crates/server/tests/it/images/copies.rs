@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
-use stanchion_testkit::{assert_contains, eventually, hold};
+use stanchion_testkit::{assert_contains, hold};
 
 use super::client::{ImagesClient, image_id, lamp};
-use crate::process::{DEADLINE, fail, succeed};
+use crate::process::{fail, succeed};
 use crate::server::{Fetch as _, Server};
 
 #[tokio::test]
 async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let bytes = lamp(1);
-    let taken = client.upload(&product, bytes).await;
+    let taken = client.upload(&product, lamp(1)).await;
     let image = image_id(&taken);
     let ready = client.rendered(image, 6).await;
     let stored = client.stored().len();
@@ -21,10 +20,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
     client.copy_database("copy.db");
     let serve = ["serve", "--listen", "127.0.0.1:0"];
     let copy = Server::start(client.with_database("sqlite:copy.db", &serve)).await;
-    let line = copy
-        .running
-        .wait_for_line("unused images are not deleted", DEADLINE)
-        .await;
+    let line = copy.logs("unused images are not deleted").await;
     assert_contains(&line, "stanchion media adopt");
     let path = format!("/v1/products/{product}");
     let delete = copy.with(&client.key, reqwest::Method::DELETE, &path);
@@ -39,10 +35,7 @@ async fn a_copy_of_the_database_deletes_no_images_until_it_adopts_them() {
 
     let printed = succeed(adopt().arg("--force")).await;
     assert_contains(&printed, "the previous owner was");
-    eventually("the files are deleted", DEADLINE, || async {
-        client.stored().is_empty()
-    })
-    .await;
+    client.wait_for_files(0).await;
 }
 
 #[tokio::test]
@@ -58,8 +51,7 @@ async fn a_server_that_deletes_no_images_owns_its_store_too() {
 async fn a_process_with_another_image_store_does_not_start() {
     let client = ImagesClient::open().await;
     let product = client.product("A-1").await;
-    let bytes = lamp(1);
-    client.upload(&product, bytes).await;
+    client.upload(&product, lamp(1)).await;
     let elsewhere = |arguments: &[&str]| {
         let process = client.with_database("sqlite:shop.db", arguments);
         process.env("STANCHION_MEDIA__STORE", "file:elsewhere")

@@ -10,7 +10,7 @@ use stanchion_jobs::{LeaseId, Outcome, Priority, Settlement};
 use stanchion_shop::images::{QUEUE, RenderImage};
 use stanchion_testkit::{Process, S3, eventually};
 
-use super::client::{ImagesClient, image_id, lamp};
+use super::client::{ImagesClient, image_id, in_cloud, lamp};
 use crate::process::{DEADLINE, succeed};
 
 /// Returns an image that takes some seconds to render.
@@ -78,16 +78,10 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
         ("Max core file size", 0),
         ("Max open files", 32),
     ] {
-        let line = limits
-            .lines()
-            .find(|line| line.starts_with(name))
-            .expect("a limit");
-        let hard = line[name.len()..]
-            .split_whitespace()
-            .nth(1)
-            .expect("a number");
-        let hard: u64 = hard.parse().unwrap_or_else(|_| panic!("{line}"));
-        assert!(hard <= most, "{line}");
+        let line = limits.lines().find_map(|line| line.strip_prefix(name));
+        let hard = line.and_then(|line| line.split_whitespace().nth(1));
+        let hard: u64 = hard.and_then(|hard| hard.parse().ok()).expect(&limits);
+        assert!(hard <= most, "{name}: {hard}");
     }
     client.server.running.kill9();
     eventually("the render process has ended", DEADLINE, || async {
@@ -168,9 +162,8 @@ async fn an_image_fails_if_its_job_is_completed_without_rendering() {
 #[ignore = "needs moto (S3)"]
 async fn an_upload_gets_503_and_leaves_no_file_if_s3_is_unreachable() {
     let cloud = S3::start().await;
-    let in_cloud =
-        |process: Process| ImagesClient::in_cloud(process, cloud.url("images"), cloud.settings());
-    let client = ImagesClient::with(in_cloud).await;
+    let on_s3 = |process| in_cloud(process, cloud.url("images"), cloud.settings());
+    let client = ImagesClient::with(on_s3).await;
     let product = client.product("A-1").await;
     drop(cloud);
     let rejected = client.send_image(&product, lamp(8)).await;
@@ -194,30 +187,22 @@ async fn enqueue(client: &ImagesClient, args: &Value) -> String {
 
 #[tokio::test]
 async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
-    let outside = |process: Process| process.env("STANCHION_JOBS__EMBEDDED_WORKER", "false");
-    let mut client = ImagesClient::with(outside).await;
+    let mut client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
     let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
     let mut waiting = Vec::new();
     for (product, seed) in [(&kept, 9), (&deleted, 10)] {
-        let bytes = lamp(seed);
-        let taken = client.upload(product, bytes).await;
-        let job = taken["job_id"].as_str().expect("an id");
-        waiting.push(client.get(&format!("/v1/jobs/{job}")).await);
+        let taken = client.upload(product, lamp(seed)).await;
+        waiting.push(client.job_of(&taken).await);
     }
     let [mut forged, gone] = [0, 1].map(|index: usize| waiting[index]["args"].clone());
     let mut narrow = forged.clone();
     narrow["task"]["recipe"]["widths"] = json!([1]);
     forged["task"]["original"] = gone["task"]["original"].clone();
     client.delete(&format!("/v1/products/{deleted}")).await;
-    eventually("its original is deleted", DEADLINE, || async {
-        client.stored().len() == 1
-    })
-    .await;
-    let (forged, narrow, gone) = (
-        enqueue(&client, &forged).await,
-        enqueue(&client, &narrow).await,
-        enqueue(&client, &gone).await,
-    );
+    client.wait_for_files(1).await;
+    let forged = enqueue(&client, &forged).await;
+    let narrow = enqueue(&client, &narrow).await;
+    let gone = enqueue(&client, &gone).await;
     client.restart().await;
     client.job_in_state(&gone, "completed").await;
     let dead = client.job_in_state(&forged, "dead").await;

@@ -15,8 +15,7 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
     let product = client.product("A-1").await;
     let mut images = Vec::new();
     for seed in 0..IMAGES {
-        let bytes = lamp(seed);
-        let taken = client.upload(&product, bytes).await;
+        let taken = client.upload(&product, lamp(seed)).await;
         images.push(image_id(&taken).to_owned());
     }
     let supervisor = client

@@ -13,7 +13,7 @@ use super::samples::{
     animated_webp, gif, interlaced_png, jpeg, jpeg_of, jpeg_with, png, png_by_hand, scene,
     transparent_webp, webp, zlib,
 };
-use crate::process::DEADLINE;
+use crate::process::{DEADLINE, fail, succeed};
 
 /// Signal for a process that exceeds its limit of CPU time.
 const SIGXCPU: i32 = 24;
@@ -24,31 +24,26 @@ fn renderer(directory: &TempDir, request: &Value) -> Process {
     process.input(request.to_string().as_bytes())
 }
 
-/// Renders an image and returns the response of the process; `None` if it crashed.
-async fn render(image: &[u8], encoding: &str) -> Option<Value> {
+/// Renders an image and returns the response of the process, which must not crash.
+async fn render(name: &str, image: &[u8], encoding: &str) -> Value {
+    eprintln!("{name} as {encoding}");
     let directory = TempDir::new().expect("a directory");
     fs::write(directory.path().join("original"), image).expect("written");
     let request = json!({
         "pipeline": {}, "encoding": encoding, "cpu_seconds": 60, "parent": std::process::id(),
     });
-    let running = renderer(&directory, &request)
+    let process = renderer(&directory, &request)
         // These variables are set by a worker, too.
         .env("MIMALLOC_ARENA_RESERVE", "32MiB")
-        .env("MIMALLOC_PURGE_DELAY", "0")
-        .start();
-    let status = running.wait(DEADLINE).await;
-    if !status.success() {
-        eprintln!("{status}: {}", running.stderr());
-        return None;
-    }
-    let response: Value = serde_json::from_str(&running.stdout()).expect("a response");
+        .env("MIMALLOC_PURGE_DELAY", "0");
+    let response: Value = serde_json::from_str(&succeed(process).await).expect("a response");
     for rendition in response["rendered"].as_array().into_iter().flatten() {
         let file = directory
             .path()
             .join(rendition["name"].as_str().expect("a name"));
         assert_eq!(json!(length(&file)), rendition["bytes"], "{rendition}");
     }
-    Some(response)
+    response
 }
 
 fn length(file: &Path) -> u64 {
@@ -77,8 +72,7 @@ async fn every_accepted_image_is_rendered_within_the_memory_limit() {
             .probe(&image, Extent::Whole)
             .expect("accepted");
         for encoding in ["jpeg", "webp"] {
-            let response = render(&image, encoding).await;
-            let response = response.unwrap_or_else(|| panic!("{name} as {encoding}: crash"));
+            let response = render(name, &image, encoding).await;
             let count = response["rendered"].as_array().map(Vec::len);
             assert_eq!(count, Some(3), "{name} as {encoding}: {response}");
         }
@@ -105,8 +99,7 @@ async fn a_damaged_image_does_not_crash_the_process() {
         ),
     ] {
         for encoding in ["jpeg", "webp"] {
-            let response = render(&image, encoding).await;
-            let response = response.unwrap_or_else(|| panic!("{name} as {encoding}: crash"));
+            let response = render(name, &image, encoding).await;
             let is_decided = response["rejected"].is_string() || response["rendered"].is_array();
             assert!(is_decided, "{name} as {encoding}: {response}");
         }
@@ -117,9 +110,10 @@ async fn a_damaged_image_does_not_crash_the_process() {
 async fn a_process_without_its_worker_renders_nothing() {
     let request = json!({"pipeline": {}, "encoding": "jpeg", "cpu_seconds": 60, "parent": 1});
     let directory = TempDir::new().expect("a directory");
-    let running = renderer(&directory, &request).start();
-    assert_eq!(running.wait(DEADLINE).await.code(), Some(1));
-    assert_contains(&running.stderr(), "cannot limit the resources");
+    assert_contains(
+        &fail(renderer(&directory, &request)).await,
+        "cannot limit the resources",
+    );
 }
 
 #[tokio::test]

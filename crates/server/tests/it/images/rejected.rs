@@ -26,19 +26,13 @@ async fn an_invalid_image_is_rejected_with_its_problem() {
         .expect("a frame");
     bomb[frame + 5..frame + 9].copy_from_slice(&[0xea, 0x60, 0xea, 0x60]);
     let cut = whole[..whole.len() / 2].to_vec();
+    let svg = b"<svg xmlns='http://www.w3.org/2000/svg'/>";
+    let eps = b"%!PS-Adobe-3.0 EPSF-3.0 and more";
     for (bytes, status, problem) in [
         (b"hello".to_vec(), 415, "unsupported-media-type"),
         (Vec::new(), 415, "unsupported-media-type"),
-        (
-            b"<svg xmlns='http://www.w3.org/2000/svg'/>".to_vec(),
-            415,
-            "unsupported-media-type",
-        ),
-        (
-            b"%!PS-Adobe-3.0 EPSF-3.0 and more".to_vec(),
-            415,
-            "unsupported-media-type",
-        ),
+        (svg.to_vec(), 415, "unsupported-media-type"),
+        (eps.to_vec(), 415, "unsupported-media-type"),
         (cut, 422, "bad-image"),
         (png_with_missing_rows(), 422, "bad-image"),
         (bomb, 422, "bad-image"),
@@ -114,16 +108,11 @@ async fn only_renditions_can_be_downloaded() {
     let product = client.product("A-1").await;
     let taken = client.upload(&product, lamp(4)).await;
     let ready = client.rendered(image_id(&taken), 3).await;
-    let original = client.stored().into_iter();
-    let names = original.filter_map(|path| path.file_name()?.to_str().map(str::to_owned));
-    let original = names
-        .filter(|name| name.starts_with("o-"))
-        .collect::<Vec<_>>();
+    let files = client.stored();
+    let names = files.iter().filter_map(|path| path.file_name()?.to_str());
+    let original: Vec<_> = names.filter(|name| name.starts_with("o-")).collect();
     assert_eq!(original.len(), 1);
-    let key = ready["renditions"][0]["url"]
-        .as_str()
-        .expect("a URL")
-        .to_owned();
+    let key = ready["renditions"][0]["url"].as_str().expect("a URL");
     for path in [
         format!("/media/{}", original[0]),
         key.replace(".jpg", ".webp").replace(".jpeg", ".webp"),
@@ -148,16 +137,10 @@ async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
     assert_eq!(dead["attempt"], 1);
     client.image_is(image, "failed").await;
     let failed = client.get(&format!("/v1/images/{image}")).await;
-    assert!(
-        failed["failure"]
-            .as_str()
-            .expect("a reason")
-            .starts_with("the PNG image is"),
-        "{failed}"
-    );
-    let path = format!("/v1/jobs/{job}/retry");
-    let retried = client.send(Method::POST, &path).await;
-    assert!(retried.status().is_success(), "{}", retried.status());
+    let reason = failed["failure"].as_str().expect("a reason");
+    assert!(reason.starts_with("the PNG image is"), "{failed}");
+    let retry = format!("/v1/jobs/{job}/retry");
+    client.post(&retry, Value::Null).await;
     assert_eq!(client.job_in_state(job, "dead").await["attempt"], 2);
     assert_eq!(
         client.upload(&product, png_with_missing_rows()).await,

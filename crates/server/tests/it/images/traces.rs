@@ -38,12 +38,8 @@ struct Span {
 
 #[tokio::test]
 async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
-    let (address, received) = collector().await;
-    let client = ImagesClient::with(|process| {
-        let url = format!("http://{address}");
-        process.env("STANCHION_TELEMETRY__OTLP_EXPORT", url)
-    })
-    .await;
+    let (url, received) = collector().await;
+    let client = ImagesClient::with_setting("STANCHION_TELEMETRY__OTLP_EXPORT", &url).await;
     let product = client.product("A-1").await;
     let path = format!("/v1/products/{product}/images");
     let request = client.request(reqwest::Method::POST, &path);
@@ -65,14 +61,8 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
         let ours = spans.filter(|span| span.trace == trace);
         ours.map(|span| span.name).collect()
     };
-    eventually("the spans of both jobs have arrived", DEADLINE, || async {
-        names()
-            .iter()
-            .filter(|name| *name == "image.render")
-            .count()
-            == 2
-    })
-    .await;
+    let has_both = async || names().iter().filter(|it| *it == "image.render").count() == 2;
+    eventually("the spans of both jobs have arrived", DEADLINE, has_both).await;
     let names = names();
     for wanted in ["POST /v1/products/{id}/images", "fetch", "render", "put"] {
         assert!(

@@ -1,24 +1,23 @@
 //! The example in `docs/examples/changes`.
 
-use std::path::Path;
+use stanchion_testkit::Process;
 
-use stanchion_testkit::{Process, TempDir};
-
-use crate::process::{DEADLINE, new_key, stanchion, succeed};
-use crate::server::{Server, serve};
+use crate::alerts::in_repository;
+use crate::process::{DEADLINE, new_key, stanchion};
+use crate::server::Server;
+use crate::site::Site;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Python and PostgreSQL"]
 async fn the_example_copies_all_products_and_follows_their_changes() {
-    let directory = TempDir::new().expect("a directory");
-    succeed(stanchion(directory.path()).arg("migrate")).await;
-    let key = new_key(stanchion(directory.path()), "catalog:write,changes:read").await;
-    let mut server = Server::start(serve(directory.path())).await;
+    let site = Site::new();
+    site.succeed(&["migrate"]).await;
+    let key = new_key(stanchion(site.path()), "catalog:write,changes:read").await;
+    let mut server = Server::start(site.serve()).await;
     server.key.clone_from(&key);
     let first = server.product("FIRST").await;
-    let example = "../../docs/examples/changes/mirror.py";
     let mirror = Process::new("python")
-        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(example))
+        .arg(in_repository("docs/examples/changes/mirror.py"))
         .args(["--url", &server.base])
         .env("STANCHION_KEY", &key)
         .start();

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::{Process, TempDir, assert_lacks};
 
 use crate::alerts::in_repository;
 use crate::process::{directory_with_database, new_key, stanchion};
@@ -98,11 +98,8 @@ impl Project {
 async fn the_typescript_client_sells_a_product() {
     let project = Project::new().await;
     let directory = project.directory.path();
-    std::os::unix::fs::symlink(
-        installed("STANCHION_NODE_MODULES"),
-        directory.join("node_modules"),
-    )
-    .expect("a link");
+    let packages = installed("STANCHION_NODE_MODULES");
+    std::os::unix::fs::symlink(packages, directory.join("node_modules")).expect("a link");
     std::fs::copy(example("shop.mts"), directory.join("shop.mts")).expect("a copy");
     std::fs::copy(example("tsconfig.json"), directory.join("tsconfig.json")).expect("a copy");
     project
@@ -123,10 +120,8 @@ async fn the_client_of_openapi_python_client_sells_a_product() {
         .await;
     // The generator succeeds also if it omits a schema or an operation.
     let report = output + &errors;
-    assert!(
-        !report.contains("Unable to") && !report.contains("not be generated"),
-        "{report}"
-    );
+    assert_lacks(&report, "Unable to");
+    assert_lacks(&report, "not be generated");
     project
         .run(import_all("stanchion-client", "stanchion_client"))
         .await;

@@ -10,9 +10,11 @@ use stanchion::config;
 use stanchion_testkit::{Certificate, Postgres, Process, TempDir, eventually};
 
 use super::haproxy::configuration;
+use super::run;
 use crate::alerts::read;
-use crate::process::{DEADLINE, succeed};
+use crate::process::{Arguments as _, succeed};
 use crate::server::{Server, status};
+use crate::site::Site;
 
 const KUBERNETES: &str = "deploy/kubernetes/stanchion.yaml";
 const SYSTEMD: &str = "deploy/systemd/stanchion.service";
@@ -21,20 +23,13 @@ const MARGIN: Duration = Duration::from_secs(5);
 
 /// Runs a tool on a file with this text. Returns whether it accepts the file without a warning, and its output.
 fn check(command: &[&str], name: &str, text: &str) -> (bool, String) {
-    let directory = TempDir::new().expect("a directory");
-    let path = directory.path().join(name);
-    std::fs::write(&path, text).expect("written");
-    let run = Command::new(command[0])
+    let site = Site::new();
+    site.write(name, text);
+    let (succeeded, output) = run(Command::new(command[0])
         .args(&command[1..])
-        .arg(&path)
-        .output();
-    let run = run.unwrap_or_else(|error| {
-        panic!("{command:?}: {error}; `cargo xtask test --all -p stanchion` installs it")
-    });
-    let output = [run.stdout, run.stderr].concat();
-    let output = String::from_utf8_lossy(&output).into_owned();
+        .arg(site.path().join(name)));
     let warns = output.contains("ERROR") || output.contains("WARN") || output.contains("ignoring");
-    (run.status.success() && !warns, output)
+    (succeeded && !warns, output)
 }
 
 /// Checks that a tool accepts a file, and rejects it after one replacement.
@@ -109,7 +104,7 @@ fn process(container: &Value, directory: &Path, database: &str, images: &Path) -
         .envs(variables(container))
         .env("STANCHION_SERVER__LISTEN", "127.0.0.1:0")
         .env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0")
-        .env("STANCHION_DATABASE__URL", database)
+        .on_database(database)
         .env(
             "STANCHION_MEDIA__STORE",
             format!("file:{}", images.display()),
@@ -130,7 +125,7 @@ async fn a_server_passes_the_probes_of_the_manifest_and_stops_in_time_on_postgre
     let process = |container| process(container, directory.path(), database.url(), images.path());
     succeed(process(&pod["initContainers"][0])).await;
     let server = Server::start(process(container)).await;
-    let metrics = server.running.wait_for_line("/metrics", DEADLINE).await;
+    let metrics = server.logs("/metrics").await;
     let metrics = metrics.rsplit(' ').next().expect("a URL");
     let client = Client::new();
     let probed = |probe: &str| {

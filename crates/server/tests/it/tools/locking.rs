@@ -3,16 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use reqwest::Method;
-use serde_json::{Value, json};
-use stanchion_testkit::{
-    Direction, Postgres, Process, Proxy, TempDir, assert_contains, eventually,
-};
+use serde_json::Value;
+use stanchion_testkit::{Direction, Postgres, Process, Proxy, assert_contains, eventually};
 
 use crate::alerts::{in_repository, read};
-use crate::process::{Arguments as _, DEADLINE, new_key, stanchion, succeed};
-use crate::server::{Fetch as _, Server};
+use crate::process::{DEADLINE, assert_exit};
+use crate::server::Server;
+use crate::site::Site;
 
 const TIMES: i64 = 40;
 const FIRST: i64 = 1_000;
@@ -56,22 +53,10 @@ fn common(mode: &str, delta: i64) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL, Python and Java"]
 async fn concurrent_changes_in_three_languages_lose_no_update() {
-    let database = Postgres::shared().await.empty_database().await;
-    let directory = TempDir::new().expect("a directory");
-    let process = || stanchion(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    succeed(process().arg("migrate")).await;
-    let key = new_key(process(), "catalog:write,stock:write").await;
-    let server = Server::start(process().serving()).await;
-    assert_eq!(server.create(&key, "SHARED").await.status(), 201);
-    let adjust = |delta: i64| {
-        let request = server.with(&key, Method::POST, "/v1/stock/SHARED/adjustments");
-        let request = request.json(&json!({"delta": delta, "reason": "test"}));
-        async move {
-            let response = request.fetch().await;
-            assert_eq!(response.status(), 200);
-        }
-    };
-    adjust(FIRST).await;
+    let site = Site::on_postgres().await.migrated().await;
+    let (database, server) = (site.postgres(), Server::with_key(site.serve()).await);
+    server.product("SHARED").await;
+    server.adjust("SHARED", FIRST).await;
 
     let others = [
         python(database.url(), "optimistic", 1),
@@ -81,11 +66,10 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
     ]
     .map(Process::start);
     for _ in 0..TIMES {
-        adjust(-3).await;
+        server.adjust("SHARED", -3).await;
     }
-    let ended = join_all(others.iter().map(|other| other.wait(DEADLINE))).await;
-    for (status, other) in ended.iter().zip(&others) {
-        assert!(status.success(), "{}{}", other.stdout(), other.stderr());
+    for other in &others {
+        assert_exit(other, 0).await;
         let last = other.stdout();
         let last: Value = serde_json::from_str(last.lines().last().expect("a line")).expect("JSON");
         assert_eq!(last["applied"], TIMES);
@@ -100,7 +84,7 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
         database.psql(announced).await.trim(),
         (1 + 5 * TIMES).to_string()
     );
-    let said = succeed(process().arg("audit")).await;
+    let said = site.succeed(&["audit"]).await;
     assert_contains(&said, "the ledger is consistent");
     server.stop().await;
 }
@@ -110,7 +94,7 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
 async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory() {
     let postgres = Postgres::shared().await;
     let database = postgres.empty_database().await;
-    let directory = TempDir::new().expect("a directory");
+    let site = Site::new();
     let text = read("docs/locking.md") + &read("docs/locking-orm.md");
     let blocks = text.split("<!-- tested -->\n```sh\n").skip(1);
     let commands: String = blocks.filter_map(|rest| rest.split("```").next()).collect();
@@ -122,7 +106,7 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
     let url = reqwest::Url::parse(database.url()).expect("a URL");
     let shell = Process::new("sh")
         .args(["-ec", &format!("{setup}\n{commands}")])
-        .cwd(directory.path())
+        .cwd(site.path())
         .env("BINARY", env!("CARGO_BIN_EXE_stanchion"))
         .env("SOURCE", in_repository("."))
         .env("PGHOST", "127.0.0.1")
@@ -130,11 +114,8 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
         .env("PGUSER", url.username())
         .env("PGDATABASE", database.name())
         .start();
-    assert!(
-        shell.wait(5 * DEADLINE).await.success(),
-        "{}",
-        shell.stderr()
-    );
+    let status = shell.wait(5 * DEADLINE).await;
+    assert!(status.success(), "{}", shell.stderr());
     let expected: Vec<&str> = commands
         .lines()
         .filter_map(|line| line.strip_prefix("# "))
@@ -151,14 +132,8 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
 #[ignore = "needs PostgreSQL, Python and Java"]
 async fn both_examples_end_at_their_deadline_on_a_silent_network() {
     let postgres = Postgres::shared().await;
-    let database = postgres.empty_database().await;
-    let directory = TempDir::new().expect("a directory");
-    succeed(
-        stanchion(directory.path())
-            .env("STANCHION_DATABASE__URL", database.url())
-            .arg("migrate"),
-    )
-    .await;
+    let site = Site::on_postgres().await.migrated().await;
+    let database = site.postgres();
     database
         .psql(&read("docs/examples/locking/stock.sql"))
         .await;
@@ -171,13 +146,9 @@ async fn both_examples_end_at_their_deadline_on_a_silent_network() {
         let options = ["--sku", sku, "--times", "1000000", "--deadline-ms", "9000"];
         let running = process(&url, "pessimistic", 1).args(options).start();
         let count = format!("SELECT version - 1 FROM stanchion_stock.stock WHERE sku = '{sku}'");
-        let stored = || async {
-            database
-                .psql(&count)
-                .await
-                .trim()
-                .parse::<i64>()
-                .expect("a number")
+        let stored = async || {
+            let count = database.psql(&count).await;
+            count.trim().parse::<i64>().expect("a number")
         };
         eventually("the example writes", DEADLINE, || async {
             // On an overloaded machine, the first adjustment already reaches its deadline.

@@ -2,26 +2,20 @@
 
 use std::process::Command;
 
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::Process;
 
+use super::run;
 use crate::alerts::{Alert, FILES, alerts, in_repository, read};
 use crate::process::succeed;
+use crate::site::Site;
 
 /// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and their output.
 fn test_rules(file: &str, rules: &str) -> (bool, String) {
-    let directory = TempDir::new().expect("a directory");
-    let tests = directory.path().join(format!("{file}.test.yml"));
-    let text = read(&format!("deploy/prometheus/{file}.test.yml"));
-    std::fs::write(directory.path().join(format!("{file}.rules.yml")), rules).expect("written");
-    std::fs::write(&tests, text).expect("written");
-    let run = Command::new("promtool")
-        .args(["test", "rules"])
-        .arg(&tests)
-        .output()
-        .expect("promtool is missing; `cargo xtask test --all -p stanchion` installs it");
-    let said = [run.stdout, run.stderr].concat();
-    let said = String::from_utf8_lossy(&said).into_owned();
-    (run.status.success(), said)
+    let (site, tests) = (Site::new(), format!("{file}.test.yml"));
+    site.write(&format!("{file}.rules.yml"), rules);
+    site.write(&tests, read(&format!("deploy/prometheus/{tests}")));
+    let tests = site.path().join(tests);
+    run(Command::new("promtool").args(["test", "rules"]).arg(tests))
 }
 
 #[tokio::test]
@@ -56,10 +50,7 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
 #[tokio::test]
 #[ignore = "needs promtool"]
 async fn the_queries_of_the_runbook_are_valid_and_documented() {
-    let (chapter, directory) = (
-        read("docs/incidents.md"),
-        TempDir::new().expect("a directory"),
-    );
+    let (chapter, site) = (read("docs/incidents.md"), Site::new());
     let rules = stanchion_incident::ingest::Scraper::queries()
         .enumerate()
         .map(|(number, query)| {
@@ -68,7 +59,7 @@ async fn the_queries_of_the_runbook_are_valid_and_documented() {
         });
     let file =
         serde_json::json!({"groups": [{"name": "runbook", "rules": rules.collect::<Vec<_>>()}]});
-    let path = directory.path().join("rules.yml");
+    let path = site.path().join("rules.yml");
     std::fs::write(&path, file.to_string()).expect("written");
     succeed(Process::new("promtool").args(["check", "rules"]).arg(path)).await;
 }

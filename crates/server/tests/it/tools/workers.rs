@@ -14,14 +14,10 @@ async fn assert_processes_jobs(process: &str, file: &str) {
     let strange = client.enqueue("strange", json!({})).await;
     let worker = client.worker(process, file).start();
     client.job_in_state(&greeting, "completed").await;
-    assert_eq!(
-        client.job_in_state(&flaky, "completed").await["failures"],
-        2
-    );
-    assert_eq!(
-        client.job_in_state(&broken, "dead").await["reason"],
-        "permanent"
-    );
+    let flaky = client.job_in_state(&flaky, "completed").await;
+    assert_eq!(flaky["failures"], 2);
+    let broken = client.job_in_state(&broken, "dead").await;
+    assert_eq!(broken["reason"], "permanent");
     client.job_in_state(&strange, "parked").await;
     let said = worker.wait_for_line("greets Ann", DEADLINE).await;
     assert_contains(&said, &greeting);
@@ -38,10 +34,13 @@ async fn assert_processes_jobs(process: &str, file: &str) {
     assert_eq!(kept["progress"]["message"], "working");
 
     // A worker that is paused for longer than its lease loses the job, and learns of it when it resumes.
-    let lost = client.enqueue("slow", json!({"seconds": 2})).await;
-    worker
-        .wait_for_line(&format!("begins {lost}"), DEADLINE)
-        .await;
+    let begin = async |seconds: u32| {
+        let id = client.enqueue("slow", json!({"seconds": seconds})).await;
+        let line = format!("begins {id}");
+        worker.wait_for_line(&line, DEADLINE).await;
+        id
+    };
+    let lost = begin(2).await;
     worker.pause().await;
     assert_eq!(
         client.job_in_state(&lost, "waiting").await["lost_leases"],
@@ -53,10 +52,7 @@ async fn assert_processes_jobs(process: &str, file: &str) {
     assert_eq!(client.job_in_state(&lost, "completed").await["attempt"], 2);
 
     // A worker that stops releases its jobs, which does not count as a failure.
-    let released = client.enqueue("slow", json!({"seconds": 600})).await;
-    worker
-        .wait_for_line(&format!("begins {released}"), DEADLINE)
-        .await;
+    let released = begin(600).await;
     terminate(&worker).await;
     let released = client.job(&released).await;
     assert_eq!(released["state"], "waiting");

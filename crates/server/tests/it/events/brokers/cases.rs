@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stanchion_testkit::{Broker, hold};
+use stanchion_testkit::{Broker, assert_lacks, hold};
 use tokio::time::timeout;
 
 use super::fixtures::{Queue, reports};
@@ -43,7 +43,7 @@ pub(super) async fn a_source_obeys_its_operator(
         })
         .await;
     let shown = format!("{error}{status}");
-    assert!(!shown.contains("hunter2"), "{shown}");
+    assert_lacks(&shown, "hunter2");
     shop.source("orders", |it| {
         it["backlog"] == 9 && it["lag_seconds"].as_f64() > Some(1.0)
     })
@@ -81,19 +81,15 @@ pub(super) async fn a_source_obeys_its_operator(
 
 pub(super) async fn a_restored_copy_takes_nothing(mut shop: Shop, queue: &Queue) {
     succeed(shop.command().args(["backup", "monday"])).await;
-    let copy = shop
-        .command()
-        .env("STANCHION_DATABASE__URL", "sqlite:copy.db");
-    let copy = copy.env("STANCHION_MEDIA__STORE", "file:copy");
-    succeed(copy.without_args().args(["restore", "monday"])).await;
+    succeed(shop.on_copy().args(["restore", "monday"])).await;
     queue.publish(20..23).await;
-    shop.server = shop.serve(copy.without_args()).await;
+    shop.server = shop.serve(shop.on_copy()).await;
     shop.source("orders", |it| {
         it["backlog"] == 3 && it["lag_seconds"].as_f64() > Some(1.0)
     })
     .await;
     assert_eq!(shop.work().await, [0; 0]);
-    succeed(copy.args(["events", "resume"])).await;
+    succeed(shop.on_copy().args(["events", "resume"])).await;
     shop.jobs("queue=work&state=waiting", 4).await;
 }
 

@@ -22,7 +22,7 @@ async fn start(kind: BrokerKind, format: &str) -> (Broker, Shop) {
     let url = broker.create("orders").await;
     let config = format!("[sources.orders]\nurl = '{url}'\nqueue = 'mails'\n{format}");
     let shop = Shop::start(&config, None, broker.variables()).await;
-    shop.server.running.wait_for_line(CONNECTED, DEADLINE).await;
+    shop.server.logs(CONNECTED).await;
     (broker, shop)
 }
 

@@ -11,7 +11,7 @@ use stanchion_testkit::{
 use super::node;
 use crate::events::shop::{SECRET, Shop, configured};
 use crate::process::{DEADLINE, succeed};
-use crate::server::{Fetch as _, product, status};
+use crate::server::{Fetch as _, product_lines, status};
 
 const NEW_SECRET: &str = "whsec_dGhlLXNlY3JldC1hZnRlci10aGUtcm90YXRpb24rLz8/Pw==";
 const WRONG_SECRET: &str = "whsec_YS1zZWNyZXQtdGhhdC1zaWducy1ub3RoaW5n";
@@ -112,14 +112,9 @@ impl Mirror {
     /// Replaces the server by one on a restored database.
     async fn restore(&mut self, backup: &str) {
         self.shop.server.stop().await;
-        let copy = self
-            .shop
-            .command()
-            .env("STANCHION_MEDIA__STORE", "file:copy");
-        let copy = copy.env("STANCHION_DATABASE__URL", "sqlite:copy.db");
-        succeed(copy.without_args().args(["restore", backup])).await;
-        succeed(copy.without_args().args(["events", "resume"])).await;
-        self.shop.server = self.shop.serve(copy).await;
+        succeed(self.shop.on_copy().args(["restore", backup])).await;
+        succeed(self.shop.on_copy().args(["events", "resume"])).await;
+        self.shop.server = self.shop.serve(self.shop.on_copy()).await;
         let (_, port) = self.shop.server.base.rsplit_once(':').expect("a port");
         self.proxy.redirect(port.parse().expect("a port"));
     }
@@ -140,10 +135,8 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
     let port = free_port();
     let (mut shop, mongodb) = tokio::join!(Shop::on_sqlite(""), MongoDb::start());
     // These products are older than the subscription, and their export has many chunks.
-    let lines: String = (0..500)
-        .map(|n| format!("{}\n", product(&format!("OLD-{n}"))))
-        .collect();
-    succeed(shop.command().args(["import", "-"]).input(lines.as_bytes())).await;
+    let import = shop.command().args(["import", "-"]);
+    succeed(import.input(&product_lines(500))).await;
     configured(&shop.directory, &subscription(port));
     shop.crash().await;
     let proxy = Proxy::start(shop.server.base.trim_start_matches("http://"));

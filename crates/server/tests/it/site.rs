@@ -1,0 +1,83 @@
+//! The directory and the database of a test, and the commands that use them.
+
+use std::path::Path;
+
+use rusqlite::Connection;
+use stanchion_testkit::{Database, Postgres, Process, TempDir};
+
+use crate::process::{Arguments as _, fail, stanchion, succeed};
+
+/// A working directory with a database. Both are deleted on drop.
+pub(crate) struct Site {
+    directory: TempDir,
+    postgres: Option<Database>,
+}
+
+impl Site {
+    /// Creates an empty directory. Its database is `shop.db`, which does not exist yet.
+    pub(crate) fn new() -> Self {
+        Self {
+            directory: TempDir::new().expect("a directory"),
+            postgres: None,
+        }
+    }
+
+    /// Creates a directory and a database without tables on the shared PostgreSQL.
+    pub(crate) async fn on_postgres() -> Self {
+        Self {
+            postgres: Some(Postgres::shared().await.empty_database().await),
+            ..Self::new()
+        }
+    }
+
+    /// Creates the tables.
+    pub(crate) async fn migrated(self) -> Self {
+        self.succeed(&["migrate"]).await;
+        self
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        self.directory.path()
+    }
+
+    pub(crate) fn postgres(&self) -> &Database {
+        self.postgres.as_ref().expect("a site on PostgreSQL")
+    }
+
+    /// Opens `shop.db`, like another application.
+    pub(crate) fn connect(&self) -> Connection {
+        Connection::open(self.path().join("shop.db")).expect("a database")
+    }
+
+    pub(crate) fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
+        std::fs::write(self.path().join(name), contents).expect(name);
+    }
+
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.path().join(name).exists()
+    }
+
+    /// Returns the binary with these arguments.
+    pub(crate) fn command(&self, arguments: &[&str]) -> Process {
+        let process = stanchion(self.path()).args(arguments);
+        match &self.postgres {
+            Some(database) => process.on_database(database.url()),
+            None => process,
+        }
+    }
+
+    /// Returns `serve` on a free port.
+    pub(crate) fn serve(&self) -> Process {
+        self.command(&[]).serving()
+    }
+
+    /// Runs a command, expects success and returns its standard output.
+    pub(crate) async fn succeed(&self, arguments: &[&str]) -> String {
+        succeed(self.command(arguments)).await
+    }
+
+    /// Runs a command, expects exit code 1 and returns its standard error.
+    pub(crate) async fn fail(&self, arguments: &[&str]) -> String {
+        fail(self.command(arguments)).await
+    }
+}
