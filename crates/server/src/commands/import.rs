@@ -1,5 +1,6 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::Context as _;
@@ -9,8 +10,9 @@ use stanchion_catalog::{ImportEvent, ImportOptions, ImportSummary};
 use stanchion_shop::Products;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
+use tokio_util::io::InspectReader;
 
-use super::progress::{Counted, Progress};
+use super::progress::Progress;
 use super::{Session, print, print_json};
 use crate::database;
 
@@ -51,7 +53,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     };
     let host = session.host(store, "import").await?;
     let products = Products::new(&host, &session.config.shop())?;
-    let (input, read) = Counted::new(input);
+    let read = Arc::new(AtomicU64::new(0));
+    let counted = Arc::clone(&read);
+    let input = InspectReader::new(input, move |bytes: &[u8]| {
+        counted.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+    });
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size);
     let options = ImportOptions {

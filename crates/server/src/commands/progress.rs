@@ -1,13 +1,8 @@
 use std::io::IsTerminal as _;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use stanchion_kernel::Clock;
-use tokio::io::{AsyncRead, ReadBuf};
 
 /// Interval between progress lines when standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(5);
@@ -75,39 +70,5 @@ fn styled(bar: ProgressBar, template: &str) -> ProgressBar {
     match ProgressStyle::with_template(template) {
         Ok(style) => bar.with_style(style),
         Err(_) => bar,
-    }
-}
-
-/// A reader that counts the bytes read.
-pub(super) struct Counted<R> {
-    input: R,
-    bytes: Arc<AtomicU64>,
-}
-
-impl<R> Counted<R> {
-    pub(super) fn new(input: R) -> (Self, Arc<AtomicU64>) {
-        let bytes = Arc::new(AtomicU64::new(0));
-        (
-            Self {
-                input,
-                bytes: Arc::clone(&bytes),
-            },
-            bytes,
-        )
-    }
-}
-
-impl<R: AsyncRead + Unpin> AsyncRead for Counted<R> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<std::io::Result<()>> {
-        let before = buffer.filled().len();
-        let polled = Pin::new(&mut self.input).poll_read(context, buffer);
-        let read = buffer.filled().len() - before;
-        self.bytes
-            .fetch_add(u64::try_from(read).unwrap_or(u64::MAX), Ordering::Relaxed);
-        polled
     }
 }
