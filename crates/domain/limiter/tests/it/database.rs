@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rusqlite::Connection;
+use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::backend::{Backend, BucketStore, Database, Leased, LeasedConfig};
+use stanchion_limiter::backend::{BucketStore, Database, Leased, LeasedConfig};
 use stanchion_limiter::conformance::{
     Admission, CASES, History, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
 use stanchion_limiter::operation::{Operation, Response};
 use stanchion_limiter::registration::Registration;
-use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Limit, LimiterError, Rate, ServerCount};
 use stanchion_store::{Backend as Kind, Store, StoreError};
 use stanchion_testkit::{Postgres, PostgresOptions, assert_matches, eventually};
 
+use crate::calls::{allows, check, left, try_check};
 use crate::databases::{execute, on_both_databases, store};
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -142,24 +144,21 @@ async fn most_checks_of_a_leased_limit_cost_no_write(url: &str) {
     let leased = leased(Arc::clone(&counted), &ServerCount::default());
     let limit = Limit::new("leased", Rate::per_second(1), 100_000).expect("a limit");
     for _ in 0..20_000 {
-        let check = Check::new(&limit, "k", 1).expect("a check");
-        assert!(leased.check(&[check]).await.expect("a result")[0].allowed);
+        assert!(allows(&leased, &limit, "k").await);
     }
     let operations = counted.operations.load(Ordering::Relaxed);
     assert!(operations < 1_000, "{operations} operations");
     leased.give_back_all().await.expect("returned");
-    let check = Check::new(&limit, "k", 0).expect("a check");
-    let left = counted.check(&[check]).await.expect("a result")[0].remaining;
+    let left = left(&*counted, &limit, "k").await;
     assert!((80_000..80_100).contains(&left), "{left}");
 }
 
 /// Lets a server take single tokens until none are left.
 async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
     let clock = Clock::system();
-    let check = Check::new(&limit, "k", 1).expect("a check");
     loop {
         let sent = clock.boot();
-        if !server.check(&[check]).await.expect("a result")[0].allowed {
+        if !allows(&server, &limit, "k").await {
             return;
         }
         let (decided, cost) = (clock.boot(), 1);
@@ -206,15 +205,10 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     let mut checks = tokio::task::JoinSet::new();
     for key in 0..1_200 {
         let (database, quick) = (Arc::clone(&database), quick.clone());
-        checks.spawn(async move {
-            let key = key.to_string();
-            let check = Check::new(&quick, &key, 1).expect("a check");
-            database.check(&[check]).await.expect("a result")[0].allowed
-        });
+        checks.spawn(async move { allows(&*database, &quick, &key.to_string()).await });
     }
     assert!(checks.join_all().await.into_iter().all(|allowed| allowed));
-    let check = Check::new(&slow, "k", 1).expect("a check");
-    assert!(database.check(&[check]).await.expect("a result")[0].allowed);
+    assert!(allows(&*database, &slow, "k").await);
     // Rows remain for some minutes after their buckets are full.
     assert_eq!(database.prune().await.expect("pruned"), 0);
     execute(
@@ -226,8 +220,7 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     for deleted in [1_200, 0] {
         assert_eq!(database.prune().await.expect("pruned"), deleted);
     }
-    let refused = database.check(&[check]).await.expect("a result")[0];
-    assert!(!refused.allowed, "the row of the other bucket remains");
+    assert!(!allows(&*database, &slow, "k").await, "this row remains");
 }
 
 async fn new_buckets_are_rejected_while_there_are_too_many(url: &str) {
@@ -235,18 +228,18 @@ async fn new_buckets_are_rejected_while_there_are_too_many(url: &str) {
     let buckets = Database::new(&store, 3);
     let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 3).expect("a limit");
     for key in ["a", "b", "c"] {
-        assert_eq!(take(&buckets, &limit, key).await, Ok(true));
+        assert!(allows(&buckets, &limit, key).await);
     }
     let other_server = Database::new(&store, 3);
     assert_eq!(other_server.prune().await.expect("pruned"), 0);
     for server in [&buckets, &other_server] {
-        let rejected = take(server, &limit, "d").await;
+        let rejected = try_check(server, &limit, "d", 1).await;
         assert_eq!(rejected, Err(LimiterError::TooManyBuckets));
-        assert_eq!(take(server, &limit, "a").await, Ok(true));
+        assert!(allows(server, &limit, "a").await);
     }
     clear(&store).await;
     buckets.prune().await.expect("pruned");
-    assert_eq!(take(&buckets, &limit, "d").await, Ok(true));
+    assert!(allows(&buckets, &limit, "d").await);
 }
 
 async fn registered_servers_are_counted(url: &str) {
@@ -287,20 +280,14 @@ async fn a_locked_row_of_an_expired_server_on_postgres_does_not_delay_renewals()
     database
         .psql("UPDATE stanchion_limiter.servers SET seen_at = now() - interval '1 hour'")
         .await;
-    let Kind::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
-    let mut client = postgres.begin().await.expect("a transaction");
+    let mut client = PgConnection::connect(database.url())
+        .await
+        .expect("a session");
+    let mut client = client.begin().await.expect("a transaction");
     let lock = sqlx::query("SELECT id FROM stanchion_limiter.servers FOR UPDATE");
     lock.execute(&mut *client).await.expect("locked");
     assert_eq!(register().renew().await.expect("registered").get(), 1);
     client.rollback().await.expect("rolled back");
-}
-
-/// Whether a token of a bucket can be taken.
-async fn take(buckets: &Database, limit: &Limit, key: &str) -> Result<bool, LimiterError> {
-    let check = Check::new(limit, key, 1)?;
-    Ok(buckets.check(&[check]).await?[0].allowed)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -311,26 +298,26 @@ async fn a_row_that_another_client_has_locked_on_postgres_delays_only_its_own_bu
     let buckets = Database::new(&store, ROOM);
     let limit = Limit::new("limit", Rate::per_second(1), 1_000).expect("a limit");
     for key in ["locked", "free"] {
-        assert_eq!(take(&buckets, &limit, key).await, Ok(true));
+        assert!(allows(&buckets, &limit, key).await);
     }
-    let Kind::Postgres(postgres) = store.backend() else {
-        panic!("PostgreSQL")
-    };
-    let mut client = postgres.begin().await.expect("a transaction");
+    let mut client = PgConnection::connect(database.url())
+        .await
+        .expect("a session");
+    let mut client = client.begin().await.expect("a transaction");
     let lock = "SELECT id FROM stanchion_limiter.buckets WHERE id = 'limit:locked' FOR UPDATE";
     let lock = sqlx::query(lock).execute(&mut *client).await;
     assert_eq!(lock.expect("locked").rows_affected(), 1);
     for _ in 0..5 {
         let (locked, free, new) = tokio::join!(
-            take(&buckets, &limit, "locked"),
-            take(&buckets, &limit, "free"),
-            take(&buckets, &limit, "new"),
+            try_check(&buckets, &limit, "locked", 1),
+            allows(&buckets, &limit, "free"),
+            allows(&buckets, &limit, "new"),
         );
         assert_matches!(locked, Err(LimiterError::Unavailable(_)));
-        assert_eq!((free, new), (Ok(true), Ok(true)));
+        assert!(free && new);
     }
     client.rollback().await.expect("unlocked");
-    assert_eq!(take(&buckets, &limit, "locked").await, Ok(true));
+    assert!(allows(&buckets, &limit, "locked").await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -341,15 +328,14 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     let store = store(database.url()).await;
     let buckets = Database::new(&store, ROOM);
     let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 10).expect("a limit");
-    let check = |cost| Check::new(&limit, "k", cost).expect("a check");
-    assert!(buckets.check(&[check(7)]).await.expect("a result")[0].allowed);
+    assert!(check(&buckets, &limit, "k", 7).await.allowed);
     server.kill9().await;
-    let refused = buckets.check(&[check(1)]).await;
+    let refused = try_check(&buckets, &limit, "k", 1).await;
     assert_matches!(refused, Err(LimiterError::Unavailable(_)));
     server.start_again().await;
     eventually("the database responds again", DEADLINE, || async {
-        let left = buckets.check(&[check(0)]).await;
-        left.is_ok_and(|left| left[0].remaining == 3)
+        let left = try_check(&buckets, &limit, "k", 0).await;
+        left.is_ok_and(|left| left.remaining == 3)
     })
     .await;
 }

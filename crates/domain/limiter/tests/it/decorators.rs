@@ -13,6 +13,7 @@ use stanchion_limiter::backend::{
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
 
+use crate::calls::{allows, check, left, try_check};
 use crate::memory::advancing;
 
 type Wrap = fn(Arc<dyn Backend>, &Clock) -> Arc<dyn Backend>;
@@ -68,12 +69,9 @@ struct RemoteStore {
 }
 
 impl RemoteStore {
-    fn new(clock: &Clock) -> Arc<Self> {
-        Arc::new(Self {
-            memory: Memory::new(MemoryConfig::default(), clock.clone()),
-            calls: AtomicU32::new(0),
-            is_disconnected: AtomicBool::new(false),
-        })
+    fn set_disconnected(&self, is_disconnected: bool) {
+        self.is_disconnected
+            .store(is_disconnected, Ordering::SeqCst);
     }
 }
 
@@ -99,7 +97,11 @@ impl Backend for RemoteStore {
 
 fn remote() -> (Arc<RemoteStore>, Clock, ManualClock) {
     let (clock, hand) = Clock::manual(Timestamp::default());
-    let remote = RemoteStore::new(&clock);
+    let remote = Arc::new(RemoteStore {
+        memory: Memory::new(MemoryConfig::default(), clock.clone()),
+        calls: AtomicU32::new(0),
+        is_disconnected: AtomicBool::new(false),
+    });
     hand.advance(Duration::from_hours(24));
     (remote, clock, hand)
 }
@@ -108,9 +110,10 @@ fn limit(burst: u64) -> Limit {
     Limit::new("limit", Rate::per_second(1), burst).expect("a limit")
 }
 
-async fn take(backend: &dyn Backend, limit: &Limit, cost: u64) -> Result<Decision, LimiterError> {
-    let check = Check::new(limit, "key", cost)?;
-    backend.check(&[check]).await.map(|decisions| decisions[0])
+/// Gives each of `servers` servers its share of a limit while `remote` is disconnected.
+fn with_shares(remote: &Arc<RemoteStore>, servers: u16, clock: Clock) -> WithFallback {
+    let servers = ServerCount::new(NonZeroU16::new(servers).expect("servers"));
+    WithFallback::new(remote.clone(), MemoryConfig::default(), servers, clock)
 }
 
 #[tokio::test]
@@ -118,35 +121,31 @@ async fn a_denial_is_cached_until_the_bucket_has_tokens() {
     let (remote, clock, hand) = remote();
     let near = NearCache::new(remote.clone(), NearCacheConfig::default(), clock);
     let limit = limit(2);
-    assert!(take(&near, &limit, 2).await.unwrap().allowed);
-    assert!(!take(&near, &limit, 1).await.unwrap().allowed);
+    assert!(check(&near, &limit, "key", 2).await.allowed);
+    assert!(!allows(&near, &limit, "key").await);
     let calls = remote.calls.load(Ordering::SeqCst);
     hand.advance(Duration::from_millis(400));
-    let denied = take(&near, &limit, 2).await.unwrap();
-    assert_eq!(
-        (denied.allowed, denied.retry_after),
-        (false, Duration::from_millis(1600))
-    );
+    let denied = check(&near, &limit, "key", 2).await;
+    assert!(!denied.allowed);
+    assert_eq!(denied.retry_after, Duration::from_millis(1600));
     assert_eq!(remote.calls.load(Ordering::SeqCst), calls);
     hand.advance(Duration::from_millis(600));
-    assert!(take(&near, &limit, 1).await.unwrap().allowed);
+    assert!(allows(&near, &limit, "key").await);
     // A refund takes effect immediately.
-    assert!(!take(&near, &limit, 2).await.unwrap().allowed);
+    assert!(!check(&near, &limit, "key", 2).await.allowed);
     near.refund(Check::new(&limit, "key", 2).unwrap())
         .await
         .unwrap();
-    assert!(take(&near, &limit, 2).await.unwrap().allowed);
+    assert!(check(&near, &limit, "key", 2).await.allowed);
 }
 
 #[tokio::test]
 async fn a_cached_denial_decides_a_call_with_several_checks() {
     let (remote, clock, _hand) = remote();
     let near = NearCache::new(remote.clone(), NearCacheConfig::default(), clock);
-    let (empty, other) = (
-        limit(1),
-        Limit::new("other", Rate::per_second(1), 5).unwrap(),
-    );
-    assert!(take(&near, &empty, 1).await.unwrap().allowed);
+    let empty = limit(1);
+    let other = Limit::new("other", Rate::per_second(1), 5).unwrap();
+    assert!(allows(&near, &empty, "key").await);
     let both = [&other, &empty].map(|limit| Check::new(limit, "key", 1).unwrap());
     for _ in 0..3 {
         let denied = near.check(&both).await.unwrap();
@@ -168,11 +167,9 @@ async fn denials_beyond_the_size_of_the_cache_remain_denials() {
     let near = NearCache::new(remote, config, clock);
     let limit = limit(1);
     for n in 0..1_000 {
-        let key = n.to_string();
-        let check = Check::new(&limit, &key, 1).unwrap();
-        assert!(near.check(&[check]).await.unwrap()[0].allowed);
-        assert!(!near.check(&[check]).await.unwrap()[0].allowed);
-        assert!(!near.check(&[check]).await.unwrap()[0].allowed);
+        for is_allowed in [true, false, false] {
+            assert_eq!(allows(&near, &limit, &n.to_string()).await, is_allowed);
+        }
     }
 }
 
@@ -180,22 +177,12 @@ async fn denials_beyond_the_size_of_the_cache_remain_denials() {
 async fn a_limit_in_shadow_mode_never_denies_and_does_not_affect_other_limits() {
     let (remote, _clock, _hand) = remote();
     let shadow = Shadow::new(remote.clone());
-    let (silent, strict) = (
-        limit(1).in_shadow(true),
-        Limit::new("strict", Rate::per_second(1), 3),
-    );
-    let strict = strict.unwrap();
-    let both = [
-        Check::new(&silent, "key", 1).unwrap(),
-        Check::new(&strict, "key", 1).unwrap(),
-    ];
+    let silent = limit(1).in_shadow(true);
+    let strict = Limit::new("strict", Rate::per_second(1), 3).unwrap();
+    let both = [&silent, &strict].map(|limit| Check::new(limit, "key", 1).unwrap());
     for left in [2, 1, 0] {
         let decisions = shadow.check(&both).await.unwrap();
-        assert!(
-            decisions
-                .iter()
-                .all(|decision| decision.allowed && !decision.is_violated())
-        );
+        assert!(decisions.iter().all(|it| it.allowed && !it.is_violated()));
         assert_eq!(decisions[1].remaining, left);
     }
     let decisions = shadow.check(&both).await.unwrap();
@@ -204,68 +191,62 @@ async fn a_limit_in_shadow_mode_never_denies_and_does_not_affect_other_limits() 
         "{decisions:?}"
     );
     assert!(decisions[1].is_violated() && !decisions[0].is_violated());
-    remote.is_disconnected.store(true, Ordering::SeqCst);
-    assert!(take(&shadow, &silent, 1).await.unwrap().allowed);
-    assert!(take(&shadow, &strict, 1).await.is_err());
+    remote.set_disconnected(true);
+    assert!(allows(&shadow, &silent, "key").await);
+    assert!(try_check(&shadow, &strict, "key", 1).await.is_err());
 }
 
 #[tokio::test]
 async fn each_limit_has_its_own_fallback_during_an_outage() {
     let (remote, clock, hand) = remote();
-    let shares = MemoryConfig::default();
-    let servers = ServerCount::new(NonZeroU16::new(4).unwrap());
-    let backend = WithFallback::new(remote.clone(), shares, servers, clock);
+    let backend = with_shares(&remote, 4, clock);
     let share = limit(9).with_fallback(Fallback::Share { servers: None });
     let open = limit(9).with_fallback(Fallback::Allow);
-    remote.is_disconnected.store(true, Ordering::SeqCst);
-    assert!(take(&backend, &limit(9), 1).await.is_err());
-    let allowed = take(&backend, &open, 9).await.unwrap();
+    remote.set_disconnected(true);
+    assert!(try_check(&backend, &limit(9), "key", 1).await.is_err());
+    let allowed = check(&backend, &open, "key", 9).await;
     assert_eq!((allowed.allowed, allowed.bound), (true, u64::MAX));
     // The share of one of four servers is empty at first, and fills at a quarter of the rate to a quarter of the burst.
-    assert!(!take(&backend, &share, 1).await.unwrap().allowed);
+    assert!(!allows(&backend, &share, "key").await);
     hand.advance(Duration::from_secs(100));
-    let taken = take(&backend, &share, 2).await.unwrap();
+    let taken = check(&backend, &share, "key", 2).await;
     assert_eq!(
         (taken.allowed, taken.remaining, taken.bound),
         (true, 0, 100)
     );
-    assert!(!take(&backend, &share, 1).await.unwrap().allowed);
+    assert!(!allows(&backend, &share, "key").await);
     // The share is empty again at the start of the next outage.
     hand.advance(Duration::from_secs(100));
-    remote.is_disconnected.store(false, Ordering::SeqCst);
-    assert!(take(&backend, &share, 9).await.unwrap().allowed);
-    remote.is_disconnected.store(true, Ordering::SeqCst);
-    assert!(!take(&backend, &share, 1).await.unwrap().allowed);
+    remote.set_disconnected(false);
+    assert!(check(&backend, &share, "key", 9).await.allowed);
+    remote.set_disconnected(true);
+    assert!(!allows(&backend, &share, "key").await);
 }
 
 #[tokio::test]
 async fn a_cost_above_the_share_is_denied_and_takes_no_tokens() {
     let (remote, clock, hand) = remote();
-    remote.is_disconnected.store(true, Ordering::SeqCst);
-    let servers = ServerCount::new(NonZeroU16::new(4).unwrap());
-    let backend = WithFallback::new(remote, MemoryConfig::default(), servers, clock);
+    remote.set_disconnected(true);
+    let backend = with_shares(&remote, 4, clock);
     let share = limit(8).with_fallback(Fallback::Share { servers: None });
-    assert!(!take(&backend, &share, 1).await.unwrap().allowed);
+    assert!(!allows(&backend, &share, "key").await);
     hand.advance(Duration::from_secs(100));
     let both = [("key", 2), ("other", 3)].map(|(key, cost)| Check::new(&share, key, cost).unwrap());
     let denied = backend.check(&both).await.unwrap();
     assert!(denied.iter().all(|decision| !decision.allowed));
     assert!(!denied[0].is_violated() && denied[1].is_violated());
-    assert!(take(&backend, &share, 2).await.unwrap().allowed);
+    assert!(check(&backend, &share, "key", 2).await.allowed);
 }
 
 #[tokio::test]
 async fn a_response_during_an_outage_does_not_empty_the_shares() {
     let (remote, clock, hand) = remote();
-    let (shares, servers) = (MemoryConfig::default(), ServerCount::default());
-    let backend = WithFallback::new(remote.clone(), shares, servers, clock);
+    let backend = with_shares(&remote, 1, clock);
     let share = limit(100).with_fallback(Fallback::Share { servers: None });
     let mut admitted = 0;
     for is_disconnected in [true, false, true, false, true] {
-        remote
-            .is_disconnected
-            .store(is_disconnected, Ordering::SeqCst);
-        let allowed = take(&backend, &share, 4).await.unwrap().allowed;
+        remote.set_disconnected(is_disconnected);
+        let allowed = check(&backend, &share, "key", 4).await.allowed;
         admitted += u32::from(allowed && is_disconnected);
         hand.advance(Duration::from_secs(4));
     }
@@ -292,9 +273,10 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
         decisions[0].allowed
     };
     let left = async || {
-        let [shared, local] = checks([0, 0]);
-        let left = (there.check(&[shared]).await, here.check(&[local]).await);
-        (left.0.unwrap()[0].remaining, left.1.unwrap()[0].remaining)
+        (
+            left(&*there, &shared, "k").await,
+            left(&*here, &local, "k").await,
+        )
     };
     assert!(allowed([4, 1]).await);
     assert_eq!(left().await, (1, 2));
@@ -309,13 +291,8 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
 #[tokio::test]
 async fn the_share_of_a_server_takes_postpaid_costs() {
     let (remote, clock, hand) = remote();
-    remote.is_disconnected.store(true, Ordering::SeqCst);
-    let backend = WithFallback::new(
-        remote,
-        MemoryConfig::default(),
-        ServerCount::default(),
-        clock,
-    );
+    remote.set_disconnected(true);
+    let backend = with_shares(&remote, 1, clock);
     let share = limit(10).with_fallback(Fallback::Share { servers: None });
     for (cost, allowed) in [(0, false), (20, true), (0, false), (0, true)] {
         let charged = backend.charge(Check::postpaid(&share, "key", cost).unwrap());

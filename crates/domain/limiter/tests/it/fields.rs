@@ -52,10 +52,6 @@ async fn check_owned(limiter: &Limiter, limits: &[&Arc<Limit>], cost: u64) -> Ve
         .expect("a verdict")
 }
 
-fn pair(name: &str, value: i64) -> (String, i64) {
-    (name.to_owned(), value)
-}
-
 #[tokio::test]
 async fn the_fields_of_an_allowed_call_have_the_remaining_tokens_of_each_limit() {
     let (limiter, _hand) = limiter();
@@ -68,13 +64,8 @@ async fn the_fields_of_an_allowed_call_have_the_remaining_tokens_of_each_limit()
         verdict.policy_field(),
         r#""burst";q=100;w=10, "day.all";q=1;w=86400"#
     );
-    assert_eq!(
-        members(&verdict.state_field()),
-        [
-            ("burst".to_owned(), vec![pair("r", 99), pair("t", 1)]),
-            ("day.all".to_owned(), vec![pair("r", 0), pair("t", 86_400)]),
-        ]
-    );
+    let state = r#""burst";r=99;t=1, "day.all";r=0;t=86400"#;
+    assert_eq!(verdict.state_field(), state);
 }
 
 #[tokio::test]
@@ -88,10 +79,7 @@ async fn the_fields_of_a_denied_call_name_the_limit_and_the_time_to_wait() {
     let violated: Vec<_> = denied.violated().map(ToString::to_string).collect();
     assert_eq!(violated, ["slow"]);
     assert_eq!(denied.retry_after_seconds(), Some(3), "rounded up");
-    assert_eq!(
-        members(&denied.state_field()),
-        [("slow".to_owned(), vec![pair("r", 0), pair("t", 3)])]
-    );
+    assert_eq!(denied.state_field(), r#""slow";r=0;t=3"#);
     hand.advance(Duration::from_secs(3));
     assert!(check_owned(&limiter, &[&slow, &wide], 1).await.is_allowed());
 }

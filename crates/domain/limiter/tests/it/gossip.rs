@@ -5,12 +5,14 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{Backend, Gossip, GossipConfig, Strictness};
 use stanchion_limiter::conformance::{Admission, CASES, History, Sharing, Subject, examine};
-use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Limit, LimiterError, Rate, ServerCount};
 use stanchion_testkit::{Network, assert_matches, eventually, free_address, hold};
 
+use crate::calls::{check, left};
 use crate::memory::advancing;
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -57,18 +59,13 @@ impl Cluster {
 /// Waits until each node has received a later round of every other node.
 async fn synchronize(nodes: Vec<Arc<Gossip>>) {
     let due: Vec<u64> = nodes.iter().map(|node| node.rounds() + 1).collect();
-    eventually(
-        "the nodes receive the updates of the others",
-        DEADLINE,
-        || async {
-            let has_heard = |node: usize, other: usize| {
-                let round = nodes[node].received_rounds().get(&name(other)).copied();
-                node == other || round.is_some_and(|round| round >= due[other])
-            };
-            (0..nodes.len()).all(|node| (0..nodes.len()).all(|other| has_heard(node, other)))
-        },
-    )
-    .await;
+    let has_heard = |node: usize, other: usize| {
+        let round = nodes[node].received_rounds().get(&name(other)).copied();
+        node == other || round.is_some_and(|round| round >= due[other])
+    };
+    let is_current = |node| (0..nodes.len()).all(|other| has_heard(node, other));
+    let are_current = async || (0..nodes.len()).all(is_current);
+    eventually("the nodes receive all updates", DEADLINE, are_current).await;
 }
 
 /// Starts nodes on a manual clock, and lets a day pass.
@@ -106,11 +103,6 @@ async fn gossip_conforms() {
     examine(CASES, subject).await;
 }
 
-async fn check(node: &Gossip, limit: &Limit, cost: u64) -> Decision {
-    let check = Check::new(limit, "k", cost).expect("a check");
-    node.check(&[check]).await.expect("a result")[0]
-}
-
 /// Admissions of a node, the largest age of its data about other nodes, and the largest stated bound.
 #[derive(Default)]
 struct Driven {
@@ -132,7 +124,7 @@ async fn drive(
     while !*stop.borrow() {
         pace.tick().await;
         let sent = clock.monotonic();
-        let decision = check(&node, &limit, 1).await;
+        let decision = check(&*node, &limit, "k", 1).await;
         driven.bound = driven.bound.max(decision.bound);
         if decision.allowed {
             driven.oldest = driven.oldest.max(node.oldest_view());
@@ -161,11 +153,7 @@ async fn demand(
     let drivers: Vec<_> = cluster.nodes.iter().map(drive).collect();
     during.await;
     stop.send(true).expect("drivers");
-    let mut all = Vec::new();
-    for driver in drivers {
-        all.push(driver.await.expect("a driver"));
-    }
-    all
+    try_join_all(drivers).await.expect("no panic")
 }
 
 fn oldest(all: &[Driven]) -> Duration {
@@ -198,7 +186,7 @@ async fn full_cluster(limit: &Limit, clock: &Clock) -> Cluster {
     let cluster = Cluster::start(3, clock, |_| {}).await;
     synchronize(cluster.nodes.clone()).await;
     eventually("all buckets are full", DEADLINE, || async {
-        check(&cluster.nodes[2], limit, 0).await.remaining == limit.burst()
+        left(&*cluster.nodes[2], limit, "k").await == limit.burst()
     })
     .await;
     cluster
@@ -238,7 +226,7 @@ async fn each_side_of_a_partition_admits_the_limit_once() {
     let mut bursts = Vec::new();
     for node in &cluster.nodes {
         let sent = clock.monotonic();
-        assert!(check(node, &limit, 30).await.allowed);
+        assert!(check(&**node, &limit, "k", 30).await.allowed);
         bursts.push(Admission {
             sent,
             decided: clock.monotonic(),
@@ -266,17 +254,17 @@ async fn all_nodes_count_the_admissions_of_both_sides_after_a_partition() {
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let (one, others) = cluster.listen.split_at(1);
     cluster.network.divide(&[one, others]);
-    assert!(check(&cluster.nodes[0], &limit, 9).await.allowed);
-    assert!(check(&cluster.nodes[1], &limit, 8).await.allowed);
+    assert!(check(&*cluster.nodes[0], &limit, "k", 9).await.allowed);
+    assert!(check(&*cluster.nodes[1], &limit, "k", 8).await.allowed);
     cluster.network.heal();
     synchronize(cluster.nodes.clone()).await;
     for node in &cluster.nodes {
-        assert_eq!(check(node, &limit, 0).await.remaining, 0);
+        assert_eq!(left(&**node, &limit, "k").await, 0);
     }
     // Both sides admitted 17 tokens, which is a debt of 7. After nine minutes, two tokens are available.
     hand.advance(Duration::from_mins(9));
     for node in &cluster.nodes {
-        assert_eq!(check(node, &limit, 0).await.remaining, 2);
+        assert_eq!(left(&**node, &limit, "k").await, 2);
     }
 }
 
@@ -294,28 +282,22 @@ async fn strict_nodes_deny_calls_while_their_views_are_old() {
     })
     .await;
     let limit = Limit::new("limit", Rate::per_second(10_000), 10).unwrap();
-    let all = |allowed: bool| {
-        let (nodes, limit) = (cluster.nodes.clone(), limit.clone());
-        move || {
-            let (nodes, limit) = (nodes.clone(), limit.clone());
-            async move {
-                for node in &nodes {
-                    let decision = check(node, &limit, 1).await;
-                    assert_eq!(decision.bound, 2 * alone(&limit, AGE));
-                    if decision.allowed != allowed {
-                        return false;
-                    }
-                }
-                true
+    let all = async |allowed: bool| {
+        for node in &cluster.nodes {
+            let decision = check(&**node, &limit, "k", 1).await;
+            assert_eq!(decision.bound, 2 * alone(&limit, AGE));
+            if decision.allowed != allowed {
+                return false;
             }
         }
+        true
     };
-    eventually("all views are recent", DEADLINE, all(true)).await;
+    eventually("all views are recent", DEADLINE, || all(true)).await;
     let (one, others) = cluster.listen.split_at(1);
     cluster.network.divide(&[one, others]);
-    eventually("each node has an old view", DEADLINE, all(false)).await;
+    eventually("each node has an old view", DEADLINE, || all(false)).await;
     cluster.network.heal();
-    eventually("all views are recent again", DEADLINE, all(true)).await;
+    eventually("all views are recent again", DEADLINE, || all(true)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -323,15 +305,15 @@ async fn full_buckets_are_removed_and_counted_from_zero_again() {
     let (cluster, hand) = day_old_cluster(2, |_| {}).await;
     let limit = Limit::new("limit", Rate::per_second(1), 10).unwrap();
     for _ in 0..3 {
-        assert!(check(&cluster.nodes[0], &limit, 10).await.allowed);
+        assert!(check(&*cluster.nodes[0], &limit, "k", 10).await.allowed);
         synchronize(cluster.nodes.clone()).await;
-        assert_eq!(check(&cluster.nodes[1], &limit, 0).await.remaining, 0);
+        assert_eq!(left(&*cluster.nodes[1], &limit, "k").await, 0);
         hand.advance(Duration::from_secs(11));
         // The counter is deleted after 10 rounds. The bucket is removed when both nodes have received the deletion.
         for _ in 0..13 {
             synchronize(cluster.nodes.clone()).await;
         }
-        assert_eq!(check(&cluster.nodes[1], &limit, 0).await.remaining, 10);
+        assert_eq!(left(&*cluster.nodes[1], &limit, "k").await, 10);
     }
 }
 
@@ -364,14 +346,11 @@ async fn updates_larger_than_a_datagram_arrive_before_the_heartbeat() {
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     let keys: Vec<String> = (0..3_000).map(|n| format!("key-{n}")).collect();
     for key in &keys {
-        let check = Check::new(&limit, key, 4).unwrap();
-        assert!(cluster.nodes[0].check(&[check]).await.unwrap()[0].allowed);
+        assert!(check(&*cluster.nodes[0], &limit, key, 4).await.allowed);
     }
     synchronize(cluster.nodes.clone()).await;
     for key in &keys {
-        let check = Check::new(&limit, key, 0).unwrap();
-        let decision = cluster.nodes[1].check(&[check]).await.unwrap()[0];
-        assert_eq!(decision.remaining, 6, "{key}");
+        assert_eq!(left(&*cluster.nodes[1], &limit, key).await, 6, "{key}");
     }
 }
 
@@ -383,13 +362,10 @@ async fn a_bucket_without_room_counts_as_empty() {
     .await;
     let limit = Limit::new("limit", Rate::new(1, Duration::from_mins(1)), 10).unwrap();
     for key in ["a", "b"] {
-        let check = Check::new(&limit, key, 10).unwrap();
-        assert!(cluster.nodes[0].check(&[check]).await.unwrap()[0].allowed);
+        assert!(check(&*cluster.nodes[0], &limit, key, 10).await.allowed);
     }
     synchronize(cluster.nodes.clone()).await;
     for key in ["a", "b"] {
-        let check = Check::new(&limit, key, 0).unwrap();
-        let decision = cluster.nodes[1].check(&[check]).await.unwrap()[0];
-        assert_eq!(decision.remaining, 0, "{key}");
+        assert_eq!(left(&*cluster.nodes[1], &limit, key).await, 0, "{key}");
     }
 }

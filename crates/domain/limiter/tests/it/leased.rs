@@ -8,10 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp};
-use stanchion_limiter::ServerCount;
 use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Memory, MemoryConfig};
 use stanchion_limiter::conformance::{CASES, Sharing, Subject};
-use stanchion_limiter::lease::Terms;
+use stanchion_limiter::{LimiterError, ServerCount};
 
 use crate::memory::advancing;
 use counted::Counted;
@@ -36,18 +35,15 @@ impl World {
 
     fn server(&self, servers: u16) -> Leased {
         let servers = ServerCount::new(NonZeroU16::new(servers).expect("servers"));
-        let config = LeasedConfig::default();
-        let terms = Terms {
-            servers,
-            ..config.terms
-        };
-        self.configured(LeasedConfig { terms, ..config })
+        let mut config = LeasedConfig::default();
+        config.terms.servers = servers;
+        self.configured(config).expect("a configuration")
     }
 
-    fn configured(&self, config: LeasedConfig) -> Leased {
+    fn configured(&self, config: LeasedConfig) -> Result<Leased, LimiterError> {
         let ids = Ids::new(self.clock.clone(), Entropy::system());
         let store = Arc::clone(&self.store);
-        Leased::new(store, config, self.clock.clone(), ids).expect("a configuration")
+        Leased::new(store, config, self.clock.clone(), ids)
     }
 
     fn subject(&self, backend: Arc<dyn Backend>, other: Arc<dyn Backend>) -> Subject {

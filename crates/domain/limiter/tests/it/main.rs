@@ -2,6 +2,7 @@
 //! limits, the HTTP header fields and the HTTP layer.
 
 mod broken;
+mod calls;
 mod database;
 mod databases;
 mod decorators;

@@ -6,10 +6,14 @@ use stanchion_limiter::backend::{Backend, Memory, MemoryConfig};
 use stanchion_limiter::conformance::{
     Boxed, CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
-use stanchion_limiter::{Check, Limit, LimiterError, Rate};
+use stanchion_limiter::{Limit, LimiterError, Rate};
+
+use crate::calls::{allows, check, try_check};
+
+pub(crate) type Pass = Arc<dyn Fn(Duration) -> Boxed<()> + Send + Sync>;
 
 /// Lets time pass for a subject on a manual clock.
-pub(crate) fn advancing(hand: ManualClock) -> Arc<dyn Fn(Duration) -> Boxed<()> + Send + Sync> {
+pub(crate) fn advancing(hand: ManualClock) -> Pass {
     Arc::new(move |time| {
         hand.advance(time);
         Box::pin(std::future::ready(()))
@@ -65,18 +69,12 @@ async fn buckets_beyond_the_bound_are_rejected_until_others_are_full() {
     let (memory, hand) = narrow(100);
     let limit = Limit::new("bound", Rate::per_second(1), 10).unwrap();
     for n in 0..100 {
-        let key = format!("key-{n}");
-        let asked = memory.check(&[Check::new(&limit, &key, 1).unwrap()]).await;
-        assert!(asked.unwrap()[0].allowed);
+        assert!(allows(&memory, &limit, &format!("key-{n}")).await);
     }
-    let one_more = [Check::new(&limit, "one more", 1).unwrap()];
-    assert_eq!(
-        memory.check(&one_more).await,
-        Err(LimiterError::TooManyBuckets)
-    );
-    let known = [Check::new(&limit, "key-7", 1).unwrap()];
-    assert_eq!(memory.check(&known).await.unwrap()[0].remaining, 8);
+    let one_more = try_check(&memory, &limit, "one more", 1).await;
+    assert_eq!(one_more, Err(LimiterError::TooManyBuckets));
+    assert_eq!(check(&memory, &limit, "key-7", 1).await.remaining, 8);
     hand.advance(Duration::from_secs(1));
-    assert!(memory.check(&one_more).await.unwrap()[0].allowed);
-    assert_eq!(memory.check(&known).await.unwrap()[0].remaining, 8);
+    assert!(allows(&memory, &limit, "one more").await);
+    assert_eq!(check(&memory, &limit, "key-7", 1).await.remaining, 8);
 }

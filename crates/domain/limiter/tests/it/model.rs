@@ -5,7 +5,10 @@ use stanchion_limiter::{
     Check, InvalidLimit, Limit, LimiterError, MAX_FILL, MAX_KEY, MAX_NAME, Rate,
 };
 
+use crate::calls::left;
 use crate::memory;
+
+const SECOND: Duration = Duration::from_secs(1);
 
 fn limit(rate: Rate, burst: u64) -> Result<Limit, InvalidLimit> {
     Limit::new("limit", rate, burst)
@@ -13,29 +16,21 @@ fn limit(rate: Rate, burst: u64) -> Result<Limit, InvalidLimit> {
 
 #[test]
 fn an_invalid_limit_is_rejected_with_the_reason() {
-    let error = |rate, burst| limit(rate, burst).expect_err("an error");
-    assert_eq!(error(Rate::per_second(0), 1), InvalidLimit::Zero);
-    assert_eq!(error(Rate::per_second(1), 0), InvalidLimit::Zero);
-    assert_eq!(error(Rate::new(1, Duration::ZERO), 1), InvalidLimit::Zero);
-    let odd = Duration::from_nanos(1_500);
-    assert_eq!(error(Rate::new(1, odd), 1), InvalidLimit::Period);
-    assert_eq!(error(Rate::new(1, Duration::MAX), 1), InvalidLimit::Period);
-    assert_eq!(
-        error(Rate::per_second(1), u64::MAX),
-        InvalidLimit::Resolution
-    );
-    assert_eq!(
-        error(Rate::new(u64::MAX, Duration::from_micros(1)), 1),
-        InvalidLimit::Resolution
-    );
-    assert_eq!(error(Rate::new(1, MAX_FILL), 2), InvalidLimit::Fill);
+    for (tokens, period, burst, error) in [
+        (0, SECOND, 1, InvalidLimit::Zero),
+        (1, SECOND, 0, InvalidLimit::Zero),
+        (1, Duration::ZERO, 1, InvalidLimit::Zero),
+        (1, Duration::from_nanos(1_500), 1, InvalidLimit::Period),
+        (1, Duration::MAX, 1, InvalidLimit::Period),
+        (1, SECOND, u64::MAX, InvalidLimit::Resolution),
+        (u64::MAX, SECOND / 1_000_000, 1, InvalidLimit::Resolution),
+        (1, MAX_FILL, 2, InvalidLimit::Fill),
+    ] {
+        assert_eq!(limit(Rate::new(tokens, period), burst), Err(error));
+    }
     for name in ["", "A", "a b", "a\0", &"a".repeat(MAX_NAME + 1)] {
         let refused = Limit::new(name, Rate::per_second(1), 1);
-        assert_eq!(
-            refused.expect_err("an error"),
-            InvalidLimit::Name,
-            "{name:?}"
-        );
+        assert_eq!(refused, Err(InvalidLimit::Name), "{name:?}");
     }
     for (tokens, period) in [(1, 86_400), (10_000_000, 1)] {
         limit(Rate::new(tokens, Duration::from_secs(period)), 1_000).expect("a limit");
@@ -65,9 +60,5 @@ async fn an_invalid_check_is_rejected() {
         backend.check(&checks).await,
         Err(LimiterError::TooManyChecks)
     );
-    let peek = Check::new(&limit, "0", 0).expect("a check");
-    assert_eq!(
-        backend.check(&[peek]).await.expect("a result")[0].remaining,
-        10
-    );
+    assert_eq!(left(&*backend, &limit, "0").await, 10);
 }

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Timestamp};
+use stanchion_limiter::Initial::{Auto, Empty, Full};
 use stanchion_limiter::backend::{Backend, Memory, MemoryConfig, RedisConfig};
-use stanchion_limiter::{Check, Initial, Limit, LimitHistory, Rate};
+use stanchion_limiter::{Limit, LimitHistory, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
 
+use crate::calls::{check, left};
 use crate::redis::{age, config, connect};
 
 const AGE: Duration = Duration::from_mins(630);
@@ -31,45 +33,22 @@ fn limit(now: Timestamp, versions: &[(i64, u64)]) -> Limit {
 /// Checks a backend that started [`AGE`] ago.
 async fn assert_unused_buckets(backend: &dyn Backend, now: Timestamp) {
     let often = [(99, 2_400), (6, 1), (5, 2), (4, 1), (3, 2), (2, 1)];
+    let (twice, early) = ([(99, 24), (4, 48), (1, 1)], [(99, 2_400), (11, 24)]);
     for (case, initial, versions, tokens) in [
-        (
-            "younger than the backend",
-            Initial::Auto,
-            &[(1, 1)][..],
-            100,
-        ),
-        ("older than the backend", Initial::Auto, &[(99, 24)], 10),
-        ("always full", Initial::Full, &[(99, 24)], 100),
-        ("empty at its creation", Initial::Empty, &[(3, 20)], 2),
-        (
-            "full at the change",
-            Initial::Auto,
-            &[(99, 2_400), (1, 1)],
-            100,
-        ),
-        (
-            "partly filled at two changes",
-            Initial::Auto,
-            &[(99, 24), (4, 48), (1, 1)],
-            12,
-        ),
-        (
-            "changed before the start",
-            Initial::Auto,
-            &[(99, 2_400), (11, 24)],
-            10,
-        ),
-        ("changed often", Initial::Auto, &often, 100),
+        ("younger than the backend", Auto, &[(1, 1)][..], 100),
+        ("older than the backend", Auto, &[(99, 24)], 10),
+        ("always full", Full, &[(99, 24)], 100),
+        ("empty at its creation", Empty, &[(3, 20)], 2),
+        ("full at the change", Auto, &[(99, 2_400), (1, 1)], 100),
+        ("partly filled at two changes", Auto, &twice, 12),
+        ("changed before the start", Auto, &early, 10),
+        ("changed often", Auto, &often, 100),
     ] {
         let limit = limit(now, versions).with_initial(initial);
-        let check = Check::new(&limit, case, 1).expect("a check");
-        let decision = backend.check(&[check]).await.expect("a result")[0];
-        assert_eq!(
-            (decision.allowed, decision.remaining),
-            (true, tokens - 1),
-            "{case}"
-        );
-        assert_eq!(decision.bound >= 100, initial == Initial::Full, "{case}");
+        let decision = check(backend, &limit, case, 1).await;
+        assert!(decision.allowed, "{case}");
+        assert_eq!(decision.remaining, tokens - 1, "{case}");
+        assert_eq!(decision.bound >= 100, initial == Full, "{case}");
     }
 }
 
@@ -81,8 +60,7 @@ async fn unused_buckets_in_memory_follow_the_history() {
     assert_unused_buckets(&memory, clock.now()).await;
     let whole = limit(clock.now(), &[(99, 24), (4, 48), (1, 1)]);
     let half = whole.in_parts(2).unwrap().part(0).unwrap();
-    let peeked = memory.check(&[Check::new(&half, "half", 0).unwrap()]).await;
-    assert_eq!(peeked.unwrap()[0].remaining, 6);
+    assert_eq!(left(&memory, &half, "half").await, 6);
 }
 
 #[tokio::test]

@@ -13,8 +13,11 @@ use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisCon
 use stanchion_limiter::conformance::{
     CASES, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
-use stanchion_limiter::{Check, Limit, Rate};
+use stanchion_limiter::{Limit, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions};
+
+use crate::calls::left;
+use crate::memory::Pass;
 
 /// Lets time pass for all buckets of a prefix by moving their times into the past.
 pub(crate) const AGE: &str = include_str!("redis/age.lua");
@@ -49,24 +52,28 @@ pub(crate) async fn age(server: &Server, prefix: &str, by: Duration) {
 /// Starts the epoch with a first call.
 async fn start_epoch(backend: &dyn Backend) {
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
-    let check = Check::new(&limit, "first", 0).expect("a check");
-    backend.check(&[check]).await.expect("a result");
+    left(backend, &limit, "first").await;
+}
+
+/// Returns a function that lets time pass for all buckets of a prefix.
+fn aging(server: &Arc<Server>, prefix: String) -> Pass {
+    let server = Arc::clone(server);
+    Arc::new(move |time| {
+        let (server, prefix) = (Arc::clone(&server), prefix.clone());
+        Box::pin(async move { age(&server, &prefix, time).await })
+    })
 }
 
 async fn subject(server: &Arc<Server>) -> Subject {
     let (old, new) = (prefix(), prefix());
     let backend = Arc::new(connect(config(server, &old)).await);
-    let aged = Arc::clone(server);
     start_epoch(&*backend).await;
     age(server, &old, Duration::from_hours(24)).await;
     Subject {
         backend,
         other: Arc::new(connect(config(server, &old)).await),
         newborn: Arc::new(connect(config(server, &new)).await),
-        pass: Arc::new(move |time| {
-            let (server, prefix) = (Arc::clone(&aged), old.clone());
-            Box::pin(async move { age(&server, &prefix, time).await })
-        }),
+        pass: aging(server, old),
         clock: Clock::system(),
         sharing: Sharing::Exact,
     }
@@ -88,14 +95,8 @@ async fn lender(server: &Arc<Server>) -> LenderSubject {
     let lender = Arc::new(connect(config).await);
     start_epoch(&*lender).await;
     age(server, &prefix, Duration::from_hours(24)).await;
-    let server = Arc::clone(server);
-    LenderSubject {
-        lender,
-        pass: Arc::new(move |time| {
-            let (server, prefix) = (Arc::clone(&server), prefix.clone());
-            Box::pin(async move { age(&server, &prefix, time).await })
-        }),
-    }
+    let pass = aging(server, prefix);
+    LenderSubject { lender, pass }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

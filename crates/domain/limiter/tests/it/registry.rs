@@ -13,6 +13,7 @@ use stanchion_limiter::{Fallback, Limit, LimitName, Limiter, Rate};
 use stanchion_store::Store;
 use stanchion_store::feed::{Kind, Start};
 use stanchion_testkit::{assert_matches, eventually};
+use tokio::task::JoinSet;
 
 use crate::databases::{on_both_databases, store};
 
@@ -148,18 +149,10 @@ async fn one_of_several_concurrent_changes_succeeds(url: &str) {
     let requires_first = Precondition::OneOf(vec![first.version]);
     let changes = (2..10).map(|burst| {
         let (registry, requires_first) = (registry.clone(), requires_first.clone());
-        tokio::spawn(async move {
-            registry
-                .put(limit("a", burst), &requires_first)
-                .await
-                .is_ok()
-        })
+        async move { registry.put(limit("a", burst), &requires_first).await }
     });
-    let mut succeeded = 0;
-    for change in changes.collect::<Vec<_>>() {
-        succeeded += u32::from(change.await.expect("no panic"));
-    }
-    assert_eq!(succeeded, 1);
+    let results = changes.collect::<JoinSet<_>>().join_all().await;
+    assert_eq!(results.iter().flatten().count(), 1);
 }
 
 async fn a_change_reaches_every_server_that_follows(url: &str) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
@@ -52,8 +52,8 @@ async fn call(app: &Router, fields: &[(&str, &str)]) -> Response {
     app.clone().oneshot(request).await.expect("a response")
 }
 
-fn text<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
-    headers[name].to_str().expect("text")
+async fn status(app: &Router, field: &str, value: &str) -> StatusCode {
+    call(app, &[(field, value)]).await.status()
 }
 
 #[tokio::test]
@@ -62,31 +62,19 @@ async fn requests_beyond_a_limit_are_denied_with_the_time_to_wait() {
     for left in [1, 0] {
         let response = call(&app, &[("caller", "a")]).await;
         assert_eq!(response.status(), StatusCode::OK);
-        assert_eq!(
-            text(response.headers(), POLICY.as_str()),
-            r#""caller";q=2;w=10"#
-        );
-        let state = members(text(response.headers(), STATE.as_str()));
+        assert_eq!(response.headers()[POLICY], r#""caller";q=2;w=10"#);
+        let state = members(response.headers()[STATE].to_str().unwrap());
         assert_eq!(state[0].1[0], ("r".to_owned(), left));
     }
     let refused = call(&app, &[("caller", "a")]).await;
     assert_eq!(refused.status(), StatusCode::TOO_MANY_REQUESTS);
-    assert_eq!(text(refused.headers(), "retry-after"), "5");
-    assert_eq!(
-        text(refused.headers(), STATE.as_str()),
-        r#""caller";r=0;t=5"#
-    );
+    assert_eq!(refused.headers()["retry-after"], "5");
+    assert_eq!(refused.headers()[STATE], r#""caller";r=0;t=5"#);
     let refusal = refused.extensions().get::<Refusal>();
     assert!(matches!(refusal, Some(Refusal::Limits(_))));
-    assert_eq!(
-        call(&app, &[("caller", "b")]).await.status(),
-        StatusCode::OK
-    );
+    assert_eq!(status(&app, "caller", "b").await, StatusCode::OK);
     hand.advance(Duration::from_secs(5));
-    assert_eq!(
-        call(&app, &[("caller", "a")]).await.status(),
-        StatusCode::OK
-    );
+    assert_eq!(status(&app, "caller", "a").await, StatusCode::OK);
 }
 
 #[tokio::test]
@@ -102,19 +90,18 @@ async fn a_request_without_a_check_is_not_limited() {
 #[tokio::test]
 async fn a_denied_grpc_call_gets_a_grpc_status() {
     let (app, _hand) = app(Fallback::Deny, 100);
-    let call = async || {
+    let call = || {
         call(
             &app,
             &[("caller", "a"), ("content-type", "application/grpc")],
         )
-        .await
     };
     call().await;
     call().await;
     let refused = call().await;
     assert_eq!(refused.status(), StatusCode::OK);
-    assert_eq!(text(refused.headers(), "grpc-status"), "8");
-    assert_eq!(text(refused.headers(), "content-type"), "application/grpc");
+    assert_eq!(refused.headers()["grpc-status"], "8");
+    assert_eq!(refused.headers()["content-type"], "application/grpc");
 }
 
 #[tokio::test]
@@ -125,10 +112,7 @@ async fn requests_fail_without_a_bucket_unless_the_fallback_allows_them() {
     ] {
         // There is room for one bucket only.
         let (app, _hand) = app(fallback, 1);
-        assert_eq!(
-            call(&app, &[("caller", "a")]).await.status(),
-            StatusCode::OK
-        );
+        assert_eq!(status(&app, "caller", "a").await, StatusCode::OK);
         let response = call(&app, &[("caller", "b")]).await;
         assert_eq!(response.status(), expected);
         // A limit that allows everything has no remaining tokens to report.
@@ -151,7 +135,7 @@ async fn each_address_or_ipv6_network_has_its_own_bucket() {
         PerClient::new(limit.with_initial(Initial::Full), address).with_ipv6_prefix(56);
     let layer = LimitLayer::new(Limiter::builder().in_memory(), per_client);
     let app = Router::new().route("/", get(async || "hello")).layer(layer);
-    for (peer, status) in [
+    for (peer, expected) in [
         ("203.0.113.7", 200),
         ("203.0.113.8", 200),
         ("::ffff:203.0.113.7", 429),
@@ -161,10 +145,6 @@ async fn each_address_or_ipv6_network_has_its_own_bucket() {
         ("no address", 200),
         ("none either", 429),
     ] {
-        assert_eq!(
-            call(&app, &[("peer", peer)]).await.status(),
-            status,
-            "{peer}"
-        );
+        assert_eq!(status(&app, "peer", peer).await, expected, "{peer}");
     }
 }

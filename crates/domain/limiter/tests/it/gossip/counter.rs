@@ -15,22 +15,21 @@ fn merge(one: &Counter<u8>, other: &Counter<u8>) -> Counter<u8> {
     merged
 }
 
+fn spent(era: u64, taken: u64, returned: u64) -> Spent {
+    Spent {
+        era,
+        taken,
+        returned,
+    }
+}
+
 /// A wrong merge, which adds the counters.
 fn add(one: &Counter<u8>, other: &Counter<u8>) -> Counter<u8> {
     let mut sum = one.clone();
     for node in 0..3 {
         let (a, b) = (one.of(&node), other.of(&node));
-        let taken = a.taken + b.taken;
-        let era = a.era.max(b.era);
-        let returned = a.returned + b.returned;
-        sum.update(
-            node,
-            Spent {
-                era,
-                taken,
-                returned,
-            },
-        );
+        let both = spent(a.era.max(b.era), a.taken + b.taken, a.returned + b.returned);
+        sum.update(node, both);
     }
     sum
 }
@@ -49,14 +48,8 @@ fn is_idempotent(merge: Merge, a: &Counter<u8>, b: &Counter<u8>) -> bool {
 }
 
 fn message() -> impl Strategy<Value = (u8, Spent)> {
-    (0u8..3, 1u64..4, 0u64..9, 0u64..9).prop_map(|(node, era, taken, returned)| {
-        let spent = Spent {
-            era,
-            taken,
-            returned,
-        };
-        (node, spent)
-    })
+    (0u8..3, 1u64..4, 0u64..9, 0u64..9)
+        .prop_map(|(node, era, taken, returned)| (node, spent(era, taken, returned)))
 }
 
 fn counters() -> impl Strategy<Value = Counter<u8>> {
@@ -105,14 +98,7 @@ proptest! {
 #[test]
 fn a_merge_that_adds_is_rejected() {
     let mut counter = Counter::default();
-    counter.update(
-        1,
-        Spent {
-            era: 1,
-            taken: 5,
-            returned: 0,
-        },
-    );
+    counter.update(1, spent(1, 5, 0));
     assert!(is_idempotent(merge, &counter, &counter));
     assert!(!is_idempotent(add, &counter, &counter));
 }

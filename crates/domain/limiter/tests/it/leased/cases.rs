@@ -1,24 +1,21 @@
 use std::time::Duration;
 
 use stanchion_limiter::backend::{Backend as _, Leased, LeasedConfig};
-use stanchion_limiter::{Check, Decision, Limit, LimiterError, Rate};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate};
+use stanchion_testkit::assert_matches;
 
 use super::World;
+use crate::calls::{allows, check, try_check};
 
 /// A limit that returns no token during a case.
 fn slow(burst: u64) -> Limit {
     Limit::new("slow", Rate::new(1, Duration::from_secs(10)), burst).expect("a limit")
 }
 
-async fn check(server: &Leased, limit: &Limit, cost: u64) -> Decision {
-    let check = Check::new(limit, "k", cost).expect("a check");
-    server.check(&[check]).await.expect("a result")[0]
-}
-
 /// Takes ten tokens at a time until a call is denied.
 async fn drain(server: &Leased, limit: &Limit) -> u64 {
     let mut admitted = 0;
-    while check(server, limit, 10).await.allowed {
+    while check(server, limit, "k", 10).await.allowed {
         admitted += 10;
         assert!(admitted <= limit.burst(), "more than the burst");
     }
@@ -28,15 +25,21 @@ async fn drain(server: &Leased, limit: &Limit) -> u64 {
 /// Spends 200 tokens, half of them from a lease of 250.
 async fn spend(server: &Leased, limit: &Limit) {
     for _ in 0..2 {
-        assert!(check(server, limit, 100).await.allowed);
+        assert!(check(server, limit, "k", 100).await.allowed);
     }
+}
+
+/// Creates a server that has 150 unspent tokens of a limit of 1,000.
+async fn with_lease() -> (World, Limit, Leased) {
+    let (world, limit) = (World::new(), slow(1000));
+    let server = world.server(1);
+    spend(&server, &limit).await;
+    (world, limit, server)
 }
 
 #[tokio::test]
 async fn a_suspended_server_does_not_spend_an_expired_lease() {
-    let (world, limit) = (World::new(), slow(1000));
-    let server = world.server(1);
-    spend(&server, &limit).await;
+    let (world, limit, server) = with_lease().await;
     assert_eq!(world.store.left(&limit, "k").await, 650);
     let ten = Check::new(&limit, "k", 10).unwrap();
     assert!(server.check_now(&ten).unwrap().unwrap().allowed);
@@ -48,9 +51,7 @@ async fn a_suspended_server_does_not_spend_an_expired_lease() {
 
 #[tokio::test]
 async fn a_lease_is_spent_until_its_end() {
-    let (world, limit) = (World::new(), slow(1000));
-    let server = world.server(1);
-    spend(&server, &limit).await;
+    let (world, limit, server) = with_lease().await;
     let ten = Check::new(&limit, "k", 10).unwrap();
     world.hand.advance(Duration::from_millis(4949));
     assert!(server.check_now(&ten).unwrap().unwrap().allowed);
@@ -60,9 +61,7 @@ async fn a_lease_is_spent_until_its_end() {
 
 #[tokio::test]
 async fn unspent_tokens_are_returned_when_the_server_stops() {
-    let (world, limit) = (World::new(), slow(1000));
-    let server = world.server(1);
-    spend(&server, &limit).await;
+    let (world, limit, server) = with_lease().await;
     server.give_back_all().await.unwrap();
     assert_eq!(world.store.left(&limit, "k").await, 800);
     assert_eq!(drain(&server, &limit).await, 800);
@@ -70,9 +69,7 @@ async fn unspent_tokens_are_returned_when_the_server_stops() {
 
 #[tokio::test]
 async fn unspent_tokens_are_returned_before_the_lease_expires() {
-    let (world, limit) = (World::new(), slow(1000));
-    let server = world.server(1);
-    spend(&server, &limit).await;
+    let (world, limit, server) = with_lease().await;
     server.give_back_ending().await.unwrap();
     assert_eq!(world.store.left(&limit, "k").await, 650);
     world.hand.advance(Duration::from_secs(3));
@@ -84,13 +81,13 @@ async fn unspent_tokens_are_returned_before_the_lease_expires() {
 async fn a_repeated_request_after_a_lost_response_loses_no_tokens() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(check(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.lose(1);
     let hundred = [Check::new(&limit, "k", 100).unwrap()];
     let lost = server.check(&hundred).await;
     assert!(matches!(lost, Err(LimiterError::Unavailable(_))));
     assert_eq!(world.store.left(&limit, "k").await, 650);
-    assert!(check(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, "k", 100).await.allowed);
     assert_eq!(world.store.left(&limit, "k").await, 650);
     // A settlement whose response is lost is repeated, and counts once.
     world.store.lose(1);
@@ -103,12 +100,12 @@ async fn a_repeated_request_after_a_lost_response_loses_no_tokens() {
 async fn the_lifetime_of_a_lease_starts_with_the_first_request() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(check(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.lose(1);
     let hundred = Check::new(&limit, "k", 100).unwrap();
     assert!(server.check(&[hundred]).await.is_err());
     world.hand.advance(Duration::from_secs(2));
-    assert!(check(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, "k", 100).await.allowed);
     assert_eq!(world.store.left(&limit, "k").await, 650);
     world.hand.advance(Duration::from_millis(2949));
     let ten = Check::new(&limit, "k", 10).unwrap();
@@ -124,7 +121,7 @@ async fn an_exhausted_key_causes_few_calls() {
     assert_eq!(drain(&server, &limit).await, 1000);
     let before = world.store.calls();
     for _ in 0..1000 {
-        let refused = check(&server, &limit, 10).await;
+        let refused = check(&server, &limit, "k", 10).await;
         assert!(!refused.allowed && refused.is_violated());
     }
     assert!(world.store.calls() - before <= 2);
@@ -135,22 +132,18 @@ async fn the_next_lease_is_granted_before_the_current_one_is_used_up() {
     let (world, limit) = (World::new(), slow(1_000_000));
     let server = world.server(1);
     for _ in 0..2 {
-        assert!(check(&server, &limit, 1000).await.allowed);
+        assert!(check(&server, &limit, "k", 1000).await.allowed);
     }
     let one = Check::new(&limit, "k", 1).unwrap();
-    let mut admitted = 0;
     for _ in 0..20_000 {
-        let asked = server.check_now(&one);
-        if let Some(asked) = asked {
-            assert!(asked.unwrap().allowed);
-            admitted += 1;
-        } else if check(&server, &limit, 1).await.allowed {
-            admitted += 1;
-        }
+        let allowed = match server.check_now(&one) {
+            Some(asked) => asked.unwrap().allowed,
+            None => allows(&server, &limit, "k").await,
+        };
+        assert!(allowed);
         // Lets the task that requests the next lease run.
         tokio::task::yield_now().await;
     }
-    assert_eq!(admitted, 20_000);
     assert!((3..10).contains(&world.store.granted()));
     // Only the first check waited for the store.
     let calls = world.store.calls();
@@ -159,10 +152,9 @@ async fn the_next_lease_is_granted_before_the_current_one_is_used_up() {
 
 #[tokio::test]
 async fn a_denial_by_the_store_returns_the_tokens_of_a_lease() {
-    let (world, limit) = (World::new(), slow(1000));
+    let (world, limit, server) = with_lease().await;
     let narrow = Limit::new("narrow", Rate::new(1, Duration::from_secs(10)), 10).unwrap();
-    let server = world.server(1);
-    spend(&server, &limit).await;
+
     let both = |cost| {
         let checks = [Check::new(&limit, "k", 20), Check::new(&narrow, "k", cost)];
         checks.map(|check| check.expect("a check"))
@@ -179,10 +171,9 @@ async fn a_denial_by_the_store_returns_the_tokens_of_a_lease() {
 
 #[tokio::test(start_paused = true)]
 async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_limits() {
-    let (world, limit) = (World::new(), slow(1000));
+    let (world, limit, server) = with_lease().await;
     let narrow = Limit::new("narrow", Rate::new(1, Duration::from_secs(10)), 10).unwrap();
-    let server = world.server(1);
-    spend(&server, &limit).await;
+
     world.store.gather(2);
     let call = async |key| {
         let checks = [Check::new(&limit, "k", 10), Check::new(&narrow, key, 1)];
@@ -198,15 +189,12 @@ async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_lim
 async fn all_calls_for_a_lease_fail_within_two_seconds_while_the_store_is_silent() {
     let (world, limit) = (World::new(), slow(1000));
     let server = world.server(1);
-    assert!(check(&server, &limit, 100).await.allowed);
+    assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.fall_silent();
     let mut calls = tokio::task::JoinSet::new();
     for _ in 0..10 {
         let (server, limit) = (server.clone(), limit.clone());
-        calls.spawn(async move {
-            let check = Check::new(&limit, "k", 100).expect("a check");
-            server.check(&[check]).await
-        });
+        calls.spawn(async move { try_check(&server, &limit, "k", 100).await });
     }
     let responses = tokio::time::timeout(Duration::from_millis(2_100), calls.join_all()).await;
     for response in responses.expect("all calls have failed") {
@@ -232,14 +220,12 @@ async fn keys_beyond_the_bound_are_checked_by_the_store() {
         shards: 1,
         ..LeasedConfig::default()
     };
-    let server = world.configured(config);
+    let server = world.configured(config).unwrap();
     for key in ["a", "b", "c", "d"] {
         for _ in 0..10 {
-            let check = Check::new(&limit, key, 100).unwrap();
-            assert!(server.check(&[check]).await.unwrap()[0].allowed, "{key}");
+            assert!(check(&server, &limit, key, 100).await.allowed, "{key}");
         }
-        let check = Check::new(&limit, key, 1).unwrap();
-        assert!(!server.check(&[check]).await.unwrap()[0].allowed, "{key}");
+        assert!(!allows(&server, &limit, key).await, "{key}");
     }
     assert!(world.store.granted() > 0);
 }
@@ -248,21 +234,18 @@ async fn keys_beyond_the_bound_are_checked_by_the_store() {
 async fn all_threads_and_servers_together_get_no_more_than_the_burst() {
     let (world, limit) = (World::new(), slow(100_000));
     let servers = [world.server(2), world.server(2)];
-    let mut calls = Vec::new();
+    let mut calls = tokio::task::JoinSet::new();
     for n in 0..8 {
         let (server, limit) = (servers[n % 2].clone(), limit.clone());
-        calls.push(tokio::spawn(async move {
+        calls.spawn(async move {
             let mut admitted = 0;
             for _ in 0..20_000 {
-                admitted += u64::from(check(&server, &limit, 1).await.allowed);
+                admitted += u64::from(allows(&server, &limit, "k").await);
             }
             admitted
-        }));
+        });
     }
-    let mut admitted = 0;
-    for call in calls {
-        admitted += call.await.unwrap();
-    }
+    let admitted: u64 = calls.join_all().await.into_iter().sum();
     for server in &servers {
         server.give_back_all().await.unwrap();
     }
@@ -285,14 +268,7 @@ async fn invalid_terms_are_rejected() {
     for change in changes {
         let mut config = LeasedConfig::default();
         change(&mut config);
-        let ids =
-            stanchion_kernel::Ids::new(world.clock.clone(), stanchion_kernel::Entropy::seeded(1));
-        let store = std::sync::Arc::clone(&world.store);
-        let created = Leased::new(store, config.clone(), world.clock.clone(), ids);
-        assert!(
-            matches!(created, Err(LimiterError::Config(_))),
-            "{config:?}"
-        );
+        assert_matches!(world.configured(config), Err(LimiterError::Config(_)));
     }
 }
 

@@ -57,8 +57,7 @@ impl Counted {
 
     /// Remaining tokens of a bucket.
     pub(super) async fn left(&self, limit: &Limit, key: &str) -> u64 {
-        let check = Check::new(limit, key, 0).expect("a check");
-        self.inner.check(&[check]).await.expect("a result")[0].remaining
+        crate::calls::left(&self.inner, limit, key).await
     }
 
     async fn called(&self) {

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
+use stanchion_limiter::backend::{Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Limit, LimiterError, Rate};
 use stanchion_testkit::{RedisCluster, assert_matches, eventually};
 
 use super::failover::fleet::{Fleet, limit};
 use super::{AGE, connect, prefix};
+use crate::calls::{allows, check, left, try_check};
 
 const QUARANTINE: Duration = Duration::from_millis(700);
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -45,9 +46,7 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
     // A first call for each hash tag starts its epoch.
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
     for n in 0..200 {
-        let key = n.to_string();
-        let check = Check::new(&limit, &key, 0).expect("a check");
-        backend.check(&[check]).await.expect("a result");
+        left(&*backend, &limit, &n.to_string()).await;
     }
     age(cluster, &old, Duration::from_hours(24)).await;
     let aged = Arc::clone(cluster);
@@ -83,19 +82,16 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
     let limit = Limit::new("hot", Rate::new(1, Duration::from_mins(10)), 50)
         .and_then(|limit| limit.in_parts(8))
         .expect("a limit");
-    let check = Check::new(&limit, "hot", 1).expect("a check");
-    let mut admitted = 0;
+    let (backend, mut admitted) = (&*subject.backend, 0);
     for _ in 0..200 {
-        let decisions = subject.backend.check(&[check]).await.expect("a result");
-        admitted += u64::from(decisions[0].allowed);
+        admitted += u64::from(allows(backend, &limit, "hot").await);
     }
     assert_eq!(admitted, 50);
     // The next part may have been used last, so the caller must wait for a whole token of a part.
     (subject.pass)(Duration::from_mins(70)).await;
-    let denied = subject.backend.check(&[check]).await.expect("a result")[0];
+    let denied = check(backend, &limit, "hot", 1).await;
     assert_eq!(denied.retry_after, Duration::from_mins(80));
-    let large = Check::new(&limit, "hot", 20).expect("a check");
-    let refused = subject.backend.check(&[large]).await;
+    let refused = try_check(backend, &limit, "hot", 20).await;
     // Parts have six tokens or seven.
     assert_matches!(
         refused,
@@ -110,26 +106,16 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
     let subject = subject(cluster).await;
     let limit = Limit::new("pairs", Rate::new(1, Duration::from_mins(10)), 5).expect("a limit");
     let keys: Vec<String> = (0..8).map(|n| format!("key-{n}")).collect();
-    let check = |key, cost| Check::new(&limit, key, cost).expect("a check");
+    let backend = &*subject.backend;
     // One bucket is empty, so no token is taken from the others.
-    subject
-        .backend
-        .check(&[check(&keys[5], 5)])
-        .await
-        .expect("a result");
-    let all: Vec<_> = keys.iter().map(|key| check(key, 1)).collect();
-    let decisions = subject.backend.check(&all).await.expect("a result");
-    assert!(
-        decisions.iter().all(|decision| !decision.allowed),
-        "{decisions:?}"
-    );
+    check(backend, &limit, &keys[5], 5).await;
+    let one = |key| Check::new(&limit, key, 1).expect("a check");
+    let all: Vec<_> = keys.iter().map(String::as_str).map(one).collect();
+    let decisions = backend.check(&all).await.expect("a result");
+    assert!(decisions.iter().all(|it| !it.allowed), "{decisions:?}");
     for (n, key) in keys.iter().enumerate() {
-        let decisions = subject
-            .backend
-            .check(&[check(key, 0)])
-            .await
-            .expect("a result");
-        assert_eq!(decisions[0].remaining, if n == 5 { 0 } else { 5 }, "{key}");
+        let expected = if n == 5 { 0 } else { 5 };
+        assert_eq!(left(backend, &limit, key).await, expected, "{key}");
     }
 }
 
@@ -203,23 +189,16 @@ async fn apart(
 #[ignore = "needs Redis"]
 async fn a_suspended_node_delays_only_its_own_buckets() {
     let cluster = RedisCluster::start().await;
-    let redis = Arc::new(
-        connect(RedisConfig {
-            reply_within: Duration::from_secs(1),
-            ..config(&cluster, "still")
-        })
-        .await,
-    );
+    let mut config = config(&cluster, "still");
+    config.reply_within = Duration::from_secs(1);
+    let redis = connect(config).await;
     let limit = Limit::new("spread", Rate::per_second(1_000), 1_000).expect("a limit");
     let keys: Vec<String> = (0..40).map(|n| format!("key-{n}")).collect();
-    let check = async |key: &str| {
-        let request = Check::new(&limit, key, 1).expect("a check");
-        redis.check(&[request]).await
-    };
+    let check = async |key: &str| try_check(&redis, &limit, key, 1).await;
     eventually("all buckets have tokens", DEADLINE, || async {
         let mut admitted = 0;
         for key in &keys {
-            admitted += usize::from(check(key).await.is_ok_and(|response| response[0].allowed));
+            admitted += usize::from(check(key).await.is_ok_and(|response| response.allowed));
         }
         admitted == keys.len()
     })
@@ -234,7 +213,7 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     let working = async {
         for key in &others {
             let response = check(key).await;
-            assert!(response.is_ok_and(|response| response[0].allowed), "{key}");
+            assert!(response.is_ok_and(|response| response.allowed), "{key}");
         }
     };
     let (stuck, ()) = tokio::join!(waiting, working);
@@ -263,9 +242,8 @@ async fn calls_continue_after_the_nodes_have_closed_their_connections() {
         }
         if round % 2 == 0 {
             let key = round.to_string();
-            let check = Check::new(&limit, &key, 0).expect("a check");
             eventually("one bucket responds again", DEADLINE, || async {
-                redis.check(&[check]).await.is_ok()
+                try_check(&redis, &limit, &key, 0).await.is_ok()
             })
             .await;
         }
@@ -285,7 +263,6 @@ async fn an_unreachable_cluster_is_unavailable() {
     };
     let redis: Redis = connect(unreachable).await;
     let limit = Limit::new("none", Rate::per_second(1), 1).expect("a limit");
-    let check = Check::new(&limit, "none", 1).expect("a check");
-    let response = redis.check(&[check]).await;
+    let response = try_check(&redis, &limit, "none", 1).await;
     assert_matches!(response, Err(LimiterError::Unavailable(_)));
 }

@@ -3,28 +3,21 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_limiter::backend::{Backend as _, Redis, RedisAddress, RedisConfig};
-use stanchion_limiter::{Check, Limit, LimiterError, Rate};
+use stanchion_limiter::backend::{Redis, RedisAddress, RedisConfig};
+use stanchion_limiter::{Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions, assert_matches, eventually, free_port};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
 use super::failover::fleet::replica;
 use super::{config, connect};
+use crate::calls::try_check;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
-fn limit() -> Limit {
-    Limit::new("errors", Rate::per_second(1_000), 1_000).expect("a limit")
-}
-
 async fn check(redis: &Redis) -> Result<bool, LimiterError> {
-    let limit = limit();
-    let check = Check::new(&limit, "key", 1).expect("a check");
-    redis
-        .check(&[check])
-        .await
-        .map(|decisions| decisions[0].allowed)
+    let limit = Limit::new("errors", Rate::per_second(1_000), 1_000).expect("a limit");
+    Ok(try_check(redis, &limit, "key", 1).await?.allowed)
 }
 
 /// Waits until the server responds and the bucket has tokens.
@@ -96,13 +89,8 @@ async fn a_server_with_invalid_responses_is_unavailable() {
             tokio::spawn(async move {
                 let mut request = [0; 4_096];
                 while stream.read(&mut request).await.is_ok_and(|read| read > 0) {
-                    if stream
-                        .write_all(b"+OK\r\n*1\r\n$3\r\nfoo\r\n\x00garbage")
-                        .await
-                        .is_err()
-                    {
-                        break;
-                    }
+                    let garbage = b"+OK\r\n*1\r\n$3\r\nfoo\r\n\x00garbage";
+                    let _closed = stream.write_all(garbage).await;
                 }
             });
         }

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::backend::{
-    Backend, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
+    Backend as _, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
 };
 use stanchion_limiter::{Check, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
 use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually};
 
 use super::failover::fleet::{self, DEADLINE};
 use super::{config, connect};
+use crate::calls::allows;
 
 /// A quarantine that outlasts the test.
 fn fenced(server: &Server) -> RedisConfig {
@@ -39,11 +40,6 @@ async fn new_limit(redis: &Redis) -> Limit {
     limit.with_history(Some(history))
 }
 
-async fn allows(backend: &dyn Backend, limit: &Limit, key: &str) -> bool {
-    let check = Check::new(limit, key, 1).expect("a check");
-    backend.check(&[check]).await.expect("a result")[0].allowed
-}
-
 async fn replica(primary: &Server) -> Server {
     let replica = fleet::replica(primary.port(), Vec::new()).await;
     primary.wait_for_replicas(1).await;
@@ -67,10 +63,8 @@ async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snaps
         primary.start_again().await;
         assert_eq!(primary.command(&["DBSIZE"]).await.trim(), "2");
         eventually("the replica has lost the debit too", DEADLINE, || async {
-            other
-                .try_command(&["DBSIZE"])
-                .await
-                .is_ok_and(|keys| keys.trim() == "2")
+            let keys = other.try_command(&["DBSIZE"]).await;
+            keys.is_ok_and(|keys| keys.trim() == "2")
         })
         .await;
         let (current, _replica) = if is_promoted_afterwards {
@@ -151,11 +145,9 @@ async fn the_fallback_applies_during_the_quarantine() {
 #[ignore = "needs Redis"]
 async fn no_call_fails_after_redis_has_closed_its_connections() {
     let server = Server::start(RedisOptions::default()).await;
-    let redis = connect(RedisConfig {
-        connections: 1,
-        ..fenced(&server)
-    })
-    .await;
+    let mut config = fenced(&server);
+    config.connections = 1;
+    let redis = connect(config).await;
     let limit = new_limit(&redis).await;
     let close = async || {
         server.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
@@ -181,12 +173,9 @@ async fn the_sentinels_tell_when_a_node_counts_as_lost() {
         ..SentinelsOptions::default()
     };
     let sentinels = Sentinels::start(&server, options).await;
-    let place = fleet::of(&sentinels);
-    let monitored = connect(RedisConfig {
-        place,
-        ..fenced(&server)
-    })
-    .await;
+    let mut config = fenced(&server);
+    config.place = fleet::of(&sentinels);
+    let monitored = connect(config).await;
     assert_eq!(
         monitored.detection_time().await,
         Some(Duration::from_secs(7))

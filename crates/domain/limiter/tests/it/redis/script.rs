@@ -53,35 +53,20 @@ struct TimedScript<'a> {
 
 impl TimedScript<'_> {
     fn call(&mut self, now_us: u64, shape: Shape, words: &[&str], cost: u64) -> Vec<u64> {
-        let mut call = self.script.prepare_invoke();
-        call.key("epoch").key("node").key("bucket");
-        call.arg("unprotected").arg(0);
-        for word in words {
-            call.arg(*word);
-        }
-        call.arg(1)
-            .arg(shape.units_per_token())
-            .arg(shape.units_per_micro());
-        call.arg(shape.burst())
-            .arg("auto")
-            .arg("")
-            .arg(cost)
-            .arg(now_us / 1_000_000)
-            .arg(now_us % 1_000_000);
+        let mut call = self.script.key(&["epoch", "node", "bucket"]);
+        call.arg(("unprotected", 0)).arg(words);
+        call.arg((1, shape.units_per_token(), shape.units_per_micro()));
+        call.arg((shape.burst(), "auto", "", cost));
+        call.arg((now_us / 1_000_000, now_us % 1_000_000));
         let response: Vec<Value> = call.invoke(self.connection).expect("the script runs");
         redis::from_redis_value(response[1].clone()).expect("integers")
     }
 }
 
 fn check_one(script: &mut TimedScript<'_>, steps: &[Step]) -> Result<(), TestCaseError> {
-    let _: () = redis::cmd("FLUSHALL")
-        .query(script.connection)
-        .expect("an empty server");
-    let _: () = redis::cmd("SET")
-        .arg("epoch")
-        .arg(format!("-{START_US}"))
-        .query(script.connection)
-        .expect("an epoch");
+    let mut reset = redis::pipe();
+    reset.cmd("FLUSHALL").set("epoch", format!("-{START_US}"));
+    reset.exec(script.connection).expect("a new epoch");
     let (mut rate, mut now_us) = (Rate::per_second(2), START_US);
     let mut shape = Shape::new(rate, 7).expect("a limit");
     let mut model = Model(None);

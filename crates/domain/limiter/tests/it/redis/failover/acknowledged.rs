@@ -1,14 +1,15 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_limiter::LimiterError;
 use stanchion_limiter::backend::{
-    Backend as _, LeaseId, LeaseRequest, LendResult, Lender as _, RedisAddress, RedisConfig,
+    LeaseId, LeaseRequest, LendResult, Lender as _, RedisAddress, RedisConfig,
 };
-use stanchion_limiter::{Check, LimiterError};
 use stanchion_testkit::{Direction, Proxy, assert_matches, eventually};
 
 use super::fleet::{DEADLINE, at, fill, limit, primary, replica, unfenced};
 use super::partition::partition;
+use crate::calls::left;
 
 const LIFETIME: Duration = Duration::from_secs(30);
 
@@ -53,8 +54,7 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
     };
     // Opens both connections and loads the script before the partition.
     for redis in [&first, &second] {
-        let check = Check::new(&limit, "key", 0).expect("a check");
-        redis.check(&[check]).await.expect("a result");
+        left(redis, &limit, "key").await;
     }
     proxy.drop_bytes(Direction::Both);
     for redis in [&first, &second] {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::{Clock, Entropy};
-use stanchion_limiter::backend::{Backend, Promise, Redis, RedisAddress, RedisConfig};
+use stanchion_kernel::Clock;
+use stanchion_limiter::backend::{Backend as _, Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{Admission, History};
 use stanchion_limiter::{Check, Limit, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, eventually, hold};
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 
 /// Settings of Redis by name.
 pub(crate) type Settings = Vec<(String, String)>;
@@ -102,8 +102,7 @@ pub(crate) fn of(sentinels: &Sentinels) -> RedisAddress {
 pub(crate) struct Fleet {
     limit: Limit,
     history: Arc<History>,
-    clock: Clock,
-    clients: Vec<JoinHandle<()>>,
+    clients: JoinSet<()>,
     backends: Vec<Arc<Redis>>,
 }
 
@@ -112,20 +111,18 @@ impl Fleet {
         Self {
             limit,
             history: Arc::default(),
-            clock: Clock::system(),
-            clients: Vec::new(),
+            clients: JoinSet::new(),
             backends: Vec::new(),
         }
     }
 
     /// Adds a server with its own clients.
     pub(crate) async fn join(&mut self, config: RedisConfig) -> Arc<Redis> {
-        let redis = Redis::connect(config, self.clock.clone(), &Entropy::system()).await;
-        let redis = Arc::new(redis.expect("a server that can be used"));
+        let redis = Arc::new(crate::redis::connect(config).await);
         for _ in 0..CLIENTS {
             let (redis, history) = (Arc::clone(&redis), Arc::clone(&self.history));
-            let client = client(redis, self.limit.clone(), history, self.clock.clone());
-            self.clients.push(tokio::spawn(client));
+            self.clients
+                .spawn(client(redis, self.limit.clone(), history));
         }
         self.backends.push(Arc::clone(&redis));
         redis
@@ -167,20 +164,16 @@ impl Fleet {
     }
 
     /// Stops all clients, and returns the largest number of tokens beyond the limit in any time window.
-    pub(crate) async fn excess(self) -> u64 {
-        for client in &self.clients {
-            client.abort();
-        }
-        for client in self.clients {
-            drop(client.await);
-        }
+    pub(crate) async fn excess(mut self) -> u64 {
+        self.clients.shutdown().await;
         let excess = self.history.excess(&self.limit);
         eprintln!("{} admitted, {excess:?}", self.history.admitted());
         excess.tokens
     }
 }
 
-async fn client(redis: Arc<Redis>, limit: Limit, history: Arc<History>, clock: Clock) {
+async fn client(redis: Arc<Redis>, limit: Limit, history: Arc<History>) {
+    let clock = Clock::system();
     let check = Check::new(&limit, "key", 1).expect("a check");
     let mut pace = tokio::time::interval(PACE);
     loop {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, Redis, RedisAddress, RedisConfig};
+use stanchion_limiter::backend::{Backend, Leased, LeasedConfig, RedisAddress, RedisConfig};
 use stanchion_limiter::conformance::{Admission, History};
 use stanchion_limiter::lease::Terms;
 use stanchion_limiter::{Check, Limit, Rate, ServerCount};
@@ -38,9 +38,7 @@ fn config(url: String) -> RedisConfig {
 }
 
 async fn backend(url: String, is_leased: bool, clock: &Clock) -> Arc<dyn Backend> {
-    let entropy = Entropy::system();
-    let redis = Redis::connect(config(url), clock.clone(), &entropy).await;
-    let redis = redis.expect("a server that can be used");
+    let redis = crate::redis::connect(config(url)).await;
     if !is_leased {
         return Arc::new(redis);
     }
@@ -54,7 +52,7 @@ async fn backend(url: String, is_leased: bool, clock: &Clock) -> Arc<dyn Backend
         terms,
         ..LeasedConfig::default()
     };
-    let ids = Ids::new(clock.clone(), entropy);
+    let ids = Ids::new(clock.clone(), Entropy::system());
     let leased = Leased::new(Arc::new(redis), config, clock.clone(), ids);
     Arc::new(leased.expect("terms within their bounds"))
 }
@@ -86,18 +84,12 @@ async fn a_server() {
 
 fn start(port: u16, flag: Option<&str>) -> Running {
     let this = std::env::current_exe().expect("the test binary");
-    let process = Process::new(this)
-        .args([
-            "--exact",
-            "redis::failover::paused::a_server",
-            "--nocapture",
-        ])
-        .env(URL, format!("redis://127.0.0.1:{port}/"));
-    let process = match flag {
-        Some(flag) => process.env(flag, "1"),
-        None => process,
-    };
-    process.start()
+    let test = "redis::failover::paused::a_server";
+    Process::new(this)
+        .args(["--exact", test, "--nocapture"])
+        .env(URL, format!("redis://127.0.0.1:{port}/"))
+        .envs(flag.map(|flag| (flag, "1")))
+        .start()
 }
 
 fn admissions(running: &Running) -> Vec<Admission> {

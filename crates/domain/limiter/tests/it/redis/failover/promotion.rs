@@ -77,10 +77,10 @@ async fn knows_the_epoch(replica: &Server) {
 /// Kills a primary with an exhausted bucket, and promotes its replica. `change` happens to the replica before.
 async fn replace(
     (old, new): (Server, Server),
-    mut fleet: Fleet,
     is_fenced: bool,
     change: impl AsyncFnOnce(&Server),
 ) -> u64 {
+    let mut fleet = Fleet::new(slow());
     let (_, config) = configured(is_fenced);
     fleet.join(config(at(&old))).await;
     fleet.admits(slow().burst()).await;
@@ -107,7 +107,7 @@ async fn clock_ahead(is_fenced: bool) -> u64 {
     fill(&a, is_fenced).await;
     knows_the_epoch(&b).await;
     let step = async |b: &Server| age(b, "stanchion:limiter", Duration::from_hours(1)).await;
-    replace((a, b), Fleet::new(slow()), is_fenced, step).await
+    replace((a, b), is_fenced, step).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -132,7 +132,7 @@ async fn lag(is_fenced: bool) -> u64 {
     fill(&a, is_fenced).await;
     knows_the_epoch(&b).await;
     proxy.drop_bytes(Direction::ToClient);
-    replace((a, b), Fleet::new(slow()), is_fenced, async |_| {}).await
+    replace((a, b), is_fenced, async |_| {}).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
