@@ -2,10 +2,7 @@
 
 pub(crate) mod wrong;
 
-use std::sync::Arc;
-
 use futures_util::FutureExt as _;
-use stanchion_jobs::backend::JobStore;
 use stanchion_jobs::conformance::{self, Subject};
 
 use crate::databases;
@@ -13,9 +10,7 @@ use wrong::{Broken, Wrong};
 
 /// Whether a conformance case fails if both servers have this fault.
 async fn rejects(correct: Subject, wrong: Wrong, name: &str) -> bool {
-    let broken = |inner: &Arc<dyn JobStore>| -> Arc<dyn JobStore> {
-        Arc::new(Broken::new(Arc::clone(inner), correct.store.clone(), wrong))
-    };
+    let broken = |inner| Broken::new(inner, &correct.store, wrong);
     let (backend, other) = (broken(&correct.backend), broken(&correct.other));
     let case = conformance::run(name, Subject::new(correct.store.clone(), backend, other));
     std::panic::AssertUnwindSafe(case)

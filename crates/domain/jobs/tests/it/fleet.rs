@@ -2,7 +2,7 @@
 
 mod process;
 
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{Running as Supervisor, SqliteFile, eventually};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -16,7 +16,6 @@ use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::fleet::{Fleet, FleetConfig, Started, Workers};
 use stanchion_jobs::{JobId, State, Worker};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Running as Supervisor, eventually};
 use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::sync::watch;
@@ -24,7 +23,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::databases;
-use crate::worker::bench::{LONG, becomes, jobs, row};
+use crate::worker::bench::{LONG, all_become, becomes, enqueue_all, row};
 use process::{Logs, SLOTS, Sleep, config, fleet, supervisor};
 
 /// Whether a process is alive. A zombie is not.
@@ -35,12 +34,7 @@ fn is_alive(pid: i32) -> bool {
 }
 
 async fn enqueue(subject: &Subject, count: usize, millis: u64) -> Vec<JobId> {
-    let jobs = jobs(subject);
-    let all = (0..count).map(|_| jobs.job::<Sleep>(&millis).unwrap());
-    let all: Vec<_> = all.collect();
-    let ids = all.iter().map(|job| job.id).collect();
-    jobs.enqueue_all(None, all).await.unwrap();
-    ids
+    enqueue_all::<Sleep>(subject, std::iter::repeat_n(millis, count)).await
 }
 
 struct Running {
@@ -88,12 +82,7 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
         assumed_service: Duration::from_millis(200),
         ..Rules::default()
     };
-    let fleet = start(fleet(
-        &subject.backend,
-        config(rules),
-        url,
-        directory.path(),
-    ));
+    let fleet = start(fleet(&subject.backend, rules, url, directory.path()));
     fleet
         .reaches("one worker runs", |now| now.running == 1)
         .await;
@@ -106,9 +95,7 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
     fleet
         .reaches("more workers run", |now| now.running >= 3)
         .await;
-    for id in &ids {
-        becomes(&subject, *id, State::Completed).await;
-    }
+    all_become(&subject, &ids, State::Completed).await;
     let took = clock.monotonic() - began;
     assert!(took < rules.drain + SLACK, "drained within {took:?}");
     let one = Workers {
@@ -135,15 +122,13 @@ async fn processes_follow_a_load_step(subject: Subject, url: &str) {
 #[ignore = "needs PostgreSQL"]
 async fn processes_follow_a_load_step_on_postgres() {
     let (subject, database) = databases::postgres().await;
-    let url = database.url().to_owned();
-    processes_follow_a_load_step(subject, &url).await;
+    processes_follow_a_load_step(subject, database.url()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn processes_follow_a_load_step_on_sqlite() {
     let (subject, database) = databases::sqlite().await;
-    let url = database.url();
-    processes_follow_a_load_step(subject, &url).await;
+    processes_follow_a_load_step(subject, &database.url()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -154,12 +139,7 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
         max: 1,
         ..Rules::default()
     };
-    let fleet = start(fleet(
-        &subject.backend,
-        config(rules),
-        &url,
-        directory.path(),
-    ));
+    let fleet = start(fleet(&subject.backend, rules, &url, directory.path()));
     let ids = enqueue(&subject, 1, 0).await;
     let has_started = || async { !Logs::read(directory.path()).jobs.is_empty() };
     eventually("the job has started", LONG, has_started).await;
@@ -175,26 +155,25 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
 /// Starts a supervisor process with two workers, one of which runs a job of this duration. Returns the ids of the workers.
 async fn supervised(
     subject: &Subject,
-    database: &SqliteFile,
-    directory: &TempDir,
+    file: &SqliteFile,
     millis: u64,
 ) -> (Supervisor, JobId, Vec<i32>) {
-    let url = database.url();
-    let supervisor = supervisor(&url, directory.path()).start();
+    let path = file.path();
+    let directory = path.parent().unwrap();
+    let supervisor = supervisor(&file.url(), directory).start();
     let id = enqueue(subject, 1, millis).await[0];
     let are_running = || async {
-        let logs = Logs::read(directory.path());
+        let logs = Logs::read(directory);
         logs.pids.len() == 2 && !logs.jobs.is_empty()
     };
     eventually("two workers run, one with a job", LONG, are_running).await;
-    (supervisor, id, Logs::read(directory.path()).pids)
+    (supervisor, id, Logs::read(directory).pids)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn workers_stop_when_their_supervisor_is_killed() {
     let (subject, database) = databases::sqlite().await;
-    let directory = TempDir::new().unwrap();
-    let (supervisor, id, pids) = supervised(&subject, &database, &directory, 0).await;
+    let (supervisor, id, pids) = supervised(&subject, &database, 0).await;
     assert!(pids.iter().all(|pid| is_alive(*pid)));
     supervisor.kill9();
     let have_ended = || async { !pids.iter().any(|pid| is_alive(*pid)) };
@@ -207,8 +186,7 @@ async fn workers_stop_when_their_supervisor_is_killed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopping_supervisor_lets_its_workers_finish() {
     let (subject, database) = databases::sqlite().await;
-    let directory = TempDir::new().unwrap();
-    let (supervisor, id, pids) = supervised(&subject, &database, &directory, 1000).await;
+    let (supervisor, id, pids) = supervised(&subject, &database, 1000).await;
     supervisor.terminate();
     assert!(supervisor.wait(LONG).await.success());
     assert!(!pids.into_iter().any(is_alive));
@@ -240,12 +218,8 @@ async fn shell(
         stop_timeout,
         ..config(Rules::default())
     };
-    let fleet = start(Fleet::new(
-        subject.backend,
-        config,
-        Clock::system(),
-        starter,
-    ));
+    let fleet = Fleet::new(subject.backend, config, Clock::system(), starter);
+    let fleet = start(fleet);
     let is_enough = || async { is_enough(starts.load(Ordering::SeqCst), scratch.path()) };
     eventually("the script has run", LONG, is_enough).await;
     fleet.stop().await;

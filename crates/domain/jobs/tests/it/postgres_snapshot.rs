@@ -9,7 +9,7 @@ use stanchion_jobs::autoscale::Rules;
 use stanchion_jobs::backend::{Claim, Holder, JobStore, Quota, RescueRules};
 use stanchion_jobs::fleet::{Fleet, FleetConfig, Started};
 use stanchion_jobs::{
-    Claimed, Job, JobId, Jobs, JobsError, LeaseId, Outcome, Priority, QueueName, Settlement, Worker,
+    Claimed, Job, JobId, Jobs, JobsError, LeaseId, Outcome, Priority, QueueName, Worker,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig, StoreError};
@@ -17,6 +17,7 @@ use stanchion_testkit::{Database, assert_matches};
 use tokio_util::sync::CancellationToken;
 
 use crate::databases;
+use crate::worker::alone::settle;
 
 /// So many rows that a scan of their dead index entries takes longer than [`SHORT_TIMEOUT`].
 const WAITING: &str = "
@@ -125,12 +126,6 @@ async fn claim_one(server: &dyn JobStore) -> Claimed {
     eventually(async || server.claim(request(1, LONG)).await.ok()?.pop()).await
 }
 
-async fn settle(server: &dyn JobStore, claimed: &Claimed, outcome: Outcome) {
-    let fence = claimed.fence;
-    let settlement = Settlement { fence, outcome };
-    server.settle(vec![settlement]).await.unwrap();
-}
-
 /// Runs a supervisor without workers until it wants to start one.
 async fn supervisor_wants_a_worker(job_store: &Arc<dyn JobStore>) {
     let config = FleetConfig {
@@ -154,20 +149,18 @@ async fn supervisor_wants_a_worker(job_store: &Arc<dyn JobStore>) {
 #[ignore = "needs PostgreSQL"]
 async fn a_new_server_claims_new_returned_and_late_jobs() {
     let (database, _snapshot) = with_snapshot(WAITING).await;
-    let (new, other) = (
-        server(&database, SHORT_TIMEOUT).await,
-        server(&database, LONG).await,
-    );
+    let new = server(&database, SHORT_TIMEOUT).await;
+    let other = server(&database, LONG).await;
     assert!(is_timeout(&new.claim(request(1, LONG)).await));
     let id = enqueue(&other).await;
     let claimed = claim_one(&*new).await;
     assert_eq!(claimed.fence.job, id);
 
     database.psql(DUE_LONG_AGO).await;
-    settle(&*other, &claimed, Outcome::GiveBack).await;
+    settle(&*other, claimed.fence, Outcome::GiveBack).await;
     let claimed = claim_one(&*new).await;
     assert_eq!(claimed.fence.job, id);
-    settle(&*other, &claimed, Outcome::Completed).await;
+    settle(&*other, claimed.fence, Outcome::Completed).await;
 
     // The job is in the same state as after a transaction of 90 minutes.
     let id = enqueue(&other).await;
@@ -183,10 +176,8 @@ async fn a_new_server_claims_new_returned_and_late_jobs() {
 #[ignore = "needs PostgreSQL"]
 async fn a_server_that_claims_can_count_and_others_can_after_the_snapshot() {
     let (database, snapshot) = with_snapshot(WAITING).await;
-    let (claimer, other) = (
-        server(&database, SHORT_TIMEOUT).await,
-        server(&database, SHORT_TIMEOUT).await,
-    );
+    let claimer = server(&database, SHORT_TIMEOUT).await;
+    let other = server(&database, SHORT_TIMEOUT).await;
     enqueue(&server(&database, LONG).await).await;
     claim_one(&*claimer).await;
     let depth = eventually(async || claimer.depth(100).await.ok()).await;
@@ -222,10 +213,8 @@ async fn running_jobs_are_counted_whatever_the_length_of_their_leases() {
 #[ignore = "needs PostgreSQL"]
 async fn a_new_server_rescues_jobs_whose_leases_expired_recently_or_long_ago() {
     let (database, _snapshot) = with_snapshot(RUNNING).await;
-    let (new, other) = (
-        server(&database, SHORT_TIMEOUT).await,
-        server(&database, LONG).await,
-    );
+    let new = server(&database, SHORT_TIMEOUT).await;
+    let other = server(&database, LONG).await;
     let rules = RescueRules::default();
     assert_matches!(
         new.rescue(rules, 10).await,

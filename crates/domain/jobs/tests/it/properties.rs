@@ -16,7 +16,7 @@ use stanchion_jobs::{
 };
 use stanchion_kernel::{Clock, Entropy, ManualClock, Timestamp};
 use stanchion_store::{Store, StoreConfig};
-use tempfile::TempDir;
+use stanchion_testkit::SqliteFile;
 
 const LEASE: Duration = Duration::from_secs(8);
 /// Longer than every lease and delay.
@@ -28,28 +28,36 @@ enum Step {
     Enqueue { args: u8, unique: Option<usize> },
     Claim { jobs: u32, starts: bool },
     ClaimSuspected,
-    Start { fence: usize },
-    Settle { fence: usize, outcome: usize },
-    Renew { fence: usize },
+    WithFence { fence: usize, call: FencedCall },
     Wait { seconds: u64 },
     Rescue { limit: u32 },
-    Cancel { fence: usize },
     Requeue { limit: u32 },
     Unpark,
 }
 
+#[derive(Clone, Copy, Debug)]
+enum FencedCall {
+    Start,
+    Settle(usize),
+    Renew,
+    Cancel,
+}
+
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let unique = proptest::option::weighted(0.3, 0_usize..4);
+    let fenced = prop_oneof![
+        1 => Just(FencedCall::Start),
+        5 => (0_usize..9).prop_map(FencedCall::Settle),
+        1 => Just(FencedCall::Renew),
+        1 => Just(FencedCall::Cancel),
+    ];
     let step = prop_oneof![
         4 => (0_u8..6, unique).prop_map(|(args, unique)| Step::Enqueue { args, unique }),
         4 => (1_u32..4, any::<bool>()).prop_map(|(jobs, starts)| Step::Claim { jobs, starts }),
         2 => Just(Step::ClaimSuspected),
-        1 => (0_usize..40).prop_map(|fence| Step::Start { fence }),
-        5 => (0_usize..40, 0_usize..9).prop_map(|(fence, outcome)| Step::Settle { fence, outcome }),
-        1 => (0_usize..40).prop_map(|fence| Step::Renew { fence }),
+        8 => (0_usize..40, fenced).prop_map(|(fence, call)| Step::WithFence { fence, call }),
         2 => (1_u64..20).prop_map(|seconds| Step::Wait { seconds }),
         2 => (1_u32..4).prop_map(|limit| Step::Rescue { limit }),
-        1 => (0_usize..40).prop_map(|fence| Step::Cancel { fence }),
         1 => (1_u32..3).prop_map(|limit| Step::Requeue { limit }),
         1 => Just(Step::Unpark),
     ];
@@ -90,17 +98,16 @@ struct Queue {
     fences: Vec<Fence>,
     /// All jobs after the last step.
     jobs: BTreeMap<JobId, JobRow>,
-    _directory: TempDir,
+    _file: SqliteFile,
 }
 
 impl Queue {
     async fn new() -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}", directory.path().join("jobs.db").display());
+        let file = SqliteFile::temporary();
         let (clock, time) = Clock::manual(Timestamp::from_micros(1_700_000_000_000_000));
         let config = StoreConfig {
             max_connections: 1,
-            ..StoreConfig::new(url)
+            ..StoreConfig::new(file.url())
         };
         let store = Store::open(config, clock, Entropy::seeded(1))
             .await
@@ -115,7 +122,7 @@ impl Queue {
             time,
             fences: Vec::new(),
             jobs: BTreeMap::new(),
-            _directory: directory,
+            _file: file,
         }
     }
 
@@ -165,7 +172,12 @@ impl Queue {
         }
     }
 
-    /// Makes a call and checks its result.
+    /// Makes a call, and checks its result and its effect on all jobs.
+    async fn step(&mut self, step: Step) {
+        self.call(step.clone()).await;
+        self.check(&step).await;
+    }
+
     async fn call(&mut self, step: Step) {
         let backend = Arc::clone(&self.subject.backend);
         let find = |index: usize| self.fences.get(index % self.fences.len().max(1)).copied();
@@ -204,34 +216,27 @@ impl Queue {
                 let (queue, kind) = (QueueName::new("q").unwrap(), Kind::new("k").unwrap());
                 backend.unpark(vec![queue], vec![kind], 5).await.unwrap();
             }
-            Step::Start { fence } | Step::Renew { fence } | Step::Cancel { fence } => {
+            Step::WithFence { fence, call } => {
                 if let Some(fence) = find(fence) {
-                    self.call_with_fence(&step, fence).await;
-                }
-            }
-            Step::Settle {
-                fence,
-                outcome: number,
-            } => {
-                if let Some(fence) = find(fence) {
-                    let outcome = outcome(number);
-                    let settlement = Settlement { fence, outcome };
-                    let verdicts = backend.settle(vec![settlement]).await.unwrap();
-                    let held = verdicts == [Verdict::Held];
-                    assert_eq!(held, self.holds(fence), "{fence:?}");
+                    self.call_with_fence(call, fence).await;
                 }
             }
         }
     }
 
-    async fn call_with_fence(&self, step: &Step, fence: Fence) {
+    async fn call_with_fence(&self, call: FencedCall, fence: Fence) {
         let backend = &self.subject.backend;
-        match step {
-            Step::Start { .. } => {
+        match call {
+            FencedCall::Start => {
                 let verdicts = backend.start(vec![fence]).await.unwrap();
                 assert_eq!(verdicts == [Verdict::Held], self.holds(fence));
             }
-            Step::Renew { .. } => {
+            FencedCall::Settle(number) => {
+                let outcome = outcome(number);
+                let verdicts = backend.settle(vec![Settlement { fence, outcome }]).await;
+                assert_eq!(verdicts.unwrap() == [Verdict::Held], self.holds(fence));
+            }
+            FencedCall::Renew => {
                 let heartbeat = Heartbeat {
                     fence,
                     progress: None,
@@ -239,9 +244,7 @@ impl Queue {
                 let statuses = backend.renew(vec![heartbeat], LEASE).await.unwrap();
                 assert_eq!(statuses != [LeaseStatus::Lost], self.holds(fence));
             }
-            _ => {
-                backend.cancel(fence.job).await.unwrap();
-            }
+            FencedCall::Cancel => _ = backend.cancel(fence.job).await.unwrap(),
         }
     }
 
@@ -271,19 +274,11 @@ impl Queue {
     async fn finish(&mut self) {
         for _ in 0..500 {
             self.time.advance(LONG);
-            for step in [
-                Step::Rescue { limit: 100 },
-                Step::Unpark,
-                Step::Claim {
-                    jobs: 9,
-                    starts: true,
-                },
-            ] {
-                self.call(step.clone()).await;
-                self.check(&step).await;
-            }
-            self.call(Step::ClaimSuspected).await;
-            self.check(&Step::ClaimSuspected).await;
+            self.step(Step::Rescue { limit: 100 }).await;
+            self.step(Step::Unpark).await;
+            let (jobs, starts) = (9, true);
+            self.step(Step::Claim { jobs, starts }).await;
+            self.step(Step::ClaimSuspected).await;
             let running: Vec<usize> = (0..self.fences.len())
                 .filter(|fence| self.holds(self.fences[*fence]))
                 .collect();
@@ -292,9 +287,8 @@ impl Queue {
                 return;
             }
             for fence in running {
-                let complete = Step::Settle { fence, outcome: 0 };
-                self.call(complete.clone()).await;
-                self.check(&complete).await;
+                let call = FencedCall::Settle(0);
+                self.step(Step::WithFence { fence, call }).await;
             }
         }
         panic!("some jobs do not end: {:?}", self.jobs);
@@ -310,8 +304,7 @@ proptest! {
         runtime.block_on(async {
             let mut queue = Queue::new().await;
             for step in steps {
-                queue.call(step.clone()).await;
-                queue.check(&step).await;
+                queue.step(step).await;
             }
             queue.finish().await;
         });

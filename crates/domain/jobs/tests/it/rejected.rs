@@ -4,51 +4,36 @@ use std::time::Duration;
 
 use stanchion_jobs::backend::RescueRules;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Args, JobId, Kind, NewJob, QueueName, State};
+use stanchion_jobs::{Args, JobId, Kind, NewJob, State};
 use stanchion_store::TxKind;
 use stanchion_testkit::eventually;
 
 use crate::databases;
 use crate::worker::alone::{AT_ONCE, claim, holder};
+use crate::worker::bench::queue;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Claims a job of each kind with leases that expire at once. `reject` makes the database reject the return of `bad` jobs, until its
 /// result is dropped.
 async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() -> G) {
-    let queue = QueueName::new("main").unwrap();
-    let job = |kind| {
-        let args = Args::of(&kind).unwrap();
-        NewJob::new(
-            JobId(subject.ids.next()),
-            Kind::new(kind).unwrap(),
-            queue.clone(),
-            args,
-        )
-    };
-    let jobs: Vec<NewJob> = ["bad", "good", "bad", "good"].map(job).into();
-    subject.backend.enqueue(jobs.clone()).await.unwrap();
-
+    let jobs = ["bad", "good", "bad", "good"].map(|kind| {
+        let (id, args) = (JobId(subject.ids.next()), Args::of(&kind).unwrap());
+        NewJob::new(id, Kind::new(kind).unwrap(), queue("main"), args)
+    });
+    subject.backend.enqueue(jobs.to_vec()).await.unwrap();
     for _ in &jobs {
         let claims = || async {
-            subject
-                .backend
-                .claim(claim(holder(&subject, AT_ONCE), 1))
-                .await
-                .unwrap()
-                .len()
-                == 1
+            let claimed = subject.backend.claim(claim(holder(&subject, AT_ONCE), 1));
+            claimed.await.unwrap().len() == 1
         };
         eventually("a job is claimed", PATIENCE, claims).await;
     }
     let _guard = reject().await;
     // The first search finds both bad jobs, and a later one only the good ones.
     let are_back = || async {
-        subject
-            .backend
-            .rescue(RescueRules::default(), 2)
-            .await
-            .unwrap();
+        let rescued = subject.backend.rescue(RescueRules::default(), 2);
+        rescued.await.unwrap();
         let mut waiting = 0;
         for job in &jobs {
             let row = subject.backend.job(job.id).await.unwrap().unwrap();
@@ -64,10 +49,9 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
 async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_sqlite() {
     let (subject, database) = databases::sqlite().await;
     let reject = async || {
-        let file = database.connect();
         let trigger = "CREATE TRIGGER reject BEFORE UPDATE ON stanchion_jobs_jobs
             WHEN new.kind = 'bad' AND new.state = 'waiting' BEGIN SELECT RAISE(ABORT, 'rejected'); END";
-        file.execute_batch(trigger).unwrap();
+        database.execute(trigger);
     };
     other_jobs_are_rescued(subject, reject).await;
 }

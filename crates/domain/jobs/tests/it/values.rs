@@ -1,10 +1,12 @@
 use std::time::Duration;
 
 use stanchion_jobs::{
-    Args, Backoff, Invalid, Kind, MAX_ARGS_BYTES, MAX_MESSAGE_CHARS, NewJob, Outcome, Policy,
-    Priority, Progress, QueueName, Reason, RunAt, State, Traceparent, Worker,
+    Args, Invalid, Kind, MAX_ARGS_BYTES, MAX_MESSAGE_CHARS, NewJob, Outcome, Policy, Priority,
+    Progress, QueueName, Reason, RunAt, State, Traceparent, Worker,
 };
 use stanchion_kernel::Timestamp;
+
+const HOUR: Duration = Duration::from_hours(1);
 
 #[test]
 fn invalid_names_are_rejected() {
@@ -88,43 +90,18 @@ fn job(policy: Policy, run_at: RunAt) -> NewJob {
 fn policies_and_start_times_are_bounded() {
     let valid = Policy::default;
     assert_eq!(job(valid(), RunAt::Now).check(), Ok(()));
-    let backoff = |base, cap| Backoff {
-        base,
-        cap,
-        ..Backoff::default()
-    };
-    let hour = Duration::from_hours(1);
-    let invalid = [
-        Policy {
-            max_attempts: 0,
-            ..valid()
-        },
-        Policy {
-            max_attempts: 1001,
-            ..valid()
-        },
-        Policy {
-            max_lost_leases: 0,
-            ..valid()
-        },
-        Policy {
-            timeout: Duration::ZERO,
-            ..valid()
-        },
-        Policy {
-            timeout: 25 * hour,
-            ..valid()
-        },
-        Policy {
-            backoff: backoff(2 * hour, hour),
-            ..valid()
-        },
-        Policy {
-            backoff: backoff(hour, Duration::MAX),
-            ..valid()
-        },
+    let changes: [fn(&mut Policy); 7] = [
+        |policy| policy.max_attempts = 0,
+        |policy| policy.max_attempts = 1001,
+        |policy| policy.max_lost_leases = 0,
+        |policy| policy.timeout = Duration::ZERO,
+        |policy| policy.timeout = 25 * HOUR,
+        |policy| (policy.backoff.base, policy.backoff.cap) = (2 * HOUR, HOUR),
+        |policy| (policy.backoff.base, policy.backoff.cap) = (HOUR, Duration::MAX),
     ];
-    for policy in invalid {
+    for change in changes {
+        let mut policy = valid();
+        change(&mut policy);
         let checked = job(policy, RunAt::Now).check();
         assert!(matches!(checked, Err(Invalid::Policy(_))), "{checked:?}");
     }

@@ -1,7 +1,7 @@
 use std::collections::HashMap;
 use std::future::pending;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -50,44 +50,40 @@ pub(crate) enum Wrong {
     UnparksElsewhere,
 }
 
-/// Last fence of each job, and the jobs that were claimed.
-#[derive(Debug, Default)]
-struct Memory {
-    fences: HashMap<JobId, Fence>,
-    claimed: HashMap<JobId, Claimed>,
-}
-
 /// A queue with one fault.
 #[derive(Debug)]
 pub(crate) struct Broken {
     inner: Arc<dyn JobStore>,
     store: Store,
     wrong: Wrong,
-    memory: Arc<Mutex<Memory>>,
+    /// Last claim of each job.
+    claims: Arc<Mutex<HashMap<JobId, Claimed>>>,
     pub(crate) faults: Arc<Faults>,
 }
 
 impl Broken {
-    pub(crate) fn new(inner: Arc<dyn JobStore>, store: Store, wrong: Wrong) -> Self {
-        Self {
-            inner,
-            store,
+    pub(crate) fn new(inner: &Arc<dyn JobStore>, store: &Store, wrong: Wrong) -> Arc<Self> {
+        Arc::new(Self {
+            inner: Arc::clone(inner),
+            store: store.clone(),
             wrong,
-            memory: Arc::default(),
+            claims: Arc::default(),
             faults: Arc::default(),
-        }
+        })
     }
 
     fn is(&self, wrong: Wrong) -> bool {
         self.wrong == wrong
     }
 
+    fn claims(&self) -> MutexGuard<'_, HashMap<JobId, Claimed>> {
+        self.claims.lock().unwrap()
+    }
+
     /// Remembers claimed jobs and applies the fault to them.
     fn remember(&self, mut claimed: Vec<Claimed>) -> Vec<Claimed> {
-        let mut memory = self.memory.lock().unwrap();
         for one in &mut claimed {
-            memory.fences.insert(one.fence.job, one.fence);
-            memory.claimed.insert(one.fence.job, one.clone());
+            self.claims().insert(one.fence.job, one.clone());
             if self.is(Wrong::ForgetsAttempts) {
                 one.fence.attempt = 1;
             }
@@ -97,8 +93,7 @@ impl Broken {
 
     /// Returns the last fence of the job, even if the caller has an old one.
     fn current(&self, fence: Fence) -> Fence {
-        let memory = self.memory.lock().unwrap();
-        memory.fences.get(&fence.job).copied().unwrap_or(fence)
+        self.claims().get(&fence.job).map_or(fence, |one| one.fence)
     }
 
     fn without_keys(&self, mut jobs: Vec<NewJob>) -> Vec<NewJob> {
@@ -133,17 +128,10 @@ impl Broken {
 
     /// Enqueues completed jobs again, as if only their leases were checked.
     async fn reopen(&self) -> Result<(), StoreError> {
-        let claimed: Vec<Claimed> = {
-            let memory = self.memory.lock().unwrap();
-            memory.claimed.values().cloned().collect()
-        };
+        let claimed: Vec<Claimed> = self.claims().values().cloned().collect();
+        let id = JobId(stanchion_kernel::Uuid::from_u128(7));
         for one in claimed {
-            let job = NewJob::new(
-                JobId(stanchion_kernel::Uuid::from_u128(7)),
-                one.kind,
-                one.queue,
-                one.args,
-            );
+            let job = NewJob::new(id, one.kind, one.queue, one.args);
             // A second copy would fail, and prevent the rescue of other jobs.
             if self.inner.job(job.id).await?.is_none() {
                 self.inner.enqueue(vec![job]).await?;
@@ -190,12 +178,10 @@ impl JobStore for Broken {
         self.faults.renew_calls.fetch_add(1, Ordering::SeqCst);
         let mut statuses = self.inner.renew(heartbeats, lease).await?;
         if self.is(Wrong::HidesCancellations) {
-            let hidden = |status: &mut LeaseStatus| {
-                if *status == LeaseStatus::CancelRequested {
-                    *status = LeaseStatus::Held;
-                }
-            };
-            statuses.iter_mut().for_each(hidden);
+            let cancelled = statuses
+                .iter_mut()
+                .filter(|it| **it == LeaseStatus::CancelRequested);
+            cancelled.for_each(|status| *status = LeaseStatus::Held);
         }
         Ok(statuses)
     }
@@ -217,7 +203,7 @@ impl JobStore for Broken {
             inner: self.inner.reopen(call_timeout).await?,
             store: self.store.clone(),
             wrong: self.wrong,
-            memory: Arc::clone(&self.memory),
+            claims: Arc::clone(&self.claims),
             faults: Arc::clone(&self.faults),
         }))
     }
@@ -298,19 +284,15 @@ impl JobStore for Broken {
     async fn rescue_within(
         &self,
         scope: RescueScope,
-        rules: RescueRules,
+        mut rules: RescueRules,
         limit: u32,
     ) -> Result<Vec<Rescued>, JobsError> {
         if self.is(Wrong::RescuesCompleted) {
             self.reopen().await?;
         }
-        let rules = match self.wrong {
-            Wrong::QuarantinesOthers => RescueRules {
-                crashes_to_quarantine: 1,
-                ..rules
-            },
-            _ => rules,
-        };
+        if self.is(Wrong::QuarantinesOthers) {
+            rules.crashes_to_quarantine = 1;
+        }
         let mut rescued = self.inner.rescue_within(scope, rules, limit).await?;
         for one in &mut rescued {
             let dead = one.state == State::Dead;
@@ -324,12 +306,7 @@ impl JobStore for Broken {
                 (one.state, one.reason) = (State::Waiting, None);
             }
             // All jobs of a dead worker are treated as poison.
-            let is_known = self
-                .memory
-                .lock()
-                .unwrap()
-                .claimed
-                .contains_key(&one.fence.job);
+            let is_known = self.claims().contains_key(&one.fence.job);
             if self.is(Wrong::QuarantinesOthers) && !dead && is_known {
                 self.inner.cancel(one.fence.job).await?;
             }

@@ -1,22 +1,23 @@
 //! Reads the queue over a connection that no fault affects.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_jobs::backend::Filter;
-use stanchion_jobs::{Job as _, JobId, JobRow, Jobs, JobsError, MAX_PAGE, QueueName, State};
+use stanchion_jobs::backend::{Filter, JobStore, QueueDepth};
+use stanchion_jobs::{Job as _, JobId, JobRow, JobsError, MAX_PAGE, QueueName, State};
 use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
 use stanchion_testkit::eventually;
 
 use super::check::{Expected, History, Summary};
 use super::process::LEASE;
-use super::task::{Mark, Task, TaskRunner, open};
+use super::task::{Mark, Task, open};
 use crate::databases::MIGRATIONS;
 
 #[derive(Clone, Debug)]
 pub(super) struct Observer {
-    jobs: Jobs,
+    job_store: Arc<dyn JobStore>,
 }
 
 impl Observer {
@@ -24,17 +25,17 @@ impl Observer {
     pub(super) async fn open(url: &str, max_bytes: u64) -> Self {
         let store = open(url, max_bytes).await.expect("a database");
         store.migrate(&MIGRATIONS).await.expect("tables");
-        Self::new(store)
+        Self::new(&store)
     }
 
-    pub(super) fn new(store: Store) -> Self {
-        let jobs = TaskRunner::new(store).jobs;
-        Self { jobs }
+    pub(super) fn new(store: &Store) -> Self {
+        let job_store = stanchion_jobs::open(store);
+        Self { job_store }
     }
 
     /// Returns the number of waiting jobs, counted up to `count_to`.
     pub(super) async fn backlog(&self, count_to: u32) -> Result<u64, JobsError> {
-        let depths = self.jobs.job_store().depth(count_to).await?;
+        let depths = self.job_store.depth(count_to).await?;
         let main = depths.iter().filter(|one| one.queue == main());
         Ok(main.map(|one| one.backlog).sum())
     }
@@ -45,21 +46,16 @@ impl Observer {
             state: Some(State::Running),
             ..Filter::default()
         };
-        Ok(self
-            .jobs
-            .job_store()
-            .jobs(running, None, MAX_PAGE)
-            .await?
-            .jobs)
+        Ok(self.job_store.jobs(running, None, MAX_PAGE).await?.jobs)
     }
 
     pub(super) async fn job(&self, id: JobId) -> Result<JobRow, JobsError> {
-        self.jobs.get(id).await
+        self.job_store.job(id).await?.ok_or(JobsError::NoJob(id))
     }
 
     /// Returns the time of the last completion.
     pub(super) async fn last_completion(&self) -> Result<Option<Timestamp>, JobsError> {
-        let recent = self.jobs.job_store().recent(1).await?;
+        let recent = self.job_store.recent(1).await?;
         Ok(recent.first().map(|one| one.finished_at))
     }
 
@@ -67,15 +63,12 @@ impl Observer {
     /// runs alone, so that its death is not mistaken for a crash on an input.
     pub(super) async fn is_stable(&self) -> bool {
         let is_stable = async || -> Result<bool, JobsError> {
-            let job_store = self.jobs.job_store();
             let running = self.running().await?;
-            let soon = job_store.now().await?.saturating_add(LEASE / 4);
+            let soon = self.job_store.now().await?.saturating_add(LEASE / 4);
             let is_safe = |job: &JobRow| !job.alone && job.leased_until > Some(soon);
             let all_safe = !running.is_empty() && running.iter().all(is_safe);
-            Ok(all_safe
-                && !job_store
-                    .has_suspected(vec![main()], Duration::ZERO)
-                    .await?)
+            let has_suspected = self.job_store.has_suspected(vec![main()], Duration::ZERO);
+            Ok(all_safe && !has_suspected.await?)
         };
         is_stable().await.unwrap_or(false)
     }
@@ -94,13 +87,10 @@ impl Observer {
 
     /// Waits until all jobs have ended.
     pub(super) async fn all_ended(&self, limit: Duration) {
+        let is_done = |one: &QueueDepth| one.queue != main() || one.unfinished() == 0;
         let is_empty = || async {
-            let depths = self.jobs.job_store().depth(1).await;
-            depths.is_ok_and(|depths| {
-                depths
-                    .iter()
-                    .all(|one| one.queue != main() || one.unfinished() == 0)
-            })
+            let depths = self.job_store.depth(1).await;
+            depths.is_ok_and(|depths| depths.iter().all(is_done))
         };
         eventually("all jobs have ended", limit, is_empty).await;
     }
@@ -109,12 +99,8 @@ impl Observer {
     pub(super) async fn history(&self, expected: BTreeMap<JobId, Expected>) -> History {
         let (mut jobs, mut effects, mut before) = (Vec::new(), Vec::new(), None);
         loop {
-            let page = self
-                .jobs
-                .job_store()
-                .jobs(Filter::default(), before, MAX_PAGE)
-                .await;
-            let page = page.expect("the database is available");
+            let page = self.job_store.jobs(Filter::default(), before, MAX_PAGE);
+            let page = page.await.expect("the database is available");
             for job in page.jobs {
                 match job.kind.as_str() {
                     Task::KIND => jobs.push(Summary::of(&job)),

@@ -3,14 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_jobs::{
-    Context, Handlers, Maintenance, QueueName, Runner, Worker as Name, WorkerConfig,
-};
-use stanchion_kernel::{Clock, Entropy};
+use stanchion_jobs::{Context, Maintenance, QueueName, Worker as Name, WorkerConfig};
 use stanchion_testkit::Process;
 
 use super::task::{Task, TaskRunner, open};
 use crate::processes::{self, stop_on_sigterm, variable};
+use crate::worker::bench::{handlers, runner};
 
 const URL: &str = "STANCHION_TEST_JOBS_URL";
 const NAME: &str = "STANCHION_TEST_JOBS_WORKER";
@@ -57,9 +55,7 @@ async fn a_worker_process() {
         let tasks = tasks.clone();
         async move { tasks.run(number, &context).await }
     };
-    let handlers = Handlers::new().with::<Task>(run).expect("a kind");
-    let (clock, entropy) = (Clock::system(), Entropy::system());
-    let runner = Runner::new(job_store, handlers, config(&name), clock, entropy).expect("a queue");
+    let runner = runner(job_store, handlers::<Task>(run), config(&name));
     let worked = runner.run(stop_on_sigterm()).await;
     worked.expect("the leases are renewed");
 }

@@ -72,8 +72,7 @@ async fn run(subject: &Subject, job_store: Arc<dyn JobStore>) -> History {
         lease: Duration::from_millis(200),
         ..config("paused")
     };
-    let (inner, store) = (Arc::clone(&job_store), subject.store.clone());
-    let not_renewed = Arc::new(Broken::new(inner, store, Wrong::NeverReopens));
+    let not_renewed = Broken::new(&job_store, &subject.store, Wrong::NeverReopens);
     let first = spawn(runner(not_renewed, pausing(&tasks, &attempts, id), short));
     tasks.jobs.enqueue_all(None, vec![job]).await.unwrap();
     attempts.first.entered(1).await;
@@ -104,7 +103,7 @@ async fn run(subject: &Subject, job_store: Arc<dyn JobStore>) -> History {
     }
     first.ended().await;
     second.stop().await;
-    Observer::new(subject.store.clone()).history(expected).await
+    Observer::new(&subject.store).history(expected).await
 }
 
 async fn passes(subject: Subject) {
@@ -127,8 +126,7 @@ async fn a_correct_implementation_passes_on_postgres() {
 }
 
 async fn breaches(subject: Subject, wrong: Wrong) -> Vec<Breach> {
-    let correct = Arc::clone(&subject.backend);
-    let broken = Arc::new(Broken::new(correct, subject.store.clone(), wrong));
+    let broken = Broken::new(&subject.backend, &subject.store, wrong);
     let breaches = run(&subject, broken).await.breaches().into_iter();
     breaches.map(|(_, breach)| breach).collect()
 }

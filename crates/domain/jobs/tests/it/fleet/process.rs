@@ -10,16 +10,14 @@ use std::time::Duration;
 use stanchion_jobs::autoscale::Rules;
 use stanchion_jobs::backend::JobStore;
 use stanchion_jobs::fleet::{Fleet, FleetConfig, Restarts, Started, Starter, end_with_parent};
-use stanchion_jobs::{
-    Context, Failure, Handlers, Job, Maintenance, Runner, Weight, Worker, WorkerConfig,
-};
-use stanchion_kernel::{Clock, Entropy};
+use stanchion_jobs::{Context, Failure, Job, Maintenance, Weight, Worker, WorkerConfig};
+use stanchion_kernel::Clock;
 use stanchion_testkit::{Process, hold};
 use tokio::process::Command;
 
 use crate::databases::open;
 use crate::processes::{self, stop_on_sigterm, variable};
-use crate::worker::bench::queue;
+use crate::worker::bench::{handlers, queue, runner};
 
 const URL: &str = "STANCHION_TEST_FLEET_URL";
 const DIRECTORY: &str = "STANCHION_TEST_FLEET_DIRECTORY";
@@ -61,20 +59,10 @@ pub(super) fn config(rules: Rules) -> FleetConfig {
     }
 }
 
-/// Creates a fleet whose workers write log files to `directory`.
-pub(super) fn fleet(
-    job_store: &Arc<dyn JobStore>,
-    config: FleetConfig,
-    url: &str,
-    directory: &Path,
-) -> Fleet {
-    let clock = Clock::system();
-    Fleet::new(
-        Arc::clone(job_store),
-        config,
-        clock,
-        starter(url, directory),
-    )
+/// Creates a fleet whose workers write log files to the directory `logs`.
+pub(super) fn fleet(job_store: &Arc<dyn JobStore>, rules: Rules, url: &str, logs: &Path) -> Fleet {
+    let (job_store, starter) = (Arc::clone(job_store), starter(url, logs));
+    Fleet::new(job_store, config(rules), Clock::system(), starter)
 }
 
 fn starter(url: &str, directory: &Path) -> impl Starter {
@@ -176,16 +164,7 @@ async fn a_worker_process() {
         let log = log.clone();
         async move { run_job(&log, millis, context).await }
     };
-    let handlers = Handlers::new().with::<Sleep>(run).unwrap();
-    let (clock, entropy) = (Clock::system(), Entropy::system());
-    let runner = Runner::new(
-        stanchion_jobs::open(&store),
-        handlers,
-        config,
-        clock,
-        entropy,
-    )
-    .unwrap();
+    let runner = runner(stanchion_jobs::open(&store), handlers::<Sleep>(run), config);
     runner.run(stop).await.unwrap();
 }
 
@@ -203,6 +182,6 @@ async fn a_supervisor_process() {
         ..Rules::default()
     };
     let job_store = stanchion_jobs::open(&store);
-    let fleet = fleet(&job_store, config(rules), &url, Path::new(&directory));
+    let fleet = fleet(&job_store, rules, &url, Path::new(&directory));
     fleet.run(stop).await.unwrap();
 }

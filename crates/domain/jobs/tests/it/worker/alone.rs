@@ -5,12 +5,13 @@ use std::time::Duration;
 use stanchion_jobs::backend::{Claim, Holder, Quota, RescueRules, Verdict};
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{
-    Context, Failure, Fence, LeaseId, Outcome, Priority, Reason, Settlement, State, Worker,
+    Context, Failure, Fence, JobStore, LeaseId, Outcome, Priority, Reason, Settlement, State,
+    Worker,
 };
 use stanchion_testkit::{eventually, hold};
 
 use super::bench::{
-    Gate, LONG, Work, becomes, config, enqueue, handlers, queue, row, start, works,
+    Gate, LONG, Work, all_become, becomes, config, enqueue, handlers, queue, row, start, works,
 };
 
 pub(crate) fn holder(subject: &Subject, lease_for: Duration) -> Holder {
@@ -34,6 +35,12 @@ pub(crate) fn claim(holder: Holder, jobs: u32) -> Claim {
         most: jobs,
         starts: true,
     }
+}
+
+/// Stores the outcome of an attempt, whose fence must be valid.
+pub(crate) async fn settle(job_store: &dyn JobStore, fence: Fence, outcome: Outcome) {
+    let verdicts = job_store.settle(vec![Settlement { fence, outcome }]).await;
+    assert_eq!(verdicts.unwrap(), [Verdict::Held]);
 }
 
 pub(crate) const AT_ONCE: Duration = Duration::from_micros(1);
@@ -93,9 +100,7 @@ pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Sub
             Ok(())
         }
     });
-    for id in ids {
-        becomes(&subject, id, State::Completed).await;
-    }
+    all_become(&subject, &ids, State::Completed).await;
     worker.stop().await;
     assert_eq!(seen.highest_with_suspected.load(Ordering::SeqCst), 2);
     let highest = seen.highest.load(Ordering::SeqCst);
@@ -108,14 +113,9 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
     let neighbor = enqueue(&subject, "neighbor").await;
     crash(&subject, 2).await;
     for _ in 0..6 {
-        let alone = holder(&subject, AT_ONCE);
-        let alone = subject
-            .backend
-            .claim_suspected(vec![queue("main")], alone)
-            .await;
-        let alone = alone.unwrap().unwrap();
-        assert_eq!(alone.fence.job, poison);
-        let started = subject.backend.start(vec![alone.fence]).await;
+        let fence = take_suspected(&subject, holder(&subject, AT_ONCE)).await;
+        assert_eq!(fence.job, poison);
+        let started = subject.backend.start(vec![fence]).await;
         assert_eq!(started.unwrap(), [Verdict::Held]);
         rescued(&subject, 1).await;
     }
@@ -145,17 +145,15 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
 }
 
 /// Claims the waiting suspected job and keeps it.
-async fn take_suspected(subject: &Subject) -> Fence {
-    let claimed = subject
-        .backend
-        .claim_suspected(vec![queue("main")], holder(subject, LONG));
+async fn take_suspected(subject: &Subject, holder: Holder) -> Fence {
+    let claimed = subject.backend.claim_suspected(vec![queue("main")], holder);
     claimed.await.unwrap().unwrap().fence
 }
 
 pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(subject: Subject) {
     enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
-    let fence = take_suspected(&subject).await;
+    let fence = take_suspected(&subject, holder(&subject, LONG)).await;
     let gate = Gate::new();
     let inside = Arc::clone(&gate);
     let handlers = handlers::<Work>(move |what: String, _context: Context| {
@@ -174,17 +172,12 @@ pub(super) async fn a_suspected_job_that_another_worker_takes_blocks_no_claims(s
     let long = enqueue(&subject, "long").await;
     gate.entered(1).await;
     // While the suspected job waits, the worker claims no others.
-    let given_back = Settlement {
-        fence,
-        outcome: Outcome::GiveBack,
-    };
-    let verdicts = subject.backend.settle(vec![given_back]).await;
-    assert_eq!(verdicts.unwrap(), [Verdict::Held]);
+    settle(&*subject.backend, fence, Outcome::GiveBack).await;
     hold("the worker sees the job", Duration::from_millis(500)).await;
     let other = enqueue(&subject, "other").await;
     hold("the worker claims nothing", Duration::from_millis(300)).await;
     assert_eq!(row(&subject, other).await.state, State::Waiting);
-    take_suspected(&subject).await;
+    take_suspected(&subject, holder(&subject, LONG)).await;
     becomes(&subject, other, State::Completed).await;
     assert_eq!(row(&subject, long).await.state, State::Running);
     gate.open(1);

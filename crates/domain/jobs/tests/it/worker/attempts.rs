@@ -6,12 +6,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{
-    Context, Enqueued, Failure, Job, JobId, JobRow, NewJob, Policy, Reason, State, Traceparent,
+    Context, Enqueued, Failure, Job, JobId, JobRow, Policy, Reason, State, Traceparent,
     UniqueScope, WorkerConfig,
 };
 
 use super::bench::{
-    Work, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing, row, start, works,
+    Work, all_become, becomes, config, enqueue, enqueue_all, enqueue_several, enqueue_with,
+    handlers, jobs, nothing, row, start, works,
 };
 
 fn reasons(job: &JobRow) -> Vec<Reason> {
@@ -26,13 +27,8 @@ pub(super) async fn each_job_runs_once(subject: Subject) {
         assert_eq!(context.attempt(), 1);
         async { Ok(()) }
     });
-    let new = (0..500).map(|n| jobs(&subject).job::<Work>(&n.to_string()).unwrap());
-    let new: Vec<NewJob> = new.collect();
-    let ids: Vec<_> = new.iter().map(|job| job.id).collect();
-    jobs(&subject).enqueue_all(None, new).await.unwrap();
-    for id in ids {
-        becomes(&subject, id, State::Completed).await;
-    }
+    let ids = enqueue_all::<Work>(&subject, (0..500).map(|n| n.to_string())).await;
+    all_become(&subject, &ids, State::Completed).await;
     worker.stop().await;
     let expected = (0..500).map(|n| (n.to_string(), 1)).collect();
     assert_eq!(*runs.lock().unwrap(), expected);
@@ -113,11 +109,8 @@ pub(super) async fn a_panic_while_reading_arguments_does_not_affect_other_jobs(s
 
 /// Enqueues a job with a short timeout.
 async fn enqueue_hasty(subject: &Subject) -> JobId {
-    let mut hasty = jobs(subject).job::<Work>(&"hasty".to_owned()).unwrap();
-    hasty.policy.timeout = Duration::from_millis(80);
-    let id = hasty.id;
-    jobs(subject).enqueue_all(None, vec![hasty]).await.unwrap();
-    id
+    let timeout = Duration::from_millis(80);
+    enqueue_with(subject, "hasty", |job| job.policy.timeout = timeout).await
 }
 
 pub(super) async fn a_handler_that_hangs_times_out(subject: Subject) {
@@ -169,11 +162,7 @@ pub(super) async fn a_panic_outside_of_the_handler_costs_a_lease_only(subject: S
     let worker = start(&subject, handlers::<Work>(nothing), config);
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     let parent = Traceparent::new(parent).unwrap();
-    let mut traced = jobs(&subject).job::<Work>(&"traced".to_owned()).unwrap();
-    traced.traceparent = Some(parent);
-    let id = traced.id;
-    let enqueued = jobs(&subject).enqueue_all(None, vec![traced]).await;
-    assert_eq!(enqueued.unwrap(), [Enqueued::New(id)]);
+    let id = enqueue_with(&subject, "traced", |job| job.traceparent = Some(parent)).await;
     // The lease expires, and again when the job runs alone.
     let letter = becomes(&subject, id, State::Dead).await;
     assert_eq!(letter.reason, Some(Reason::Poison));

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{
     Backoff, Context, Enqueued, Failure, Handler, Handlers, InputHash, Jitter, Job, JobId, JobRow,
-    JobStore, Jobs, JobsError, Maintenance, Policy, QueueName, Runner, State, Weight, Worker,
-    WorkerConfig,
+    JobStore, Jobs, JobsError, Kind, Maintenance, NewJob, Policy, QueueName, Runner, State, Weight,
+    Worker, WorkerConfig,
 };
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_testkit::eventually;
@@ -146,14 +147,8 @@ pub(crate) fn runner(
     handlers: Handlers,
     config: WorkerConfig,
 ) -> Runner {
-    Runner::new(
-        job_store,
-        handlers,
-        config,
-        Clock::system(),
-        Entropy::system(),
-    )
-    .unwrap()
+    let (clock, entropy) = (Clock::system(), Entropy::system());
+    Runner::new(job_store, handlers, config, clock, entropy).unwrap()
 }
 
 pub(crate) fn spawn(runner: Runner) -> Working {
@@ -163,11 +158,8 @@ pub(crate) fn spawn(runner: Runner) -> Working {
 }
 
 pub(crate) fn start(subject: &Subject, handlers: Handlers, config: WorkerConfig) -> Working {
-    spawn(runner(
-        stanchion_jobs::open(&subject.store),
-        handlers,
-        config,
-    ))
+    let job_store = stanchion_jobs::open(&subject.store);
+    spawn(runner(job_store, handlers, config))
 }
 
 /// Starts a worker of the queue `main` with one handler for [`Work`].
@@ -180,11 +172,41 @@ pub(crate) fn jobs(subject: &Subject) -> Jobs {
 }
 
 pub(crate) async fn enqueue(subject: &Subject, what: &str) -> JobId {
-    let enqueued = jobs(subject).enqueue::<Work>(None, &what.to_owned()).await;
-    match enqueued.unwrap() {
-        Enqueued::New(id) => id,
-        Enqueued::Duplicate { of } => panic!("{what} is a duplicate of {of}"),
-    }
+    enqueue_with(subject, what, |_| {}).await
+}
+
+/// Enqueues a job with changed fields.
+pub(crate) async fn enqueue_with(
+    subject: &Subject,
+    what: &str,
+    change: impl FnOnce(&mut NewJob),
+) -> JobId {
+    let mut job = jobs(subject).job::<Work>(&what.to_owned()).unwrap();
+    change(&mut job);
+    let id = job.id;
+    let enqueued = jobs(subject).enqueue_all(None, vec![job]).await;
+    assert_eq!(enqueued.unwrap(), [Enqueued::New(id)], "{what}");
+    id
+}
+
+/// Enqueues a job for each of the arguments, in one call.
+pub(crate) async fn enqueue_all<J: Job>(
+    subject: &Subject,
+    args: impl Iterator<Item = J::Args>,
+) -> Vec<JobId> {
+    let jobs = jobs(subject);
+    let new = args.map(|args| jobs.job::<J>(&args).unwrap()).collect();
+    let enqueued = jobs.enqueue_all(None, new).await.unwrap();
+    enqueued.into_iter().map(Enqueued::id).collect()
+}
+
+/// Returns the jobs of a kind.
+pub(crate) async fn rows<J: Job>(subject: &Subject) -> Vec<JobRow> {
+    let filter = Filter {
+        kind: Some(Kind::new(J::KIND).unwrap()),
+        ..Filter::default()
+    };
+    subject.backend.jobs(filter, None, 100).await.unwrap().jobs
 }
 
 /// Enqueues jobs with the numbers from 0 as descriptions.
@@ -206,6 +228,13 @@ pub(crate) async fn becomes(subject: &Subject, id: JobId, state: State) -> JobRo
     let is_so = || async { row(subject, id).await.state == state };
     eventually(&what, LONG, is_so).await;
     row(subject, id).await
+}
+
+/// Waits until all these jobs are in a state.
+pub(crate) async fn all_become(subject: &Subject, ids: &[JobId], state: State) {
+    for id in ids {
+        becomes(subject, *id, state).await;
+    }
 }
 
 /// Returns a handler that waits at a gate.

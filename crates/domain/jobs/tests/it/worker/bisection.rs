@@ -6,21 +6,19 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Claimed, Failure, JobId, Policy, Priority, Reason, State};
-use stanchion_kernel::{Clock, Entropy};
-use tokio_util::sync::CancellationToken;
+use stanchion_jobs::{Claimed, Failure, Policy, Priority, Reason, State};
+use stanchion_kernel::Clock;
 
 use super::alone::{AT_ONCE, crash, rescued};
-use super::bench::{LONG, Work, enqueue, enqueue_several, jobs, queue, row};
-use super::remote::request;
+use super::bench::{LONG, enqueue, enqueue_several, enqueue_with, queue, row};
+use super::remote::{self, request};
 
 fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
     let config = RemoteConfig {
         aging,
         ..RemoteConfig::default()
     };
-    let (job_store, stop) = (Arc::clone(&subject.backend), CancellationToken::new());
-    RemoteWorkers::new(job_store, config, Clock::system(), Entropy::system(), stop)
+    remote::server(Arc::clone(&subject.backend), config, Clock::system())
 }
 
 async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
@@ -70,9 +68,8 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
     enqueue_several(&subject, 20).await;
     crash(&subject, 20).await;
     for level in [0, 0, 9] {
-        let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
-        job.priority = Priority::new(level).unwrap();
-        subject.backend.enqueue(vec![job]).await.unwrap();
+        let priority = Priority::new(level).unwrap();
+        enqueue_with(&subject, "other", |job| job.priority = priority).await;
     }
     let levels = async |aging, worker, most| -> Vec<u8> {
         let claimed = claim(&server(&subject, aging), worker, most).await;
@@ -94,10 +91,9 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
 pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subject: Subject) {
     let ids = enqueue_several(&subject, 3).await;
     crash(&subject, 1).await;
-    let mut job = jobs(&subject).job::<Work>(&"other".to_owned()).unwrap();
-    job.queue = queue("other");
-    let others = [(); 3].map(|()| job.clone().with_id(JobId(subject.ids.next())));
-    subject.backend.enqueue(others.into()).await.unwrap();
+    for _ in 0..3 {
+        enqueue_with(&subject, "other", |job| job.queue = queue("other")).await;
+    }
     let server = server(&subject, Duration::MAX);
     let get = async |name, worker| {
         let mut request = request(worker, 1, LONG);

@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
-use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{JobId, Outcome, RunAt, Schedule, Settlement, State};
+use stanchion_jobs::{JobId, Outcome, RunAt, Schedule, State};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::Store;
 use stanchion_testkit::eventually;
 
-use super::alone::{claim, holder};
+use super::alone::{claim, holder, settle};
 use super::bench::{
-    LONG, Work, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing, row, runner,
-    spawn, works,
+    LONG, Work, all_become, becomes, config, enqueue, enqueue_several, enqueue_with, handlers,
+    nothing, row, rows, runner, spawn, works,
 };
 use crate::databases;
 
@@ -32,28 +31,16 @@ async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
     let ids = enqueue_several(subject, 3).await;
     let request = claim(holder(subject, Duration::from_millis(100)), 2);
     let fence = subject.backend.claim(request).await.unwrap()[0].fence;
-    let outcome = Outcome::Snooze {
-        after: Duration::from_secs(1),
-    };
-    subject
-        .backend
-        .settle(vec![Settlement { fence, outcome }])
-        .await
-        .unwrap();
-    let mut later = jobs(subject).job::<Work>(&"later".to_owned()).unwrap();
-    later.run_at = RunAt::After(7 * DAY);
-    (
-        ids,
-        subject.backend.enqueue(vec![later]).await.unwrap()[0].id(),
-    )
+    let after = Duration::from_secs(1);
+    settle(&*subject.backend, fence, Outcome::Snooze { after }).await;
+    let later = enqueue_with(subject, "later", |job| job.run_at = RunAt::After(7 * DAY));
+    (ids, later.await)
 }
 
 async fn assert_continues(subject: &Subject, (ids, later): (Vec<JobId>, JobId)) {
     let before = row(subject, later).await;
     let worker = works(subject, nothing);
-    for id in ids {
-        becomes(subject, id, State::Completed).await;
-    }
+    all_become(subject, &ids, State::Completed).await;
     assert_eq!(row(subject, later).await, before);
     worker.stop().await;
 }
@@ -137,12 +124,8 @@ async fn a_running_schedule_continues_after_the_clock_was_ahead() {
         let before = start.saturating_add(days * DAY);
         eventually("the schedule fires", LONG, || async {
             hand.advance(Duration::from_mins(1));
-            let page = subject
-                .backend
-                .jobs(Filter::default(), None, 100)
-                .await
-                .unwrap();
-            page.jobs.iter().any(|job| job.created_at < before)
+            let jobs = rows::<Work>(&subject).await;
+            jobs.iter().any(|job| job.created_at < before)
         })
         .await;
         hand.step_wall(start);

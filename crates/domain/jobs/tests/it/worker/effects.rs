@@ -1,11 +1,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Context, Failure, Job, Kind, State};
+use stanchion_jobs::{Context, Failure, Job, State};
 
-use super::bench::{becomes, enqueue, jobs, works};
+use super::bench::{becomes, enqueue, jobs, rows, works};
 
 /// Effect of a job: a row without a unique key, so that a second effect would be visible.
 struct Effect;
@@ -46,11 +45,7 @@ pub(super) async fn an_effect_and_its_completion_are_one(subject: Subject) {
         becomes(&subject, id, State::Completed).await;
     }
     worker.stop().await;
-    let effects = Filter {
-        kind: Some(Kind::new(Effect::KIND).unwrap()),
-        ..Filter::default()
-    };
-    let left = subject.backend.jobs(effects, None, 100).await.unwrap().jobs;
+    let left = rows::<Effect>(&subject).await;
     let mut left: Vec<_> = left.iter().map(|job| job.args.as_str()).collect();
     left.sort_unstable();
     assert_eq!(left, ["\"fails\"", "\"panics\"", "\"plain\""]);

@@ -8,8 +8,8 @@ use stanchion_store::StoreError;
 
 use super::alone::crash;
 use super::bench::{
-    Work, Working, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing, row, runner,
-    spawn,
+    Work, Working, all_become, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing,
+    row, runner, spawn,
 };
 use crate::broken::wrong::{Broken, Wrong};
 
@@ -65,8 +65,7 @@ impl Faults {
 }
 
 pub(super) fn faulty(subject: &Subject) -> Arc<Broken> {
-    let (job_store, store) = (Arc::clone(&subject.backend), subject.store.clone());
-    Arc::new(Broken::new(job_store, store, Wrong::Nothing))
+    Broken::new(&subject.backend, &subject.store, Wrong::Nothing)
 }
 
 /// Starts a worker on a faulty job store.
@@ -115,9 +114,8 @@ pub(super) async fn a_worker_continues_after_failed_claims(subject: Subject) {
     let faulty = faulty(&subject);
     faulty.faults.claims.store(4, Ordering::SeqCst);
     let worker = start(&faulty, nothing);
-    for id in enqueue_several(&subject, 20).await {
-        becomes(&subject, id, State::Completed).await;
-    }
+    let ids = enqueue_several(&subject, 20).await;
+    all_become(&subject, &ids, State::Completed).await;
     worker.stop().await;
     let left = enqueue(&subject, "left").await;
     assert_eq!(row(&subject, left).await.state, State::Waiting);
@@ -145,9 +143,7 @@ pub(super) async fn a_suspected_job_starts_after_the_result_of_the_one_before_is
         }
     };
     let worker = start(&faulty, count_running);
-    for id in ids {
-        becomes(&subject, id, State::Completed).await;
-    }
+    all_become(&subject, &ids, State::Completed).await;
     worker.stop().await;
     assert_eq!(most.load(Ordering::SeqCst), 1);
 }

@@ -87,8 +87,7 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
             Ok(())
         }
     };
-    let (job_store, store) = (Arc::clone(&subject.backend), subject.store.clone());
-    let paused = Arc::new(Broken::new(job_store, store, Wrong::NeverReopens));
+    let paused = Broken::new(&subject.backend, &subject.store, Wrong::NeverReopens);
     let config = WorkerConfig {
         lease: Duration::from_millis(200),
         ..config("paused")

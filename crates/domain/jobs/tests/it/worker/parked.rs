@@ -1,9 +1,9 @@
 use stanchion_jobs::backend::{Requeue, Selection};
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Args, Context, Failure, Job, NewJob, Reason, State, WorkerConfig};
+use stanchion_jobs::{Args, Context, Failure, Job, Reason, State, WorkerConfig};
 
 use super::bench::{
-    Work, becomes, config, enqueue, handlers, jobs, nothing, queue, row, start, works,
+    Work, becomes, config, enqueue, enqueue_with, handlers, jobs, nothing, queue, row, start, works,
 };
 
 /// A kind that the first worker does not know.
@@ -36,15 +36,12 @@ pub(super) async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(su
 }
 
 pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subject) {
-    let here: NewJob = jobs(&subject).job::<Rare>(&String::new()).unwrap();
-    let elsewhere = NewJob {
-        id: jobs(&subject).next_id(),
-        queue: queue("elsewhere"),
-        ..here.clone()
+    let rare = |name| {
+        enqueue_with(&subject, "rare", move |job| {
+            (job.kind, job.queue) = (Rare::KIND.parse().unwrap(), queue(name));
+        })
     };
-    let (id, other) = (here.id, elsewhere.id);
-    let both = vec![here, elsewhere];
-    jobs(&subject).enqueue_all(None, both).await.unwrap();
+    let (id, other) = (rare("main").await, rare("elsewhere").await);
     let config_elsewhere = WorkerConfig {
         queues: vec![queue("elsewhere")],
         ..config("two")

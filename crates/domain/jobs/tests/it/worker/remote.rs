@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Fence, Handlers, JobsError, State, Worker, WorkerConfig};
+use stanchion_jobs::{Fence, Handlers, JobStore, JobsError, State, Worker, WorkerConfig};
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::StoreError;
 use stanchion_testkit::hold;
@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::alone::{claim, crash, holder};
 use super::bench::{
-    Gate, LONG, Work, becomes, config, enqueue, enqueue_several, gated, jobs, queue, row, start,
+    Gate, LONG, becomes, config, enqueue, enqueue_several, enqueue_with, gated, queue, row, start,
     works,
 };
 use super::faults::faulty;
@@ -23,13 +23,20 @@ use crate::broken::wrong::Broken;
 
 const JOBS: usize = 40;
 
+pub(super) fn server(
+    job_store: Arc<dyn JobStore>,
+    config: RemoteConfig,
+    clock: Clock,
+) -> RemoteWorkers {
+    let stop = CancellationToken::new();
+    RemoteWorkers::new(job_store, config, clock, Entropy::system(), stop)
+}
+
 /// Claims all of [`JOBS`] for a remote worker.
 async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) {
     enqueue_several(subject, JOBS).await;
-    let (faulty, config) = (faulty(subject), RemoteConfig::default());
-    let (clock, entropy) = (Clock::system(), Entropy::system());
-    let job_store = Arc::<Broken>::clone(&faulty);
-    let remote = RemoteWorkers::new(job_store, config, clock, entropy, CancellationToken::new());
+    let faulty = faulty(subject);
+    let remote = server(faulty.clone(), RemoteConfig::default(), Clock::system());
     let mut fences = Vec::new();
     while fences.len() < JOBS {
         let mut request = request("remote", 100, LONG);
@@ -42,12 +49,8 @@ async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) 
 
 pub(super) async fn concurrent_reports_share_their_commits(subject: Subject) {
     let (faulty, remote, fences) = claimed(&subject).await;
-    let renewed = join_all(
-        fences
-            .iter()
-            .map(|fence| remote.heartbeat(*fence, None, None)),
-    );
-    assert!(renewed.await.iter().all(Result::is_ok));
+    let renew = |fence: &Fence| remote.heartbeat(*fence, None, None);
+    try_join_all(fences.iter().map(renew)).await.unwrap();
     let (completed, failed) = fences.split_at(JOBS / 2);
     let complete = join_all(completed.iter().map(|fence| remote.complete(vec![*fence])));
     let fail = join_all(failed.iter().map(|fence| {
@@ -78,11 +81,8 @@ pub(super) async fn a_rejected_report_does_not_affect_others(subject: Subject) {
 pub(super) async fn a_new_server_waits_a_whole_lease_for_heartbeats(subject: Subject) {
     let lease = Duration::from_secs(1);
     let id = enqueue(&subject, "long").await;
-    subject
-        .backend
-        .claim(claim(holder(&subject, lease), 1))
-        .await
-        .unwrap();
+    let request = claim(holder(&subject, lease), 1);
+    subject.backend.claim(request).await.unwrap();
     hold("no server runs", lease).await;
     let restart = subject.backend.now().await.unwrap();
     let config = WorkerConfig {
@@ -101,9 +101,7 @@ pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
     let server = works(&subject, gated(&gate));
     enqueue(&subject, "delays the stop").await;
     gate.entered(1).await;
-    let mut job = jobs(&subject).job::<Work>(&"remote".to_owned()).unwrap();
-    job.queue = queue("remote");
-    let id = subject.backend.enqueue(vec![job]).await.unwrap()[0].id();
+    let id = enqueue_with(&subject, "remote", |job| job.queue = queue("remote")).await;
     server.tell();
     let lease = Duration::from_secs(1);
     let mut request = claim(holder(&subject, lease), 1);
@@ -127,14 +125,7 @@ pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subjec
     enqueue(&subject, "suspected").await;
     crash(&subject, 1).await;
     let (clock, hand) = Clock::manual(subject.backend.now().await.unwrap());
-    let (job_store, stop) = (Arc::clone(&subject.backend), CancellationToken::new());
-    let remote = RemoteWorkers::new(
-        job_store,
-        RemoteConfig::default(),
-        clock,
-        Entropy::system(),
-        stop,
-    );
+    let remote = server(subject.backend.clone(), RemoteConfig::default(), clock);
     let request = request("remote", 1, LONG);
     for _ in 0..2 {
         let claimed = remote.claim(request.clone()).await.unwrap();

@@ -1,25 +1,15 @@
-use stanchion_jobs::Job as _;
-use stanchion_jobs::backend::Filter;
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Kind, Schedule, State};
+use stanchion_jobs::{Schedule, State};
 use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
 use stanchion_testkit::eventually;
 
 use super::bench::{
-    LONG, Work, becomes, config, enqueue_several, handlers, jobs, nothing, runner, spawn,
+    LONG, Work, all_become, becomes, config, enqueue_several, handlers, jobs, nothing, rows,
+    runner, spawn,
 };
 
 const DAY_US: i64 = 24 * 60 * 60 * 1_000_000;
-
-async fn count_jobs(subject: &Subject) -> usize {
-    let filter = Filter {
-        kind: Some(Kind::new(Work::KIND).unwrap()),
-        ..Filter::default()
-    };
-    let page = subject.backend.jobs(filter, None, 100).await;
-    page.unwrap().jobs.len()
-}
 
 pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
     // Several times were missed, of which only the last is made up for. The next one is a year away.
@@ -41,14 +31,13 @@ pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
     });
     becomes(&subject, first_id, State::Completed).await;
     eventually("the job is enqueued", LONG, || async {
-        count_jobs(&subject).await >= 2
+        rows::<Work>(&subject).await.len() >= 2
     })
     .await;
     // Both workers check the schedule many times until these jobs are done.
-    for id in enqueue_several(&subject, 20).await {
-        becomes(&subject, id, State::Completed).await;
-    }
-    assert_eq!(count_jobs(&subject).await, 22);
+    let others = enqueue_several(&subject, 20).await;
+    all_become(&subject, &others, State::Completed).await;
+    assert_eq!(rows::<Work>(&subject).await.len(), 22);
     for worker in workers {
         worker.stop().await;
     }

@@ -7,7 +7,7 @@ use stanchion_jobs::share::SHARES_PERMILLE;
 use stanchion_jobs::{Context, Failure, Job, NewJob, Priority, State, Weight, WorkerConfig};
 use stanchion_testkit::{eventually, hold};
 
-use super::bench::{LONG, Work, becomes, config, handlers, jobs, start};
+use super::bench::{LONG, Work, becomes, config, enqueue_all, handlers, jobs, start, works};
 
 /// Number of waiting jobs of each priority.
 const EACH: usize = 150;
@@ -25,15 +25,11 @@ pub(super) async fn every_priority_gets_its_share_of_the_completions(subject: Su
     }
     let done = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&done);
-    let worker = start(
-        &subject,
-        handlers::<Work>(move |_what: String, context: Context| {
-            let level = context.claimed().priority.level();
-            seen.lock().unwrap().push(level);
-            async { Ok(()) }
-        }),
-        config("one"),
-    );
+    let worker = works(&subject, move |_what: String, context: Context| {
+        let level = context.claimed().priority.level();
+        seen.lock().unwrap().push(level);
+        async { Ok(()) }
+    });
     let enough = || async { done.lock().unwrap().len() >= CHECKED };
     eventually("enough are done", LONG, enough).await;
     worker.stop().await;
@@ -81,10 +77,7 @@ pub(super) async fn jobs_that_do_not_fit_wait(subject: Subject) {
             Ok::<(), Failure>(())
         }
     };
-    let jobs = jobs(&subject);
-    let new: Vec<_> = (0..20).map(|n| jobs.job::<Heavy>(&n).unwrap()).collect();
-    let ids: Vec<_> = new.iter().map(|job| job.id).collect();
-    jobs.enqueue_all(None, new).await.unwrap();
+    let ids = enqueue_all::<Heavy>(&subject, 0..20).await;
     let wide = WorkerConfig {
         concurrency: 16,
         ..config("one")

@@ -5,8 +5,8 @@ use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Context, Failure, Reason, State, WorkerConfig};
 
 use super::bench::{
-    Gate, Work, becomes, config, enqueue, enqueue_several, gated, handlers, nothing, row, start,
-    works,
+    Gate, Work, all_become, becomes, config, enqueue, enqueue_several, gated, handlers, nothing,
+    row, start, works,
 };
 
 pub(super) async fn a_stopping_worker_lets_its_jobs_end(subject: Subject) {
@@ -40,9 +40,7 @@ pub(super) async fn a_stopping_worker_returns_jobs_without_a_failure(subject: Su
     };
     let worker = start(&subject, handlers::<Work>(slow), impatient);
     let ids = enqueue_several(&subject, 4).await;
-    for id in &ids {
-        becomes(&subject, *id, State::Running).await;
-    }
+    all_become(&subject, &ids, State::Running).await;
     worker.stop().await;
     for id in &ids {
         let job = row(&subject, *id).await;
@@ -60,9 +58,7 @@ pub(super) async fn a_stopping_worker_returns_jobs_without_a_failure(subject: Su
 pub(super) async fn the_jobs_of_a_vanished_worker_return_to_the_queue(subject: Subject) {
     let worker = works(&subject, |_what: String, _context: Context| pending());
     let ids = enqueue_several(&subject, 3).await;
-    for id in &ids {
-        becomes(&subject, *id, State::Running).await;
-    }
+    all_become(&subject, &ids, State::Running).await;
     worker.vanish().await;
     let next = works(&subject, nothing);
     for id in ids {
