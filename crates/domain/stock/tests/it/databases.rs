@@ -1,9 +1,11 @@
+use std::time::Duration;
+
 use stanchion_kernel::{Clock, Entropy};
+use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Subject, config};
 use stanchion_stock::{Adjust, Lines, Reserve, Stock, Strategy};
 use stanchion_store::{Migrations, Store, StoreConfig};
-use stanchion_testkit::SqliteFile;
-use stanchion_testkit::{Database, Postgres};
+use stanchion_testkit::{Database, Postgres, SqliteFile, eventually};
 
 const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stock::MIGRATIONS];
 
@@ -74,4 +76,21 @@ pub(crate) async fn receive(stock: &Stock, sku: &str, delta: i64) {
         ..Adjust::default()
     };
     stock.adjust(received, None).await.unwrap();
+}
+
+/// Makes a reservation that expires at once.
+pub(crate) async fn reserve_briefly(stock: &Stock, sku: &str, quantity: i64) {
+    let mut short = reserve(sku, quantity);
+    short.ttl = Some(Duration::from_micros(1));
+    stock.reserve(short, None).await.unwrap();
+}
+
+/// Waits until this number of reservations, at most ten, have expired.
+pub(crate) async fn wait_until_due(stock: &Stock, count: usize) {
+    let search = || DueSearch {
+        limit: 10,
+        ..DueSearch::default()
+    };
+    let are_due = || async { stock.backend().due(search()).await.unwrap().len() == count };
+    eventually("all have expired", Duration::from_secs(20), are_due).await;
 }

@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
-use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Subject, config, over};
-use stanchion_stock::{Breach, Reserve, StockConfig, Strategy};
-use stanchion_testkit::eventually;
+use stanchion_stock::{Breach, StockConfig, Strategy};
 
-use crate::databases::{self, receive, reserve};
+use crate::databases::{self, receive, reserve_briefly, wait_until_due};
 
 /// Changes of the table `stock`, after which the reservations of `BAD` cannot be ended, and their corrections.
 const CORRUPTIONS: [(&str, &str); 2] = [
@@ -20,20 +18,10 @@ async fn fill(subject: &Subject) {
     for (sku, units) in [("BAD", 6), ("GOOD", 2)] {
         receive(&subject.stock, sku, 10).await;
         for _ in 0..units {
-            let short = Reserve {
-                ttl: Some(Duration::from_micros(1)),
-                ..reserve(sku, 1)
-            };
-            subject.stock.reserve(short, None).await.unwrap();
+            reserve_briefly(&subject.stock, sku, 1).await;
         }
     }
-    let backend = subject.stock.backend();
-    let search = || DueSearch {
-        limit: 10,
-        ..DueSearch::default()
-    };
-    let are_due = || async { backend.due(search()).await.unwrap().len() == 8 };
-    eventually("all have expired", Duration::from_secs(20), are_due).await;
+    wait_until_due(&subject.stock, 8).await;
 }
 
 /// Ends expired reservations in pages of four. `change` changes the stock of `BAD`.

@@ -4,36 +4,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_kernel::Clock;
 use stanchion_stock::conformance::{config, over};
 use stanchion_stock::{Line, Lines, Reserve, StockConfig, StockError, Strategy};
 use stanchion_testkit::{Database, assert_matches, eventually};
-use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
 
-use crate::databases::{self, receive, reserve};
+use crate::databases::{self, receive, reserve, reserve_briefly};
 
 /// The deadline of the service.
 const DEADLINE: Duration = Duration::from_secs(2);
 
-/// Locks the row of a SKU in another session until the sender is dropped.
-async fn lock(database: &Database, sku: &'static str) -> (oneshot::Sender<()>, JoinHandle<()>) {
-    let (release, released) = oneshot::channel();
-    let (locked, is_locked) = oneshot::channel();
-    let url = database.url().to_owned();
-    let session = tokio::spawn(async move {
-        use sqlx::Connection as _;
-        let mut session = sqlx::PgConnection::connect(&url).await.unwrap();
-        let mut tx = session.begin().await.unwrap();
-        let select = "SELECT 1 FROM stanchion_stock.stock WHERE sku = $1 FOR UPDATE";
-        let row = sqlx::query(select).bind(sku).execute(&mut *tx).await;
-        assert_eq!(row.unwrap().rows_affected(), 1);
-        locked.send(()).unwrap();
-        let _is_dropped = released.await;
-        tx.rollback().await.unwrap();
-    });
-    is_locked.await.unwrap();
-    (release, session)
+/// Locks the row of a SKU in another session, until that session rolls back.
+async fn lock(database: &Database, sku: &str) -> PgConnection {
+    let mut session = PgConnection::connect(database.url()).await.unwrap();
+    session.execute("BEGIN").await.unwrap();
+    let select = "SELECT 1 FROM stanchion_stock.stock WHERE sku = $1 FOR UPDATE";
+    let row = sqlx::query(select).bind(sku).execute(&mut session).await;
+    assert_eq!(row.unwrap().rows_affected(), 1);
+    session
 }
 
 fn service() -> StockConfig {
@@ -55,7 +44,7 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
             .map(|sku| receive(&subject.stock, sku, 1_000_000)),
     )
     .await;
-    let (release, session) = lock(&database, "LOCKED").await;
+    let mut session = lock(&database, "LOCKED").await;
     let clock = Clock::system();
     let until = clock.monotonic() + Duration::from_secs(10);
     let buyers = (0..50).map(|buyer| {
@@ -85,8 +74,7 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
     for buyer in buyers {
         buyer.await.unwrap();
     }
-    drop(release);
-    session.await.unwrap();
+    session.execute("ROLLBACK").await.unwrap();
     stock.reserve(reserve("LOCKED", 1), None).await.unwrap();
     assert_eq!(stock.audit(10).await.unwrap(), []);
 }
@@ -99,7 +87,7 @@ async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
         receive(&subject.stock, sku, 10).await;
     }
     let held = subject.stock.reserve(reserve("B", 1), None).await.unwrap();
-    let (release, session) = lock(&database, "B").await;
+    let mut session = lock(&database, "B").await;
     let both = ["A", "B"].map(|sku| Line {
         sku: sku.to_owned(),
         quantity: 2,
@@ -114,8 +102,7 @@ async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
     stanchion_testkit::hold("the lock of the row", Duration::from_millis(500)).await;
     assert!(!reserved.is_finished() && !released.is_finished());
     subject.stock.reserve(reserve("A", 1), None).await.unwrap();
-    drop(release);
-    session.await.unwrap();
+    session.execute("ROLLBACK").await.unwrap();
     reserved.await.unwrap().unwrap();
     released.await.unwrap().unwrap();
     let counts = async |sku: &str| subject.stock.row(sku).await.unwrap().unwrap().reserved;
@@ -129,18 +116,13 @@ async fn expired_reservations_of_other_skus_end_while_a_row_is_locked() {
     let stock = &subject.stock;
     for sku in ["A", "B"] {
         receive(stock, sku, 10).await;
-        let short = Reserve {
-            ttl: Some(Duration::from_micros(1)),
-            ..reserve(sku, 4)
-        };
-        stock.reserve(short, None).await.unwrap();
+        reserve_briefly(stock, sku, 4).await;
     }
-    let (release, session) = lock(&database, "A").await;
+    let mut session = lock(&database, "A").await;
     assert_eq!(stock.expire_due(1).await.unwrap(), 1);
     assert_eq!(stock.expire_due(1).await.unwrap(), 0);
     assert_eq!(stock.row("B").await.unwrap().unwrap().reserved, 0);
-    drop(release);
-    session.await.unwrap();
+    session.execute("ROLLBACK").await.unwrap();
     let ends = || async { stock.expire_due(1).await.unwrap() == 1 };
     eventually("the last reservation ends", Duration::from_secs(20), ends).await;
 }

@@ -5,27 +5,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use stanchion_stock::backend::DueSearch;
 use stanchion_stock::conformance::{Fault, Faulty, Gate, Subject, config, over};
-use stanchion_stock::{Reservation, Reserve, Stock, StockConfig, StockError, Strategy};
+use stanchion_stock::{Reservation, Stock, StockConfig, StockError, Strategy};
 use stanchion_store::StoreError;
 use stanchion_testkit::{assert_matches, eventually};
 use tokio::task::JoinHandle;
 
-use crate::databases::{self, receive, reserve};
+use crate::databases::{self, receive, reserve, reserve_briefly, wait_until_due};
 
 type Call = JoinHandle<Result<Reservation, StockError>>;
 
 fn call(stock: &Stock, sku: &str, quantity: i64) -> Call {
     let (stock, request) = (stock.clone(), reserve(sku, quantity));
     tokio::spawn(async move { stock.reserve(request, None).await })
-}
-
-/// A stock whose writes wait at a gate.
-fn gated(subject: &Subject, config: StockConfig) -> (Stock, Arc<Gate>) {
-    let gate = Arc::<Gate>::default();
-    let backend = Faulty::new(subject.stock.backend(), Fault::Waits(Arc::clone(&gate)));
-    (over(backend, config), gate)
 }
 
 fn batched() -> StockConfig {
@@ -35,23 +27,27 @@ fn batched() -> StockConfig {
     }
 }
 
-async fn arrived(gate: &Gate, count: u32) {
-    let is_so = || async { gate.arrived() == count };
-    eventually("a batch is in progress", Duration::from_secs(10), is_so).await;
-}
-
 async fn waiting(stock: &Stock, sku: &str, count: usize) {
     let is_so = || async { stock.waiting(sku) == count };
     eventually("calls wait in the queue", Duration::from_secs(10), is_so).await;
 }
 
+/// Receives ten units of `A` and starts a batch, which reserves one and waits at the gate.
+async fn with_running_batch(subject: &Subject, config: StockConfig) -> (Stock, Arc<Gate>, Call) {
+    receive(&subject.stock, "A", 10).await;
+    let gate = Arc::<Gate>::default();
+    let backend = Faulty::new(subject.stock.backend(), Fault::Waits(Arc::clone(&gate)));
+    let stock = over(backend, config);
+    let first = call(&stock, "A", 1);
+    let has_arrived = || async { gate.arrived() == 1 };
+    eventually("a batch is running", Duration::from_secs(10), has_arrived).await;
+    (stock, gate, first)
+}
+
 #[tokio::test]
 async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
-    receive(&subject.stock, "A", 10).await;
-    let (stock, gate) = gated(&subject, batched());
-    let first = call(&stock, "A", 1);
-    arrived(&gate, 1).await;
+    let (stock, gate, first) = with_running_batch(&subject, batched()).await;
     let mut calls = Vec::new();
     for (n, units) in [6, 5, 2, 1, 1].into_iter().enumerate() {
         calls.push(call(&stock, "A", units));
@@ -71,14 +67,11 @@ async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
 #[tokio::test]
 async fn a_full_queue_rejects_commands_at_once() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
-    receive(&subject.stock, "A", 10).await;
     let bounds = StockConfig {
         max_waiting: 1,
         ..batched()
     };
-    let (stock, gate) = gated(&subject, bounds);
-    let first = call(&stock, "A", 1);
-    arrived(&gate, 1).await;
+    let (stock, gate, first) = with_running_batch(&subject, bounds).await;
     let second = call(&stock, "A", 1);
     waiting(&stock, "A", 1).await;
     let refused = stock.reserve(reserve("A", 1), None).await;
@@ -95,14 +88,11 @@ async fn a_full_queue_rejects_commands_at_once() {
 #[tokio::test]
 async fn a_late_command_is_rejected_while_the_batch_before_it_hangs() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
-    receive(&subject.stock, "A", 10).await;
     let bounds = StockConfig {
         deadline: Duration::from_millis(50),
         ..batched()
     };
-    let (stock, gate) = gated(&subject, bounds);
-    let first = call(&stock, "A", 1);
-    arrived(&gate, 1).await;
+    let (stock, gate, first) = with_running_batch(&subject, bounds).await;
     let second = call(&stock, "A", 1);
     waiting(&stock, "A", 1).await;
     let late = tokio::time::timeout(Duration::from_secs(20), second).await;
@@ -139,19 +129,9 @@ async fn a_reservation_that_the_database_rejects_does_not_stop_the_expiry_of_oth
     let skus = ["A", "POISON", "B", "C"];
     for sku in skus {
         receive(&subject.stock, sku, 10).await;
-        let short = Reserve {
-            ttl: Some(Duration::from_micros(1)),
-            ..reserve(sku, 1)
-        };
-        subject.stock.reserve(short, None).await.unwrap();
+        reserve_briefly(&subject.stock, sku, 1).await;
     }
-    let backend = subject.stock.backend();
-    let search = || DueSearch {
-        limit: 10,
-        ..DueSearch::default()
-    };
-    let are_due = || async { backend.due(search()).await.unwrap().len() == 4 };
-    eventually("all have expired", Duration::from_secs(10), are_due).await;
+    wait_until_due(&subject.stock, 4).await;
     let rejects = Fault::RejectsSku("POISON".to_owned());
     let stock = over(Faulty::new(subject.stock.backend(), rejects), batched());
     assert_eq!(stock.expire_due(10).await.unwrap(), 3);
@@ -162,10 +142,7 @@ async fn a_reservation_that_the_database_rejects_does_not_stop_the_expiry_of_oth
 #[tokio::test]
 async fn a_waiting_command_is_decided_after_its_caller_went_away() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
-    receive(&subject.stock, "A", 10).await;
-    let (stock, gate) = gated(&subject, batched());
-    let first = call(&stock, "A", 1);
-    arrived(&gate, 1).await;
+    let (stock, gate, first) = with_running_batch(&subject, batched()).await;
     let second = call(&stock, "A", 2);
     waiting(&stock, "A", 1).await;
     second.abort();

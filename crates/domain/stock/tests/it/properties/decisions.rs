@@ -160,32 +160,22 @@ impl World {
             let moves = self.movements.iter().filter(|one| one.sku == row.sku);
             let versions: Vec<i64> = moves.clone().map(|one| one.version).collect();
             assert_eq!(versions, (1..=row.version).collect::<Vec<_>>());
-            assert_eq!(
-                moves.clone().map(|one| one.on_hand_delta).sum::<i64>(),
-                row.on_hand
-            );
-            assert_eq!(
-                moves.map(|one| one.reserved_delta).sum::<i64>(),
-                row.reserved
-            );
-            let held = self
-                .reservations
-                .values()
-                .filter(|one| one.state == State::Held);
-            let lines = held
-                .flat_map(|one| &one.lines)
-                .filter(|line| line.sku == row.sku);
-            assert_eq!(lines.map(|line| line.quantity).sum::<i64>(), row.reserved);
-            let received = self
-                .movements
-                .iter()
-                .filter(|one| one.sku == row.sku && one.reservation.is_none());
-            let sold = self.reservations.values().flat_map(|one| &one.lines);
-            let sold = sold
-                .filter(|line| line.sku == row.sku)
-                .filter_map(|line| line.committed);
+            let sum = |delta: fn(&Movement) -> i64| moves.clone().map(delta).sum::<i64>();
+            assert_eq!(sum(|one| one.on_hand_delta), row.on_hand);
+            assert_eq!(sum(|one| one.reserved_delta), row.reserved);
+            let (mut held, mut sold) = (0, 0);
+            for reservation in self.reservations.values() {
+                for line in reservation.lines.iter().filter(|line| line.sku == row.sku) {
+                    if reservation.state == State::Held {
+                        held += line.quantity;
+                    }
+                    sold += line.committed.unwrap_or(0);
+                }
+            }
+            assert_eq!(held, row.reserved);
+            let received = moves.filter(|one| one.reservation.is_none());
             let received: i64 = received.map(|one| one.on_hand_delta).sum();
-            assert_eq!(received, row.on_hand + sold.sum::<i64>());
+            assert_eq!(received, row.on_hand + sold);
         }
     }
 
@@ -197,16 +187,9 @@ impl World {
             lock_wait: None,
         };
         let (outcomes, plan) = decide(self.view(&batch), &batch);
-        let changes = plan.changes.iter();
-        let changes: Vec<&str> = changes
-            .filter(|change| change.topic == TOPIC)
-            .map(|change| change.key.as_str())
-            .collect();
-        assert!(
-            changes
-                .iter()
-                .all(|sku| plan.rows.iter().any(|(_, row)| row.sku == **sku))
-        );
+        for change in plan.changes.iter().filter(|change| change.topic == TOPIC) {
+            assert!(plan.rows.iter().any(|(_, row)| row.sku == change.key));
+        }
         self.write(plan);
         outcomes
     }
