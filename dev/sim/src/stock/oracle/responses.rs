@@ -56,11 +56,20 @@ fn check_response(
                 Err("the reservation exists")
             };
         }
-        Response::Error(StockError::Refused(refusal)) => outcomes.any(|it| matches!(it, Outcome::Refused(decided) if decided == refusal)),
-Response::Reservation(response) => outcomes.any(|it| matches!(it, Outcome::Reserved(decided) | Outcome::Settled(decided) if decided == response)),
-Response::Row(response) => outcomes.any(|it| matches!(it, Outcome::Changed(decided) if decided == response)),
-Response::Error(StockError::Contended { rows: response }) => meanwhile.iter().any(|event| matches!(event, Event::Read { rows, .. } if rows == response)),
-Response::Error(error) => return is_expected(error),
+        Response::Error(StockError::Refused(refusal)) => {
+            outcomes.any(|it| matches!(it, Outcome::Refused(decided) if decided == refusal))
+        }
+        Response::Reservation(response) => outcomes.any(|it| match it {
+            Outcome::Reserved(decided) | Outcome::Settled(decided) => decided == response,
+            _ => false,
+        }),
+        Response::Row(response) => {
+            outcomes.any(|it| matches!(it, Outcome::Changed(decided) if decided == response))
+        }
+        Response::Error(StockError::Contended { rows: response }) => meanwhile
+            .iter()
+            .any(|event| matches!(event, Event::Read { rows, .. } if rows == response)),
+        Response::Error(error) => return is_expected(error),
     };
     if was_decided {
         Ok(())
