@@ -28,6 +28,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-cache", Layer::Domain),
     ("stanchion-stock", Layer::Domain),
     ("stanchion-catalog", Layer::Domain),
+    ("stanchion-search", Layer::Domain),
     ("stanchion-media", Layer::Domain),
     ("stanchion-guard", Layer::Domain),
     ("stanchion-incident", Layer::Domain),
