@@ -26,11 +26,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path as FilePath, PathBuf};
 
 use futures_util::StreamExt as _;
-use futures_util::future::BoxFuture;
 use object_store::{ObjectStoreExt as _, PutPayload};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
-use sqlx::PgConnection;
 use stanchion_kernel::{Timestamp, Uuid, temporary};
 use stanchion_store::objects::{Objects, Pause, place};
 use stanchion_store::{Backend, Migrations, Store, StoreError};
@@ -64,10 +62,6 @@ pub struct Schema {
     pub damaged_objects: &'static str,
     /// Changes the data of the backup before it is restored to either database. It gets a new id and the present time.
     pub prepare: fn(&Connection, Uuid, Timestamp) -> Result<(), StoreError>,
-    /// Builds the search index in a restored SQLite file.
-    pub index_sqlite: fn(&Connection) -> Result<(), StoreError>,
-    /// Builds the search index in a restored PostgreSQL database.
-    pub index_postgres: for<'c> fn(&'c mut PgConnection) -> BoxFuture<'c, Result<(), StoreError>>,
 }
 
 /// A reference to a row by its `number` in SQLite, and by its `id` in PostgreSQL.

@@ -69,9 +69,9 @@ impl Session {
         }
     }
 
-    /// Opens the catalog with the configured language, for a command that only reads.
+    /// Opens the catalog for a command that only reads.
     pub(crate) fn catalog(&self, store: &Store) -> Catalog {
-        Catalog::with_language(store, self.ids.clone(), self.config.catalog.language)
+        Catalog::new(store, self.ids.clone())
     }
 
     /// Opens the shared parts of a command that obeys the switches. They are closed at its end, also after a signal, so that servers do not

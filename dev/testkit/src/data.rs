@@ -40,6 +40,30 @@ pub fn retail_products() -> (Source, Vec<u8>) {
     }
 }
 
+/// Returns products with slugs, options and collections as NDJSON: `$STANCHION_DATA/products/magento-variants.ndjson`, or generated ones.
+///
+/// # Panics
+/// If `STANCHION_DATA` is set and the file cannot be read.
+#[must_use]
+pub fn variant_products() -> Vec<u8> {
+    if let Some(directory) = std::env::var_os("STANCHION_DATA") {
+        let path = Path::new(&directory).join("products/magento-variants.ndjson");
+        return std::fs::read(path).expect("STANCHION_DATA contains the variants");
+    }
+    let line = |n: usize| {
+        let (size, color) = (
+            ["XS", "S", "M", "L", "XL"][n / 3 % 5],
+            ["Black", "Gray", "Red"][n % 3],
+        );
+        let variant = json!({"sku": format!("MH{n}"), "slug": format!("hoodie-{}", n / 15), "name": format!("Hoodie {}", n / 15),
+            "category": "Men/Tops/Hoodies & Sweatshirts", "collections": ["Collections/Eco Friendly"], "options": ["size", "color"],
+            "position": n % 15 + 1, "price": {"amount": 5200, "currency": "USD"}, "status": "active",
+            "attributes": {"size": size, "color": color, "climate": ["Cool", "Windy"]}});
+        variant.to_string() + "\n"
+    };
+    (0..600).map(line).collect::<String>().into_bytes()
+}
+
 /// Returns the generated products, also if `STANCHION_DATA` is set.
 #[must_use]
 pub fn generated_products() -> Vec<u8> {

@@ -6,14 +6,12 @@ pub(crate) mod postgres;
 pub(crate) mod sqlite;
 
 use std::fmt;
-use std::ops::RangeInclusive;
 
 use async_trait::async_trait;
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{StoreError, Tx};
 
-use crate::CatalogError;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
     AddedImage, Category, Image, ImageState, NewImage, NewProduct, Product, Rendition, Revision,
@@ -22,8 +20,7 @@ use crate::model::{
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
 pub use crate::row::Prepared;
-use crate::terms::Language;
-pub use crate::terms::{Condition, Field, Search, Terms};
+use crate::{CatalogError, GroupSummary};
 
 /// Topic of products in the change feed.
 pub const TOPIC: &str = "product";
@@ -110,7 +107,7 @@ pub struct Listed {
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait CatalogStore: IndexStore + ImageRecords + ViewStore + Send + Sync + fmt::Debug {
+pub trait CatalogStore: GroupStore + ImageRecords + ViewStore + Send + Sync + fmt::Debug {
     /// Reads products by id, in any order, without those that are missing or deleted.
     async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError>;
 
@@ -152,14 +149,14 @@ pub trait CatalogStore: IndexStore + ImageRecords + ViewStore + Send + Sync + fm
     /// Creates a product.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`].
+    /// [`CatalogError::SkuTaken`] or a [group conflict](CatalogError::is_group_conflict).
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError>;
 
     /// Changes a product. An edit without effect keeps the version.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`], [`CatalogError::RevisionConflict`], [`CatalogError::SkuTaken`],
-    /// [`CatalogError::InvalidPatch`] or [`CatalogError::Invalid`].
+    /// a [group conflict](CatalogError::is_group_conflict), [`CatalogError::InvalidPatch`] or [`CatalogError::Invalid`].
     async fn update(
         &self,
         tx: Option<&mut Tx>,
@@ -192,33 +189,36 @@ pub trait CatalogStore: IndexStore + ImageRecords + ViewStore + Send + Sync + fm
     ///
     /// Returns the new versions; `None` for a product that was not written, usually because its row has changed since it was
     /// read. After an error no product is written, but new categories can remain.
+    ///
+    /// # Errors
+    /// A [group conflict](CatalogError::is_group_conflict) of any of the products.
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError>;
 
     /// Number of concurrent [`upsert`](CatalogStore::upsert)s that makes an import fastest, at least 1.
     fn parallel_upserts(&self) -> usize;
 
-    /// Updates the statistics of the query planner and compacts the search index after a large import.
+    /// Updates the statistics of the query planner after a large import.
     async fn refresh_statistics(&self) -> Result<(), CatalogError>;
 }
 
-/// Versions of the search terms of products. Terms from a release without such versions have the version 0.
+/// Reads of products by their slugs. Deleted products belong to no group.
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait IndexStore {
-    /// Language of the terms that this backend writes.
-    fn language(&self) -> Language;
+pub trait GroupStore {
+    /// Reads the products of any status that have one of these slugs, by slug, position and id. Products without a position come last.
+    async fn variants(&self, slugs: &[&str]) -> Result<Vec<Product>, CatalogError>;
 
-    /// Counts the products whose terms have one of these versions.
-    async fn count_terms(&self, versions: RangeInclusive<i64>) -> Result<u64, CatalogError>;
-
-    /// Writes the terms of up to `limit` products whose terms have one of these versions, and returns their number. Skips products
-    /// that another client is changing. Changes neither their revisions nor the change feed.
-    async fn rewrite_terms(
+    /// Lists up to `limit` groups by slug, after the slug `after`. Without `any_status`, only active variants count.
+    async fn groups(
         &self,
-        versions: RangeInclusive<i64>,
+        after: &str,
+        any_status: bool,
         limit: u32,
-    ) -> Result<u64, CatalogError>;
+    ) -> Result<Vec<GroupSummary>, CatalogError>;
+
+    /// Lists up to `limit` products without a slug by id, after the id `after`. Large products make the list shorter.
+    async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError>;
 }
 
 /// Records of images in a database. Each belongs to a product, and a change of it increases the product's version.
@@ -317,7 +317,6 @@ pub(crate) fn edited(
     current: &Product,
     precondition: &Precondition,
     edit: &Edit,
-    language: Language,
 ) -> Result<Option<Prepared>, CatalogError> {
     precondition.check(current)?;
     let product = match edit {
@@ -325,7 +324,7 @@ pub(crate) fn edited(
         Edit::Patch(patch) => crate::patch::apply(Some(current), patch)?,
     };
     let has_effect = *product != current.to_input()?;
-    Ok(has_effect.then(|| Prepared::next(current, product, language)))
+    Ok(has_effect.then(|| Prepared::next(current, product)))
 }
 
 /// The entry of the change feed for a product that was written. New products have version 1.
@@ -394,27 +393,22 @@ fn merge(lists: Vec<Vec<Listed>>, query: &CheckedQuery) -> Vec<Listed> {
     let position = |listed: &Listed| (listed.position.key.clone(), listed.position.row);
     match query.sort {
         Sort::Name | Sort::Price => all.sort_by_cached_key(position),
-        Sort::NameDescending | Sort::PriceDescending | Sort::Popular => {
+        Sort::NameDescending | Sort::PriceDescending | Sort::Popular | Sort::Newest => {
             all.sort_by_cached_key(|listed| Reverse(position(listed)));
         }
-        Sort::Newest | Sort::Relevance => all.sort_by_cached_key(|listed| {
-            let (tier, row) = position(listed);
-            (tier, Reverse(row))
-        }),
     }
     all.truncate(query.limit as usize + 1);
     all
 }
 
 /// Adds the position of a product in the order of a query.
-fn listed(query: &CheckedQuery, product: Product, row: RowKey, tier: u8) -> Listed {
+fn listed(query: &CheckedQuery, product: Product, row: RowKey) -> Listed {
     let key = match query.sort {
-        Sort::Name | Sort::NameDescending => SortKey::Name(crate::terms::sort_key(&product.name)),
+        Sort::Name | Sort::NameDescending => SortKey::Name(crate::sort_key(&product.name)),
         Sort::Price | Sort::PriceDescending => {
             SortKey::Price(product.price.currency.clone(), product.price.amount)
         }
         Sort::Newest => SortKey::Newest,
-        Sort::Relevance => SortKey::Relevance(tier),
         Sort::Popular => SortKey::Popularity(product.popularity),
     };
     let position = Position { key, row };

@@ -15,7 +15,6 @@ use crate::popularity::{ViewBatcher, view_batcher};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
 use crate::row::Prepared;
-use crate::terms::Language;
 
 /// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
@@ -46,26 +45,16 @@ impl Deref for Catalog {
 
 impl Catalog {
     /// Opens the catalog in `store`, which must be [ready](Store::ready) and have the schema of
-    /// [`MIGRATIONS`](crate::MIGRATIONS). Its language is English.
+    /// [`MIGRATIONS`](crate::MIGRATIONS).
     #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
-        Self::with_language(store, ids, Language::default())
-    }
-
-    /// Opens the catalog like [`Catalog::new`], with the stemmer of `language`. Call [`Catalog::reindex`] after a change of the language.
-    #[must_use]
-    pub fn with_language(store: &Store, ids: Ids, language: Language) -> Self {
         let backend: Arc<dyn CatalogStore> = match store.backend() {
-            Backend::Sqlite(sqlite) => Arc::new(SqliteCatalog::new(
-                sqlite.clone(),
-                store.clock().clone(),
-                language,
-            )),
-            Backend::Postgres(postgres) => Arc::new(PostgresCatalog::new(
-                store.clone(),
-                postgres.clone(),
-                language,
-            )),
+            Backend::Sqlite(sqlite) => {
+                Arc::new(SqliteCatalog::new(sqlite.clone(), store.clock().clone()))
+            }
+            Backend::Postgres(postgres) => {
+                Arc::new(PostgresCatalog::new(store.clone(), postgres.clone()))
+            }
         };
         let cursor_key = store.instance().derive_key(CURSOR_CONTEXT);
         Self::with_port(backend, ids, store.clock().clone(), cursor_key)
@@ -112,7 +101,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::InvalidQuery`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
     pub async fn list(&self, query: &ListQuery) -> Result<Page, CatalogError> {
-        let checked = query.check(self.language())?;
+        let checked = query.check()?;
         let fingerprint = query.fingerprint(checked.sort);
         let after = match &query.cursor {
             Some(text) => {
@@ -139,7 +128,7 @@ impl Catalog {
     /// Creates a product, in `tx` if it is given.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`] or [`CatalogError::Store`].
+    /// [`CatalogError::SkuTaken`], a [group conflict](CatalogError::is_group_conflict) or [`CatalogError::Store`].
     pub async fn create(
         &self,
         tx: Option<&mut Tx>,
@@ -154,6 +143,6 @@ impl Catalog {
     }
 
     pub(crate) fn prepare(&self, new: NewProduct) -> Prepared {
-        Prepared::new(self.ids.next(), new, self.language())
+        Prepared::new(self.ids.next(), new)
     }
 }

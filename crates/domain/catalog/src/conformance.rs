@@ -1,11 +1,11 @@
 //! The conformance suite of the catalog: one case for each promise that every backend must keep.
 
 mod fields;
+mod groups;
 mod images;
 mod imports;
 mod lists;
 mod reads;
-mod searches;
 mod views;
 mod writes;
 
@@ -59,15 +59,11 @@ macro_rules! conformance_cases {
             lists::lists_contain_only_the_requested_statuses,
             lists::a_cursor_of_another_query_is_rejected,
             lists::pages_of_large_products_end_early,
-            searches::all_words_must_occur_as_prefixes,
-            searches::matches_in_the_name_come_first,
-            searches::an_edit_updates_the_search_index,
-            searches::search_filters_and_sort_order_work_together,
-            searches::other_spellings_and_forms_of_a_word_match,
-            searches::better_matches_come_first_on_all_pages,
-            searches::a_product_is_found_by_its_own_name,
-            searches::the_whole_text_of_html_is_indexed_without_its_markup,
-            searches::a_sku_selects_one_product_in_any_list,
+            lists::a_sku_selects_one_product_in_any_list,
+            groups::option_values_are_unique_within_a_slug,
+            groups::only_the_line_with_duplicate_options_fails,
+            groups::a_slug_has_a_bounded_number_of_variants,
+            groups::a_scan_returns_whole_groups_in_order,
             imports::all_errors_of_a_line_are_reported,
             imports::a_complete_product_can_be_imported,
             imports::a_repeated_import_changes_nothing,
@@ -183,13 +179,13 @@ impl Subject {
         panic!("the list has no last page");
     }
 
-    /// Lists the SKUs of active products that match a search.
-    async fn found(&self, search: &str) -> Vec<String> {
-        self.skus(&ListQuery {
-            search: Some(search.to_owned()),
-            ..active()
-        })
-        .await
+    /// Lists the SKUs of the active products with this name, newest first.
+    async fn named(&self, name: &str) -> Vec<String> {
+        let products = self.page(&active()).await.items.into_iter();
+        products
+            .filter(|product| product.name == name)
+            .map(|product| product.sku)
+            .collect()
     }
 }
 

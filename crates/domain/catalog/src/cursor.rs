@@ -12,16 +12,6 @@ pub struct Position {
     pub row: RowKey,
 }
 
-impl Position {
-    /// Relevance tier where the page ended.
-    pub(crate) fn tier(&self) -> u8 {
-        match self.key {
-            SortKey::Relevance(tier) => tier,
-            _ => 0,
-        }
-    }
-}
-
 /// Value that a list is sorted by.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SortKey {
@@ -31,8 +21,6 @@ pub enum SortKey {
     Price(String, i64),
     /// None: the row gives the order.
     Newest,
-    /// Relevance tier, from 0.
-    Relevance(u8),
     /// Popularity of the product.
     Popularity(i64),
 }
@@ -69,7 +57,6 @@ mod tests {
                 RowKey::Id(Uuid::from_u128(9)),
             ),
             position(SortKey::Newest, RowKey::Number(i64::MAX)),
-            position(SortKey::Relevance(1), RowKey::Number(0)),
             position(SortKey::Popularity(1_200), RowKey::Number(5)),
         ] {
             let text = cursors().write(&[1; 16], &position);
@@ -81,13 +68,11 @@ mod tests {
     #[test]
     fn a_cursor_stays_valid_after_an_upgrade() {
         let query = ListQuery {
-            search: Some("lamp".to_owned()),
             statuses: vec![crate::Status::Active],
-            attributes: [("color".to_owned(), "red".to_owned())].into(),
             ..ListQuery::default()
         };
         let text =
-            "y6_nM-fUgf22Deeu4rZ9q3sia2V5Ijp7IlByaWNlIjpbIkVVUiIsMTJdfSwicm93Ijp7Ik51bWJlciI6M319";
+            "R-M1MN0eLMF122I7_vmpRHsia2V5Ijp7IlByaWNlIjpbIkVVUiIsMTJdfSwicm93Ijp7Ik51bWJlciI6M319";
         let expected = position(SortKey::Price("EUR".into(), 12), RowKey::Number(3));
         let fingerprint = query.fingerprint(Sort::Price);
         assert_eq!(cursors().write(&fingerprint, &expected), text);

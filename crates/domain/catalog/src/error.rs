@@ -25,6 +25,15 @@ pub enum CatalogError {
         /// Id of the other product; `None` if it has lost the SKU in the meantime.
         id: Option<Uuid>,
     },
+    /// Another variant with the same slug has the same values of the options.
+    #[error("another variant of this slug has the same option values{}", .sku.as_ref().map(|sku| format!(": `{sku}`")).unwrap_or_default())]
+    OptionsTaken {
+        /// SKU of the other variant, if it is known.
+        sku: Option<String>,
+    },
+    /// The slug has [`MAX_VARIANTS`](crate::MAX_VARIANTS) variants.
+    #[error("a slug can have at most {} variants", crate::MAX_VARIANTS)]
+    TooManyVariants,
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]
     Invalid(Vec<FieldError>),
@@ -40,6 +49,14 @@ pub enum CatalogError {
     /// Error of the database.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl CatalogError {
+    /// Whether the other variants of its slug have prevented the write of a product.
+    #[must_use]
+    pub fn is_group_conflict(&self) -> bool {
+        matches!(self, Self::OptionsTaken { .. } | Self::TooManyVariants)
+    }
 }
 
 impl From<rusqlite::Error> for CatalogError {

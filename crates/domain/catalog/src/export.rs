@@ -22,7 +22,7 @@ impl Catalog {
         statuses: &[Status],
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
         self.lines(statuses, |product| {
-            serde_json::to_vec(&product.input_with(&product.attributes))
+            serde_json::to_vec(&product.input_with(&product.attributes, None))
         })
     }
 

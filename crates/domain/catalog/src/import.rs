@@ -125,7 +125,7 @@ impl Catalog {
         if summary.created + summary.updated >= MANY_CHANGES {
             // With old statistics the planner assumes an empty table and chooses slow plans.
             if let Err(error) = self.refresh_statistics().await {
-                tracing::warn!(%error, "cannot update the statistics of the query planner; searches can be slow");
+                tracing::warn!(%error, "cannot update the statistics of the query planner; lists can be slow");
             }
         }
         result.map(|()| summary).map_err(|cause| ImportError {

@@ -7,6 +7,7 @@ pub mod conformance;
 mod cursor;
 mod error;
 mod export;
+mod groups;
 mod import;
 mod migrations;
 mod model;
@@ -15,13 +16,12 @@ mod popularity;
 mod query;
 mod read_batcher;
 mod row;
-pub mod search_index;
-mod terms;
 mod upsert;
 
 pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use catalog::Catalog;
 pub use error::CatalogError;
+pub use groups::{GroupSummary, MAX_VARIANTS};
 pub use import::{
     BadLine, EarlierLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportSummary,
     Reason, parse_line,
@@ -29,8 +29,7 @@ pub use import::{
 pub use migrations::MIGRATIONS;
 pub use model::{
     AddedImage, AttributeValue, Attributes, AttributesJson, Category, FieldError, Image,
-    ImageState, NewImage, NewProduct, Price, PriceInput, Product, ProductInput, Rendition,
-    Revision, Scalar, Status,
+    ImageState, NewImage, NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput,
+    Rendition, Revision, Scalar, Status,
 };
-pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort};
-pub use terms::Language;
+pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};

@@ -13,7 +13,7 @@ pub(crate) fn apply(current: Option<&Product>, patch: &Value) -> Result<NewProdu
         return Err(CatalogError::InvalidPatch(reason.to_owned()));
     }
     let mut document = match current {
-        Some(current) => serde_json::to_value(current.input_with(&current.attributes))
+        Some(current) => serde_json::to_value(current.input())
             .map_err(|error| CatalogError::InvalidPatch(error.to_string()))?,
         None => Value::Object(Map::new()),
     };

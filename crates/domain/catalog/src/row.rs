@@ -4,14 +4,15 @@
 //! needs a migration and an entry in this file, but no change of a statement.
 
 use rusqlite::types::FromSql;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sqlx::{Decode, Postgres, Type};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::CatalogError;
 use crate::error::corrupt;
-use crate::model::{AttributesJson, NewProduct, Price, Product};
-use crate::terms::{self, Language, Terms};
+use crate::model::{AttributesJson, NewProduct, Price, PrivateAttributes, Product};
+use crate::query::sort_key;
 
 /// A product that is ready to be written. Everything that needs no database has been computed.
 #[derive(Clone, Debug)]
@@ -24,11 +25,15 @@ pub struct Prepared {
     pub product: NewProduct,
     /// Canonical JSON of the attributes.
     pub attributes: String,
-
     /// Key for sorting by name.
     pub name_key: String,
-    /// Words and tags for the full-text index.
-    pub terms: Terms,
+    /// Whether the product gets a slug that it did not have, so that its group grows.
+    pub joins_group: bool,
+    /// Hash of the names and values of the options, if there are any.
+    pub options_key: Option<String>,
+    options: Option<String>,
+    collections: Option<String>,
+    private_attributes: Option<String>,
 }
 
 /// A column that a client sets through a field: its name, and its value for a product that is written.
@@ -51,7 +56,15 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Text("status", |new| Some(new.product.status.as_str())),
     Column::Text("barcode", |new| new.product.barcode.as_deref()),
     Column::Integer("weight_grams", |new| new.product.weight_grams),
-    Column::Integer("terms_version", |new| Some(new.terms.version)),
+    Column::Text("slug", |new| new.product.slug.as_deref()),
+    Column::Json("options", |new| new.options.as_deref()),
+    Column::Text("options_key", |new| new.options_key.as_deref()),
+    Column::Integer("position", |new| new.product.position),
+    Column::Integer("compare_at_amount", |new| new.product.compare_at_amount),
+    Column::Json("collections", |new| new.collections.as_deref()),
+    Column::Json("private_attributes", |new| {
+        new.private_attributes.as_deref()
+    }),
 ];
 
 /// A row of a query for products. Columns are read by name.
@@ -67,7 +80,8 @@ pub(crate) trait ProductRow {
 /// Reads a product from a row of either database.
 pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogError> {
     let status: String = row.value("status")?;
-    let images: Option<String> = row.value("images")?;
+    let attributes = |text| AttributesJson::stored(text).map_err(|error| corrupt(&error));
+    let private: Option<String> = row.value("private_attributes")?;
     Ok(Product {
         id: row.id()?,
         sku: row.value("sku")?,
@@ -78,16 +92,17 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
             amount: row.value("price_amount")?,
             currency: row.value("price_currency")?,
         },
-        attributes: AttributesJson::stored(row.value("attributes")?)
-            .map_err(|error| corrupt(&error))?,
+        attributes: attributes(row.value("attributes")?)?,
         status: status.parse().map_err(|()| corrupt(&status))?,
         barcode: row.value("barcode")?,
         weight_grams: row.value("weight_grams")?,
-        images: images
-            .as_deref()
-            .map(from_json)
-            .transpose()?
-            .unwrap_or_default(),
+        slug: row.value("slug")?,
+        options: list(row, "options")?,
+        position: row.value("position")?,
+        compare_at_amount: row.value("compare_at_amount")?,
+        collections: list(row, "collections")?,
+        private_attributes: PrivateAttributes(private.map(attributes).transpose()?),
+        images: list(row, "images")?,
         popularity: row.value("popularity")?,
         version: row.value("version")?,
         created_at: row.time("created_at")?,
@@ -95,8 +110,32 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
     })
 }
 
-fn from_json<T: DeserializeOwned>(text: &str) -> Result<T, CatalogError> {
-    serde_json::from_str(text).map_err(|error| corrupt(&error))
+/// Reads a JSON array, or NULL as an empty list.
+fn list<T: DeserializeOwned>(row: &impl ProductRow, column: &str) -> Result<Vec<T>, CatalogError> {
+    let text: Option<String> = row.value(column)?;
+    text.map_or(Ok(Vec::new()), |text| {
+        serde_json::from_str(&text).map_err(|error| corrupt(&error))
+    })
+}
+
+fn json(value: &(impl Serialize + ?Sized)) -> String {
+    serde_json::to_string(value).unwrap_or_default()
+}
+
+/// Hashes the options, because their values can be too long for an index. Their order does not count, and `42` equals `"42"`.
+fn options_key(product: &NewProduct) -> Option<String> {
+    let options = product
+        .attributes
+        .iter()
+        .filter(|(name, _)| product.options.iter().any(|option| option == name));
+    let values = options.flat_map(|(name, value)| {
+        value
+            .scalars()
+            .iter()
+            .map(move |value| (name, value.to_string()))
+    });
+    let values: Vec<_> = values.collect();
+    (!values.is_empty()).then(|| blake3::hash(json(&values).as_bytes()).to_hex()[..32].to_owned())
 }
 
 impl Column {
@@ -118,37 +157,28 @@ impl Column {
 
 impl Prepared {
     /// Prepares a new product.
-    pub(crate) fn new(id: Uuid, product: NewProduct, language: Language) -> Self {
-        let attributes = serde_json::to_string(&product.attributes).unwrap_or_default();
+    pub(crate) fn new(id: Uuid, product: NewProduct) -> Self {
+        let list = |names: &[String]| (!names.is_empty()).then(|| json(names));
         Self {
             id,
             version: 1,
-
-            attributes,
-            name_key: terms::sort_key(&product.name),
-            terms: Terms::of(&product, language),
+            attributes: json(&product.attributes),
+            name_key: sort_key(&product.name),
+            joins_group: product.slug.is_some(),
+            options_key: options_key(&product),
+            options: list(&product.options),
+            collections: list(&product.collections),
+            private_attributes: product.private_attributes.as_ref().map(json),
             product,
         }
     }
 
-    /// Prepares a stored product for the search index. Without `language`, it keeps the language of its terms.
-    pub(crate) fn stored(
-        row: &impl ProductRow,
-        language: Option<Language>,
-    ) -> Result<Self, CatalogError> {
-        let product = read_product(row)?;
-        let language = language.unwrap_or(Language::of_terms_version(row.value("terms_version")?));
-        Ok(Self {
-            version: product.version,
-            ..Self::new(product.id, NewProduct::stored(&product)?, language)
-        })
-    }
-
     /// Prepares the next version of `current`.
-    pub(crate) fn next(current: &Product, product: NewProduct, language: Language) -> Self {
+    pub(crate) fn next(current: &Product, product: NewProduct) -> Self {
         Self {
             version: current.version + 1,
-            ..Self::new(current.id, product, language)
+            joins_group: product.slug.is_some() && product.slug != current.slug,
+            ..Self::new(current.id, product)
         }
     }
 }

@@ -59,7 +59,9 @@ impl Catalog {
     async fn update_locked(&self, read: &Product, edit: Edit) -> Result<Option<i64>, CatalogError> {
         let same_sku = Precondition::HasSku(read.sku.clone());
         match self.update(None, read.id, &same_sku, edit).await {
-            Err(error @ CatalogError::Store(_)) => Err(error),
+            Err(error) if error.is_group_conflict() || matches!(error, CatalogError::Store(_)) => {
+                Err(error)
+            }
             result => Ok(result.ok().map(|product| product.version)),
         }
     }
@@ -71,7 +73,7 @@ impl Catalog {
         edit: Edit,
     ) -> Result<Option<Prepared>, CatalogError> {
         match (current, edit) {
-            (Some(current), edit) => edited(current, &Precondition::Exists, &edit, self.language()),
+            (Some(current), edit) => edited(current, &Precondition::Exists, &edit),
             (None, Edit::Replace(new)) => Ok(Some(self.prepare(*new))),
             (None, Edit::Patch(patch)) => {
                 let new = patch::apply(None, &patch).map_err(incomplete)?;
@@ -164,14 +166,24 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
             }
         }
         let versions = match (&written[..], &stored[..]) {
-            ([], _) => Vec::new(),
+            ([], _) => Ok(Vec::new()),
             ([at], [Some(current)]) if self.failures > 0 => {
-                vec![catalog.update_locked(current, (self.edit)(*at)?).await?]
+                let version = catalog.update_locked(current, (self.edit)(*at)?).await;
+                version.map(|version| vec![version])
             }
             _ => {
                 let _turn = catalog.upserts.acquire().await;
-                catalog.backend().upsert(batch).await?
+                catalog.backend().upsert(batch).await
             }
+        };
+        let versions = match (versions, &written[..]) {
+            (Err(error), [at]) if error.is_group_conflict() => {
+                finished.push((*at, Err(error)));
+                Vec::new()
+            }
+            // The next attempts take fewer products, in the same order, until the rejected one is alone.
+            (Err(error), _) if error.is_group_conflict() => return Ok(()),
+            (versions, _) => versions?,
         };
         self.most = 2 * stored.len();
         self.open.drain(..stored.len());

@@ -402,10 +402,8 @@ impl ListKey {
         let Self::Products(query) = self else {
             return 0;
         };
-        let texts = [&query.search, &query.sku, &query.category, &query.cursor];
+        let texts = [&query.sku, &query.category, &query.cursor];
         let texts = texts.into_iter().flatten().map(String::len);
-        let attributes = query.attributes.iter();
-        let attributes = attributes.map(|(name, value)| name.len() + value.len());
-        size_of::<ListQuery>() + texts.chain(attributes).sum::<usize>()
+        size_of::<ListQuery>() + texts.sum::<usize>()
     }
 }

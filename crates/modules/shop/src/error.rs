@@ -77,6 +77,8 @@ impl ShopError {
                 CatalogError::NotFound
                     | CatalogError::RevisionConflict { .. }
                     | CatalogError::SkuTaken { .. }
+                    | CatalogError::OptionsTaken { .. }
+                    | CatalogError::TooManyVariants
             ) | Self::Stock(StockError::Reserved { .. })
                 | Self::TooManyImages { .. }
         )

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod audit;
+mod availability;
 mod catalog_cache;
 mod error;
 pub mod images;
@@ -15,6 +16,7 @@ mod status_cache;
 mod tasks;
 
 pub use audit::audit;
+pub use availability::Availability;
 pub use catalog_cache::{CachedProduct, CatalogCache, Freshness, ListKey, json};
 pub use error::ShopError;
 pub use images::{ImageSettings, Images, job_kinds};

@@ -19,6 +19,10 @@ problem_kinds! {
     impl ShopProblem;
     /// Another product has the SKU; `id` names it.
     SKU_TAKEN = "sku-taken", CONFLICT, "SKU already in use";
+    /// Another variant of the slug has the same option values; `sku` names it.
+    OPTIONS_TAKEN = "options-taken", CONFLICT, "Option values already in use";
+    /// The slug has the maximum number of variants.
+    TOO_MANY_VARIANTS = "too-many-variants", CONFLICT, "Too many variants";
     /// Fewer units are available than requested; `lines` lists them.
     INSUFFICIENT_STOCK = "insufficient-stock", CONFLICT, "Insufficient stock";
     /// A product is not active; `skus` lists it.
@@ -52,13 +56,14 @@ problem_sets! {
     /// Problems of creating a product.
     CreateProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::OPTIONS_TAKEN,
+        ShopProblem::TOO_MANY_VARIANTS,
     ];
     /// Problems of updating a product.
     ChangeProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::STOCK_RESERVED,
         ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-        ProblemKind::PRECONDITION_REQUIRED,
+        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
     ];
     /// Problems of deleting a product.
     DeleteProblems = [
@@ -181,6 +186,12 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::SkuTaken { sku, id } => Problem::new(ShopProblem::SKU_TAKEN)
             .with("sku", sku.clone())
             .with("id", id.map(|id| id.to_string())),
+        CatalogError::OptionsTaken { sku } => Problem::new(ShopProblem::OPTIONS_TAKEN)
+            .detail(error.to_string())
+            .with("sku", sku.clone()),
+        CatalogError::TooManyVariants => {
+            Problem::new(ShopProblem::TOO_MANY_VARIANTS).detail(error.to_string())
+        }
         CatalogError::Invalid(errors) => {
             let named = |error: &FieldError| (error.pointer.clone(), error.message.clone());
             Problem::new(ProblemKind::VALIDATION).errors(errors.iter().map(named))

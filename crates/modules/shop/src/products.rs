@@ -57,7 +57,7 @@ impl Products {
     /// If an address in `cache.redis_urls` is invalid.
     pub fn new(host: &Host, settings: &ShopSettings) -> anyhow::Result<Self> {
         let store = &host.store;
-        let catalog = Catalog::with_language(store, host.ids.clone(), settings.catalog.language);
+        let catalog = Catalog::new(store, host.ids.clone());
         let redis = settings
             .cache
             .redis_config(&settings.format)

@@ -2,7 +2,6 @@
 
 pub(crate) mod cache;
 mod popularity;
-mod search_index;
 mod stock;
 
 use std::time::Duration;
@@ -22,7 +21,6 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
     let (host, stock) = (products.host(), products.stock());
     let background = &host.background;
     let catalog = (host.store.clone(), products.catalog().clone());
-    background.run("search-index", catalog.clone(), search_index::maintain);
     background.run("popularity", catalog, popularity::maintain);
     let interval = Duration::from_millis(settings.stock.sweep_ms);
     background.run("stock-sweep", stock.clone(), move |stock| {

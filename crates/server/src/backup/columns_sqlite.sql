@@ -1,4 +1,4 @@
--- Tables without those of migrations and search indexes. Referenced tables are created first, so that they come first.
+-- Tables without those of migrations. Referenced tables are created first, so that they come first.
 SELECT t.name, c.name, c.type
 FROM {database}.sqlite_schema AS t
 JOIN pragma_table_list AS l ON l.schema = '{database}' AND l.name = t.name AND l.type = 'table'

@@ -111,7 +111,7 @@ fn expression(column: &PairedColumn) -> String {
         "timestamp with time zone" => format!("(extract(epoch FROM {name}) * 1000000)::bigint"),
         "boolean" => format!("{name}::int::bigint"),
         "smallint" | "integer" => format!("{name}::bigint"),
-        "jsonb" => format!("{name}::text"),
+        "json" | "jsonb" => format!("{name}::text"),
         "text[]" => format!("array_to_string({name}, ' ')"),
         _ => name,
     }

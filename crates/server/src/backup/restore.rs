@@ -169,10 +169,6 @@ impl Archive {
         (schema.prepare)(&database, id, target.clock.now())?;
         match &target.database {
             Database::Sqlite(to) => {
-                let index = schema.index_sqlite;
-                let indexed = blocking(move || index(&database).map(|()| database)).await;
-                let database =
-                    indexed.map_err(|error| ArchiveError::from(error).in_directory(directory))?;
                 database.execute_batch(REMOVE_OBJECTS)?;
                 file::close(database, &path)?;
                 let to = unused(to.clone())?;

@@ -1,7 +1,5 @@
 //! Contents of a backup.
 
-use stanchion_catalog::search_index;
-
 use super::{Reference, Schema};
 use crate::modules::MIGRATIONS;
 
@@ -20,11 +18,10 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_limiter_histories",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",
-        // Columns of one database, which have defaults, identify the database or belong to the search index.
+        // Columns of one database, which have defaults or identify the database.
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",
         "stanchion_catalog_products.number",
-        "stanchion_catalog_products.terms",
         "stanchion_jobs_jobs.returned",
     ],
     references: &[Reference {
@@ -36,6 +33,4 @@ pub(crate) const SCHEMA: Schema = Schema {
     missing_objects: include_str!("missing_objects.sql"),
     damaged_objects: include_str!("damaged_objects.sql"),
     prepare: stanchion_events::pause_restored,
-    index_sqlite: search_index::build_sqlite,
-    index_postgres: search_index::build_postgres,
 };

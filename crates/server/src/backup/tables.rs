@@ -38,8 +38,6 @@ pub(super) struct Pair {
     pub(super) sqlite: String,
     pub(super) postgres: String,
     pub(super) columns: Vec<PairedColumn>,
-    /// Columns of PostgreSQL for the search index, which is built later.
-    pub(super) indexes: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -148,7 +146,6 @@ fn pair(
     let mut pair = Pair {
         postgres: String::new(),
         columns: Vec::new(),
-        indexes: Vec::new(),
         sqlite: table.name,
     };
     for column in table.columns {
@@ -179,10 +176,6 @@ fn pair(
             None => return Err(unknown(&pair.sqlite, &column.name)),
         }
     }
-    let indexes = left
-        .iter()
-        .filter(|((table, _), (_, kind))| *table == pair.sqlite && kind == "tsvector");
-    pair.indexes = indexes.map(|((_, column), _)| column.clone()).collect();
     Ok(pair)
 }
 

@@ -32,7 +32,7 @@ enum Values {
     Bytes(Vec<Option<Vec<u8>>>),
 }
 
-/// Copies all tables in one transaction and builds the search index. `postgres` must have the schema, and must not have been used.
+/// Copies all tables in one transaction. `postgres` must have the schema, and must not have been used.
 pub(super) async fn copy(
     mut database: Connection,
     postgres: &Postgres,
@@ -47,7 +47,6 @@ pub(super) async fn copy(
     for pair in &pairs {
         database = copy_table(database, &mut tx, pair).await?;
     }
-    (schema.index_postgres)(&mut tx).await?;
     // Without statistics, the first statements would read whole tables.
     let tables: Vec<&str> = pairs.iter().map(|pair| pair.postgres.as_str()).collect();
     let analyze = ANALYZE.replace("{tables}", &tables.join(", "));
@@ -170,10 +169,7 @@ fn read(pair: &Pair) -> String {
 
 fn write(pair: &Pair) -> String {
     let names = pair.columns.iter().map(|column| column.postgres.as_str());
-    let indexes = pair.indexes.iter();
-    let columns = names.clone().chain(indexes.clone().map(String::as_str));
-    let values = pair.columns.iter().map(expression);
-    let values: Vec<String> = values.chain(indexes.map(|_| "''".to_owned())).collect();
+    let values: Vec<String> = pair.columns.iter().map(expression).collect();
     let parameters = pair.columns.iter().enumerate().map(|(index, column)| {
         let element = match column.transferred() {
             Kind::Integer => "bigint",
@@ -185,7 +181,7 @@ fn write(pair: &Pair) -> String {
     let parameters: Vec<String> = parameters.collect();
     WRITE
         .replace("{table}", &pair.postgres)
-        .replace("{columns}", &list(columns))
+        .replace("{columns}", &list(names.clone()))
         .replace("{names}", &list(names))
         .replace("{values}", &values.join(", "))
         .replace("{parameters}", &parameters.join(", "))
@@ -199,7 +195,7 @@ fn expression(column: &PairedColumn) -> String {
             format!("'epoch'::timestamptz + {name} * interval '1 microsecond'")
         }
         "boolean" => format!("{name} <> 0"),
-        "jsonb" => format!("{name}::jsonb"),
+        kind @ ("json" | "jsonb") => format!("{name}::{kind}"),
         "text[]" => format!("string_to_array({name}, ' ')"),
         _ => name,
     }

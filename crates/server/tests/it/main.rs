@@ -32,7 +32,6 @@ mod redaction;
 mod restarts;
 mod revocation;
 mod runbook;
-mod search;
 mod server;
 mod shared_limits;
 mod site;

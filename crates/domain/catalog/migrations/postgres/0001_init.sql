@@ -12,19 +12,25 @@ CREATE TABLE stanchion_catalog.products (
     category text NOT NULL REFERENCES stanchion_catalog.categories (name),
     price_amount bigint NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
     price_currency text COLLATE "C" NOT NULL CHECK (length(price_currency) = 3),
-    attributes jsonb NOT NULL CHECK (jsonb_typeof(attributes) = 'object'),
+    -- Not `jsonb`, because responses contain this text as it is, and no statement looks into it.
+    attributes json NOT NULL CHECK (json_typeof(attributes) = 'object'),
     status text NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     version bigint NOT NULL CHECK (version >= 1),
-    -- Words and tags made by the server; no dictionary of PostgreSQL changes them.
-    terms tsvector NOT NULL,
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),
     deleted_at timestamptz,
     barcode text COLLATE "C" CHECK (barcode ~ '^([0-9]{8}|[0-9]{12,14})$'),
     weight_grams bigint CHECK (weight_grams BETWEEN 1 AND 1000000000),
     popularity bigint NOT NULL DEFAULT 0 CHECK (popularity >= 0),
-    -- Rules and language of the search terms.
-    terms_version bigint NOT NULL DEFAULT 0
+    slug text COLLATE "C" CHECK (length(slug) BETWEEN 1 AND 200),
+    -- Lists and private attributes are NULL if they are empty.
+    options json CHECK (json_typeof(options) = 'array'),
+    -- Hash of the names and values of the options.
+    options_key text COLLATE "C",
+    position bigint CHECK (position BETWEEN 0 AND 1000000000),
+    compare_at_amount bigint CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
+    collections jsonb CHECK (jsonb_typeof(collections) = 'array'),
+    private_attributes json CHECK (json_typeof(private_attributes) = 'object')
 );
 
 CREATE UNIQUE INDEX products_by_sku ON stanchion_catalog.products (sku) WHERE deleted_at IS NULL;
@@ -38,13 +44,13 @@ CREATE INDEX products_by_name_in_category
     ON stanchion_catalog.products (category, status, name_key, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_price_in_category
     ON stanchion_catalog.products (category, status, price_currency, price_amount, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_terms ON stanchion_catalog.products USING gin (terms) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_popularity
     ON stanchion_catalog.products (status, popularity, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_popularity_in_category
     ON stanchion_catalog.products (category, status, popularity, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_terms_version
-    ON stanchion_catalog.products (terms_version) WHERE deleted_at IS NULL;
+CREATE UNIQUE INDEX products_by_options
+    ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
+CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
 
 CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,

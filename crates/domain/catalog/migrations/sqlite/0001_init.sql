@@ -23,8 +23,15 @@ CREATE TABLE stanchion_catalog_products (
     barcode TEXT CHECK (length(barcode) IN (8, 12, 13, 14) AND barcode NOT GLOB '*[^0-9]*'),
     weight_grams INTEGER CHECK (weight_grams BETWEEN 1 AND 1000000000),
     popularity INTEGER NOT NULL DEFAULT 0 CHECK (popularity >= 0),
-    -- Rules and language of the search terms.
-    terms_version INTEGER NOT NULL DEFAULT 0
+    slug TEXT CHECK (length(slug) BETWEEN 1 AND 200),
+    -- Lists and private attributes are NULL if they are empty.
+    options TEXT CHECK (json_type(options) = 'array'),
+    -- Hash of the names and values of the options.
+    options_key TEXT,
+    position INTEGER CHECK (position BETWEEN 0 AND 1000000000),
+    compare_at_amount INTEGER CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
+    collections TEXT CHECK (json_type(collections) = 'array'),
+    private_attributes TEXT CHECK (json_type(private_attributes) = 'object')
 ) STRICT;
 
 CREATE UNIQUE INDEX stanchion_catalog_products_by_sku
@@ -41,26 +48,14 @@ CREATE INDEX stanchion_catalog_products_by_name_in_category
     ON stanchion_catalog_products (category, status, name_key) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_price_in_category
     ON stanchion_catalog_products (category, status, price_currency, price_amount) WHERE deleted_at_us IS NULL;
-
--- Narrow rows by number, so that many matches of the full-text index can be put in order without reading products.
-CREATE INDEX stanchion_catalog_products_sort_keys
-    ON stanchion_catalog_products (number, name_key, price_currency, price_amount);
-
 CREATE INDEX stanchion_catalog_products_by_popularity
     ON stanchion_catalog_products (status, popularity) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_popularity_in_category
     ON stanchion_catalog_products (category, status, popularity) WHERE deleted_at_us IS NULL;
-
--- Narrow rows by number, like `stanchion_catalog_products_sort_keys`.
-CREATE INDEX stanchion_catalog_products_popularity_keys ON stanchion_catalog_products (number, popularity);
-
-CREATE INDEX stanchion_catalog_products_by_terms_version
-    ON stanchion_catalog_products (terms_version) WHERE deleted_at_us IS NULL;
-
--- Words and tags made by the server; rowid is the product's number. The ascii tokenizer takes them as they are.
-CREATE VIRTUAL TABLE stanchion_catalog_terms USING fts5 (
-    name, body, tags, content = '', contentless_delete = 1, detail = column, tokenize = 'ascii'
-);
+CREATE UNIQUE INDEX stanchion_catalog_products_by_options
+    ON stanchion_catalog_products (slug, options_key) WHERE deleted_at_us IS NULL AND slug IS NOT NULL;
+CREATE INDEX stanchion_catalog_products_ungrouped
+    ON stanchion_catalog_products (id) WHERE deleted_at_us IS NULL AND slug IS NULL;
 
 CREATE TABLE stanchion_catalog_images (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),

@@ -1,14 +1,12 @@
 //! Lists and their indexes, for tests of query plans. The tables are large enough to make the planner use an index.
 
-use std::collections::BTreeMap;
-
 use serde_json::json;
 
 use crate::backend::View;
 use crate::model::{ProductInput, Status};
 use crate::query::{CheckedQuery, ListQuery, Sort};
 use crate::row::Prepared;
-use crate::{Catalog, Language, MIGRATIONS};
+use crate::{Catalog, MIGRATIONS};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::Store;
 
@@ -40,6 +38,7 @@ fn product(n: usize) -> crate::NewProduct {
         "category": format!("category {}", n % 40),
         "price": {"amount": n * 31 % 10_000, "currency": "EUR"},
         "attributes": {"color": format!("color {}", n % 500)},
+        "slug": n.is_multiple_of(2).then(|| format!("thing-{}", n / 10)),
         "status": if n.is_multiple_of(5) { "active" } else { "archived" },
     }))
     .unwrap();
@@ -78,27 +77,6 @@ pub(crate) fn ordered() -> Vec<(CheckedQuery, &'static str)> {
             "products_by_popularity_in_category",
         ),
     ]
-    .map(|(query, index)| (query.check(Language::English).unwrap(), index))
-    .into()
-}
-
-/// Lists that use the inverted index.
-pub(crate) fn matched() -> Vec<CheckedQuery> {
-    let color = BTreeMap::from([("color".to_owned(), "color 3".to_owned())]);
-    let search = |text: &str, sort| ListQuery {
-        search: Some(text.to_owned()),
-        ..list(sort)
-    };
-    [
-        ListQuery {
-            attributes: color,
-            ..list(Sort::Price)
-        },
-        search("word777", Sort::Newest),
-        search("word777", Sort::Name),
-        search("word777", Sort::Popular),
-        search("thing 7919", Sort::Relevance),
-    ]
-    .map(|query| query.check(Language::English).unwrap())
+    .map(|(query, index)| (query.check().unwrap(), index))
     .into()
 }

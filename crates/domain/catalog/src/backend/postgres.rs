@@ -1,9 +1,7 @@
-mod common_searches;
+mod groups;
 mod images;
 mod lists;
-mod matching;
 mod products;
-mod search_index;
 mod views;
 
 use std::time::Duration;
@@ -16,20 +14,16 @@ use sqlx::{Decode, PgConnection, Row as _, Type};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Postgres, Statement, Store, StoreError, Tx, TxKind};
 
+use crate::CatalogError;
 use crate::model::Product;
 use crate::query::SizeLimit;
 use crate::row::{Column, ProductRow, read_product};
-use crate::{CatalogError, Language};
-use common_searches::CommonSearches;
-pub(crate) use search_index::build as build_search_index;
 
 /// The catalog in a PostgreSQL database.
 #[derive(Debug)]
 pub(crate) struct PostgresCatalog {
     store: Store,
     postgres: Postgres,
-    language: Language,
-    common_searches: CommonSearches,
 }
 
 /// Statements of a write, in the transaction of the connection. They can run again after a conflict.
@@ -43,13 +37,8 @@ const ATTEMPTS: u32 = 5;
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
 impl PostgresCatalog {
-    pub(crate) fn new(store: Store, postgres: Postgres, language: Language) -> Self {
-        Self {
-            store,
-            postgres,
-            language,
-            common_searches: CommonSearches::default(),
-        }
+    pub(crate) fn new(store: Store, postgres: Postgres) -> Self {
+        Self { store, postgres }
     }
 
     /// Runs a write in the caller's transaction, or in its own one, which is retried after a conflict.
@@ -138,16 +127,14 @@ impl PostgresCatalog {
 }
 
 /// Parameters of `write.sql` in front of the columns.
-const FIRST_PARAMETERS: usize = 3;
+const FIRST_PARAMETERS: usize = 2;
 
 /// A statement in which the placeholders for the columns of products are filled.
 fn statement(name: &'static str, template: &str) -> Statement {
-    let prefixed = |prefix: &str| {
-        Column::list(|_, column| match column {
-            Column::Json(name, _) => format!("{prefix}{name}::jsonb"),
-            other => format!("{prefix}{}", other.name()),
-        })
-    };
+    let new = Column::list(|_, column| match column {
+        Column::Json(name, _) => format!("new.{name}::json"),
+        other => format!("new.{}", other.name()),
+    });
     let selected = Column::list(|_, column| match column {
         Column::Json(name, _) => format!("p.{name}::text AS {name}"),
         other => format!("p.{}", other.name()),
@@ -166,8 +153,11 @@ fn statement(name: &'static str, template: &str) -> Statement {
             "{columns}",
             &Column::list(|_, column| column.name().to_owned()),
         )
-        .replace("{new.columns}", &prefixed("new."))
-        .replace("{excluded.columns}", &prefixed("excluded."))
+        .replace("{new.columns}", &new)
+        .replace(
+            "{excluded.columns}",
+            &Column::list(|_, column| format!("excluded.{}", column.name())),
+        )
         .replace("{parameters}", &parameters);
     // Statements are statics, so that each text is leaked once.
     Statement::new(name, text.leak())

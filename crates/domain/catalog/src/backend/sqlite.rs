@@ -1,8 +1,7 @@
+mod groups;
 mod images;
 mod lists;
-mod matching;
 mod products;
-mod search_index;
 mod views;
 
 use rusqlite::types::FromSql;
@@ -11,25 +10,19 @@ use sqlx::{Decode, Type};
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Sqlite, Statement, Tx, TxKind};
 
+use crate::CatalogError;
 use crate::row::{Column, ProductRow};
-use crate::{CatalogError, Language};
-pub(crate) use search_index::build as build_search_index;
 
 /// The catalog in a SQLite file.
 #[derive(Debug)]
 pub(crate) struct SqliteCatalog {
     sqlite: Sqlite,
     clock: Clock,
-    language: Language,
 }
 
 impl SqliteCatalog {
-    pub(crate) fn new(sqlite: Sqlite, clock: Clock, language: Language) -> Self {
-        Self {
-            sqlite,
-            clock,
-            language,
-        }
+    pub(crate) fn new(sqlite: Sqlite, clock: Clock) -> Self {
+        Self { sqlite, clock }
     }
 
     /// Runs a write in the caller's transaction, or in the next transaction of the writer thread.

@@ -16,10 +16,19 @@ fn input(n: usize) -> ProductInput {
             amount: [100, 200, 300][n],
             currency: ["EUR", "USD", "CHF"][n].to_owned(),
         },
-        attributes: attributes(json!({"color": format!("color {n}")})),
+        attributes: attributes(json!({"color": format!("color {n}"), "size": n})),
         status: Status::ALL[n],
         barcode: [None, Some("4006381333931"), Some("96385074")][n].map(str::to_owned),
         weight_grams: [None, Some(1), Some(2_350)][n],
+        slug: Some(format!("slug-{n}")),
+        options: [&[][..], &["color"], &["size", "color"]][n]
+            .iter()
+            .map(|name| (*name).to_owned())
+            .collect(),
+        position: [None, Some(0), Some(7)][n],
+        compare_at_amount: [None, Some(0), Some(400)][n],
+        collections: (0..n).map(|n| format!("collection {n}")).collect(),
+        private_attributes: Some(attributes(json!({"cost": n}))),
     }
 }
 
@@ -76,7 +85,8 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
                     "PATCH" => Edit::Patch(json!({ entry: changed.get(entry) })),
                     "PUT" => Edit::Replace(Box::new(valid(&changed))),
                     _ => {
-                        import(&subject, changed.to_string()).await;
+                        let line = json!({"sku": changed["sku"], entry: changed.get(entry)});
+                        import(&subject, line.to_string()).await;
                         Edit::Patch(json!({}))
                     }
                 };
@@ -84,8 +94,7 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
                 let updated = update.await.expect("updated");
                 version += 1;
                 assert_eq!(updated.version, version, "{way} {field}");
-                let stored =
-                    serde_json::to_value(updated.input_with(&updated.attributes)).expect("JSON");
+                let stored = serde_json::to_value(updated.input()).expect("JSON");
                 assert_eq!(stored, changed, "{way} {field}");
             }
         }

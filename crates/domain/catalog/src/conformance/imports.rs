@@ -267,13 +267,13 @@ pub(super) async fn the_last_of_several_allowed_lines_with_a_sku_wins(subject: S
     let text = [line("A", "First"), line("B", "Other"), line("A", "Second")].join("\n");
     let (summary, _) = import_with(&subject, text, allowed).await;
     assert_eq!((summary.created, summary.updated), (2, 1));
-    assert_eq!(subject.found("second").await, ["A"]);
+    assert_eq!(subject.named("Second").await, ["A"]);
     let many: String = (0..40)
         .map(|n| line("A", &format!("Edition{n}")) + "\n")
         .collect();
     let (summary, _) = import_with(&subject, many, allowed).await;
     assert_eq!((summary.lines, summary.updated), (40, 40));
-    assert_eq!(subject.found("edition39").await, ["A"]);
+    assert_eq!(subject.named("Edition39").await, ["A"]);
 }
 
 pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_read(
@@ -292,7 +292,7 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     subject.delete(read[2].id).await;
     subject.add("CREATED", "Edited").await;
 
-    let next = |old: &Product| Prepared::next(old, product(&old.sku, "New"), catalog.language());
+    let next = |old: &Product| Prepared::next(old, product(&old.sku, "New"));
     let new = catalog.prepare(product("CREATED", "New"));
     // The databases detect these cases in different ways, so that each one is written alone.
     for stale in read[..3].iter().map(next).chain([new]) {
@@ -308,8 +308,8 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
         backend.upsert(batch).await.expect("no error"),
         [None, Some(2)]
     );
-    assert_eq!(subject.found("edited").await, ["CREATED", "EDITED"]);
-    assert_eq!(subject.found("new").await, ["SAME"]);
+    assert_eq!(subject.named("Edited").await, ["CREATED", "EDITED"]);
+    assert_eq!(subject.named("New").await, ["SAME"]);
 }
 
 pub(super) async fn an_import_keeps_concurrent_edits(subject: Subject) {

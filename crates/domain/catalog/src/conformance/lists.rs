@@ -1,6 +1,4 @@
-use serde_json::json;
-
-use super::{Subject, active, attributes, product_with};
+use super::{Subject, active, product_with};
 use crate::CatalogError;
 use crate::model::{AttributeValue, Scalar, Status};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Sort};
@@ -88,39 +86,43 @@ pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
 }
 
 pub(super) async fn filters_are_exact(subject: Subject) {
-    let values = json!(["red", "red wine", "Red", 42, "42", ["red", "blue"], true]);
-    for (n, value) in values.as_array().expect("a list").iter().enumerate() {
+    for n in 0..7 {
         let new = product_with(&format!("S-{n}"), "Thing", |input| {
             input.category = if n % 2 == 0 { "even" } else { "odd one" }.to_owned();
-            input.attributes = attributes(json!({"color": value}));
         });
         subject.create(new).await;
     }
-    let by = |category: Option<&str>, color: Option<&str>, sort: Sort| ListQuery {
-        category: category.map(str::to_owned),
-        attributes: color
-            .map(|c| ("color".to_owned(), c.to_owned()))
-            .into_iter()
-            .collect(),
-        ..sorted(sort, 2)
-    };
-    let cases: [(_, _, &[&str]); 8] = [
-        (None, Some("red"), &["S-0", "S-5"]),
-        (None, Some("42"), &["S-3", "S-4"]),
-        (None, Some("true"), &["S-6"]),
-        (None, Some("r"), &[]),
-        (Some("even"), None, &["S-0", "S-2", "S-4", "S-6"]),
-        (Some("odd one"), None, &["S-1", "S-3", "S-5"]),
-        (Some("odd one"), Some("red"), &["S-5"]),
-        (Some("odd"), None, &[]),
+    let cases: [(_, &[&str]); 3] = [
+        ("even", &["S-0", "S-2", "S-4", "S-6"]),
+        ("odd one", &["S-1", "S-3", "S-5"]),
+        ("odd", &[]),
     ];
-    for (category, color, expected) in cases {
+    for (category, expected) in cases {
         for sort in [Sort::Name, Sort::Price, Sort::Newest] {
-            let mut skus = subject.skus(&by(category, color, sort)).await;
+            let query = ListQuery {
+                category: Some(category.to_owned()),
+                ..sorted(sort, 2)
+            };
+            let mut skus = subject.skus(&query).await;
             if sort == Sort::Newest {
                 skus.reverse();
             }
-            assert_eq!(skus, expected, "{category:?} {color:?} {sort:?}");
+            assert_eq!(skus, expected, "{category:?} {sort:?}");
+        }
+    }
+}
+
+pub(super) async fn a_sku_selects_one_product_in_any_list(subject: Subject) {
+    for sku in ["A-1", "a-1", "A-10"] {
+        subject.add(sku, "Lamp").await;
+    }
+    for (_, sort) in Sort::ALL {
+        for (sku, expected) in [("A-1", &["A-1"][..]), ("A", &[])] {
+            let query = ListQuery {
+                sku: Some(sku.to_owned()),
+                ..sorted(sort, 2)
+            };
+            assert_eq!(subject.skus(&query).await, expected, "{query:?}");
         }
     }
 }
@@ -132,27 +134,24 @@ pub(super) async fn lists_contain_only_the_requested_statuses(subject: Subject) 
         });
         subject.create(new).await;
     }
-    for search in [None, Some("word".to_owned())] {
-        for sort in [Sort::Name, Sort::Newest] {
-            let query = |statuses: &[Status]| ListQuery {
-                statuses: statuses.to_vec(),
-                search: search.clone(),
-                ..sorted(sort, 2)
-            };
-            let mut drafts = subject.skus(&query(&[Status::Draft])).await;
-            drafts.sort();
-            assert_eq!(drafts, ["S-0", "S-3", "S-6"]);
-            let two = subject
-                .skus(&query(&[Status::Archived, Status::Active]))
-                .await;
-            assert_eq!(two.len(), 6);
-            let all = subject.skus(&query(&[])).await;
-            let mut expected: Vec<String> = (0..9).map(|n| format!("S-{n}")).collect();
-            if sort == Sort::Newest {
-                expected.reverse();
-            }
-            assert_eq!(all, expected, "{sort:?} {search:?}");
+    for sort in [Sort::Name, Sort::Newest] {
+        let query = |statuses: &[Status]| ListQuery {
+            statuses: statuses.to_vec(),
+            ..sorted(sort, 2)
+        };
+        let mut drafts = subject.skus(&query(&[Status::Draft])).await;
+        drafts.sort();
+        assert_eq!(drafts, ["S-0", "S-3", "S-6"]);
+        let two = subject
+            .skus(&query(&[Status::Archived, Status::Active]))
+            .await;
+        assert_eq!(two.len(), 6);
+        let all = subject.skus(&query(&[])).await;
+        let mut expected: Vec<String> = (0..9).map(|n| format!("S-{n}")).collect();
+        if sort == Sort::Newest {
+            expected.reverse();
         }
+        assert_eq!(all, expected, "{sort:?}");
     }
 }
 
@@ -169,7 +168,7 @@ pub(super) async fn a_cursor_of_another_query_is_rejected(subject: Subject) {
             ..sorted(Sort::Name, 1)
         },
         ListQuery {
-            search: Some("thing".to_owned()),
+            sku: Some("S-1".to_owned()),
             ..sorted(Sort::Name, 1)
         },
         ListQuery {
@@ -207,14 +206,8 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
         });
         subject.create(new).await;
     }
-    for (search, sort) in [
-        (None, Sort::Name),
-        (None, Sort::Newest),
-        (Some("large"), Sort::Price),
-        (Some("large"), Sort::Relevance),
-    ] {
+    for sort in [Sort::Name, Sort::Newest, Sort::Price] {
         let mut query = ListQuery {
-            search: search.map(str::to_owned),
             statuses: vec![Status::Active, Status::Draft],
             ..sorted(sort, 200)
         };
@@ -230,7 +223,7 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
                 break;
             }
         }
-        if matches!(sort, Sort::Newest | Sort::Relevance) {
+        if sort == Sort::Newest {
             skus.reverse();
         }
         let expected: Vec<String> = (0..PRODUCTS).map(|n| format!("S-{n:02}")).collect();

@@ -62,17 +62,12 @@ pub(super) async fn the_most_viewed_products_come_first(subject: Subject) {
         limit: Some(limit),
         ..active()
     };
-    let lamps = |limit| ListQuery {
-        search: Some("lamp".to_owned()),
-        ..list(limit)
-    };
     let even = |limit| ListQuery {
         category: Some("even".to_owned()),
         ..list(limit)
     };
     for limit in [1, 2, 200] {
         assert_eq!(subject.skus(&list(limit)).await, expected);
-        assert_eq!(subject.skus(&lamps(limit)).await, expected);
         assert_eq!(subject.skus(&even(limit)).await, ["S-5", "S-3", "S-1"]);
     }
 }

@@ -168,7 +168,6 @@ pub(super) async fn a_deleted_product_cannot_be_read_and_has_a_new_version(subje
         .delete(None, created.id, &Precondition::Exists)
         .await;
     assert!(matches!(again, Err(CatalogError::NotFound)));
-    assert!(subject.found("gone").await.is_empty());
     assert!(subject.skus(&super::active()).await.is_empty());
 }
 

@@ -4,7 +4,7 @@ use super::line::SkuLine;
 
 /// Largest number of lines in a batch. Other writers wait for its transaction, and a limit check fails after one second.
 const MAX_LINES: usize = 250;
-/// Largest size of the lines in a batch, because long descriptions take longer to index.
+/// Largest size of the lines in a batch, because long descriptions take longer to write.
 const MAX_BYTES: usize = 512 * 1024;
 
 /// Lines with different SKUs that are written together.

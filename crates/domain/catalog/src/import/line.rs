@@ -71,7 +71,13 @@ impl fmt::Display for Reason {
 
 impl From<CatalogError> for Reason {
     fn from(error: CatalogError) -> Self {
+        let invalid = |pointer: &str| {
+            let (pointer, message) = (pointer.to_owned(), format!("is rejected, because {error}"));
+            Self::Invalid(vec![FieldError { pointer, message }])
+        };
         match error {
+            CatalogError::OptionsTaken { .. } => invalid("/options"),
+            CatalogError::TooManyVariants => invalid("/slug"),
             CatalogError::Invalid(errors) => Self::Invalid(errors),
             CatalogError::InvalidPatch(why) => Self::NotAProduct(why),
             other => Self::NotAProduct(other.to_string()),

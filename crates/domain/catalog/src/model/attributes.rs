@@ -17,6 +17,29 @@ pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 #[serde(transparent)]
 pub struct AttributesJson(Box<RawValue>);
 
+/// Attributes that only callers with `catalog:write` may see. The JSON and the `Debug` output of a product omit them.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct PrivateAttributes(#[serde(serialize_with = "hide")] pub(crate) Option<AttributesJson>);
+
+impl PrivateAttributes {
+    /// Returns the attributes; `None` if there are none.
+    #[must_use]
+    pub fn reveal(&self) -> Option<&AttributesJson> {
+        self.0.as_ref()
+    }
+}
+
+impl fmt::Debug for PrivateAttributes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
+
+fn hide<T, S: serde::Serializer>(_: &T, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_none()
+}
+
 /// Value of an attribute.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
@@ -47,6 +70,12 @@ impl Attributes {
         self.0.iter().map(|(name, value)| (name.as_str(), value))
     }
 
+    /// Returns the value of an attribute.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<&AttributeValue> {
+        self.0.get(name)
+    }
+
     /// Number of attributes.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -62,15 +91,7 @@ impl Attributes {
 
 impl AttributesJson {
     /// Accepts the text of a database, and checks that it is valid JSON.
-    ///
-    /// PostgreSQL writes a space after each colon, and changes the order of names and the form of numbers. Such JSON is written
-    /// again, so that an export is the same on both databases. Names contain no colon.
     pub(crate) fn stored(text: String) -> serde_json::Result<Self> {
-        let value = text.split_once(':').map(|(_, value)| value);
-        if value.is_some_and(|value| value.starts_with(' ')) {
-            let attributes: Attributes = serde_json::from_str(&text)?;
-            return serde_json::value::to_raw_value(&attributes).map(Self);
-        }
         RawValue::from_string(text).map(Self)
     }
 
@@ -107,6 +128,17 @@ impl AttributeValue {
         match self {
             Self::One(scalar) => std::slice::from_ref(scalar),
             Self::Many(scalars) => scalars,
+        }
+    }
+}
+
+impl fmt::Display for Scalar {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bool(truth) => truth.fmt(f),
+            Self::Integer(number) => number.fmt(f),
+            Self::Decimal(number) => number.fmt(f),
+            Self::Text(text) => text.fmt(f),
         }
     }
 }

@@ -23,14 +23,16 @@ impl NewProduct {
     pub fn from_json(mut document: Value) -> Result<Self, CatalogError> {
         let mut errors = Vec::new();
         // The number of attributes bounds the time of each attempt.
-        if let Some(Value::Object(attributes)) = document.get_mut("attributes")
-            && attributes.len() > MAX_ATTRIBUTES
-        {
-            attributes.clear();
-            errors.push(FieldError {
-                pointer: "/attributes".to_owned(),
-                message: TOO_MANY_ATTRIBUTES.to_owned(),
-            });
+        for field in ["attributes", "private_attributes"] {
+            if let Some(Value::Object(attributes)) = document.get_mut(field)
+                && attributes.len() > MAX_ATTRIBUTES
+            {
+                attributes.clear();
+                errors.push(FieldError {
+                    pointer: format!("/{field}"),
+                    message: TOO_MANY_ATTRIBUTES.to_owned(),
+                });
+            }
         }
         // The parser stops at the first error. It finds the next one after this field is repaired.
         while errors.len() < MAX_ERRORS {
@@ -62,7 +64,7 @@ fn repair(document: &mut Value, pointer: &str) -> Option<()> {
     match (document.pointer_mut(parent)?, valid.pointer(pointer)) {
         (Value::Object(fields), Some(value)) => drop(fields.insert(name, value.clone())),
         (Value::Object(fields), None) => drop(fields.remove(&name)?),
-        (items, _) => *items.get_mut(name.parse::<usize>().ok()?)? = Value::Bool(true),
+        (items, _) => *items.get_mut(name.parse::<usize>().ok()?)? = Value::from(name.as_str()),
     }
     Some(())
 }

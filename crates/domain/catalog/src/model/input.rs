@@ -1,11 +1,10 @@
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
+use unicode_normalization::char::is_combining_mark;
 use utoipa::ToSchema;
 
-use crate::CatalogError;
-
-use super::{Attributes, Product, Scalar, Status, barcode, currency};
+use super::{AttributeValue, Attributes, Scalar, Status, barcode, currency};
 
 /// Largest length of a SKU, in characters.
 const MAX_SKU: usize = 64;
@@ -19,6 +18,14 @@ const MAX_CATEGORY: usize = 64;
 const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// Largest weight in grams: 1,000 tonnes.
 const MAX_WEIGHT: i64 = 1_000_000_000;
+/// Largest length of a slug, in characters.
+const MAX_SLUG: usize = 200;
+/// Largest number of options.
+const MAX_OPTIONS: usize = 8;
+/// Largest position of a variant.
+const MAX_POSITION: i64 = 1_000_000_000;
+/// Largest number of collections.
+const MAX_COLLECTIONS: usize = 32;
 /// Largest number of attributes.
 pub(super) const MAX_ATTRIBUTES: usize = 64;
 /// Largest length of an attribute name, in characters.
@@ -29,7 +36,7 @@ const MAX_ATTRIBUTE_TEXT: usize = 1_000;
 pub(super) const MAX_LIST: usize = 64;
 
 pub(super) const TOO_MANY_ATTRIBUTES: &str = "must have at most 64 fields";
-pub(crate) const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
+const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
 
 /// Fields that clients set: the body of a request or a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -65,6 +72,30 @@ pub struct ProductInput<A = Attributes> {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2350)]
     pub weight_grams: Option<i64>,
+    /// URL name: 1 to 200 letters and digits of any script, `-`, `_`, `.` and `~`. Products with the same slug are variants of each other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 200, example = "two-person-tent")]
+    pub slug: Option<String>,
+    /// Names of at most 8 attributes that distinguish the variants. Their values are unique within a slug.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 8, example = json!(["color"]))]
+    pub options: Vec<String>,
+    /// Position among the variants, 0 to 10^9. Variants without a position come last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 0, maximum = 1_000_000_000)]
+    pub position: Option<i64>,
+    /// Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 5999)]
+    pub compare_at_amount: Option<i64>,
+    /// Names of at most 32 further categories. Missing categories are created.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 32)]
+    pub collections: Vec<String>,
+    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Attributes>)]
+    pub private_attributes: Option<A>,
 }
 
 /// Price that a client sets.
@@ -102,19 +133,12 @@ impl Deref for NewProduct {
     }
 }
 
-impl NewProduct {
-    /// Fields of a stored product. They were valid when it was written, but the rules can have changed.
-    pub(crate) fn stored(product: &Product) -> Result<Self, CatalogError> {
-        product.to_input().map(Self)
-    }
-}
-
 impl ProductInput {
     /// Checks all fields.
     ///
     /// # Errors
     /// The list of all invalid fields.
-    pub fn check(self) -> Result<NewProduct, Vec<FieldError>> {
+    pub fn check(mut self) -> Result<NewProduct, Vec<FieldError>> {
         let mut errors = Vec::new();
         check_line(&mut errors, "/sku", &self.sku, MAX_SKU);
         check_line(&mut errors, "/name", &self.name, MAX_NAME);
@@ -135,7 +159,27 @@ impl ProductInput {
                 "is not an active ISO 4217 code",
             );
         }
-        check_attributes(&mut errors, &self.attributes);
+        check_attributes(&mut errors, "/attributes", &self.attributes);
+        self.private_attributes
+            .take_if(|private| private.is_empty());
+        if let Some(private) = &self.private_attributes {
+            check_attributes(&mut errors, "/private_attributes", private);
+        }
+        if self
+            .compare_at_amount
+            .is_some_and(|amount| !(0..=MAX_AMOUNT).contains(&amount))
+        {
+            reject(&mut errors, "/compare_at_amount", "must be from 0 to 10^15");
+        }
+        for (pointer, name) in check_names(
+            &mut errors,
+            "/collections",
+            &self.collections,
+            MAX_COLLECTIONS,
+        ) {
+            check_line(&mut errors, &pointer, name, MAX_CATEGORY);
+        }
+        self.check_variant(&mut errors);
         if let Some(Err(message)) = self.barcode.as_deref().map(barcode::check) {
             reject(&mut errors, "/barcode", &message);
         }
@@ -151,6 +195,71 @@ impl ProductInput {
             Err(errors)
         }
     }
+
+    /// Names of the category and the collections.
+    pub fn categories(&self) -> impl Iterator<Item = &str> {
+        [&self.category]
+            .into_iter()
+            .chain(&self.collections)
+            .map(String::as_str)
+    }
+
+    fn check_variant(&self, errors: &mut Vec<FieldError>) {
+        // Persian words contain the zero-width non-joiner.
+        let is_allowed =
+            |c: char| c.is_alphanumeric() || is_combining_mark(c) || "-_.~\u{200C}".contains(c);
+        let is_slug = |slug: &str| {
+            !longer_than(slug, MAX_SLUG)
+                && slug.chars().all(is_allowed)
+                && slug.contains(char::is_alphanumeric)
+        };
+        match &self.slug {
+            Some(slug) if !is_slug(slug) => {
+                reject(
+                    errors,
+                    "/slug",
+                    "must have 1 to 200 letters and digits, which `-`, `_`, `.` and `~` can separate",
+                );
+            }
+            None if !self.options.is_empty() => reject(errors, "/options", "needs a `slug`"),
+            _ => {}
+        }
+        for (pointer, name) in check_names(errors, "/options", &self.options, MAX_OPTIONS) {
+            if !matches!(self.attributes.get(name), Some(AttributeValue::One(_))) {
+                reject(
+                    errors,
+                    &pointer,
+                    "must name one of the `attributes` that has a single value",
+                );
+            }
+        }
+        if self
+            .position
+            .is_some_and(|position| !(0..=MAX_POSITION).contains(&position))
+        {
+            reject(errors, "/position", "must be from 0 to 10^9");
+        }
+    }
+}
+
+/// Checks that a list has at most `most` names and no duplicates. Returns the names that need further checks, with their pointers.
+fn check_names<'a>(
+    errors: &mut Vec<FieldError>,
+    pointer: &str,
+    names: &'a [String],
+    most: usize,
+) -> Vec<(String, &'a str)> {
+    if names.len() > most {
+        reject(errors, pointer, &format!("must have at most {most} names"));
+        return Vec::new();
+    }
+    if (1..names.len()).any(|at| names[..at].contains(&names[at])) {
+        reject(errors, pointer, "must not contain a name twice");
+    }
+    let names = names.iter().enumerate();
+    names
+        .map(|(at, name)| (format!("{pointer}/{at}"), name.as_str()))
+        .collect()
 }
 
 /// Checks a SKU alone, before its product is known.
@@ -208,13 +317,13 @@ fn longer_than(text: &str, most: usize) -> bool {
     text.len() > most && text.chars().nth(most).is_some()
 }
 
-fn check_attributes(errors: &mut Vec<FieldError>, attributes: &Attributes) {
+fn check_attributes(errors: &mut Vec<FieldError>, field: &str, attributes: &Attributes) {
     if attributes.len() > MAX_ATTRIBUTES {
-        reject(errors, "/attributes", TOO_MANY_ATTRIBUTES);
+        reject(errors, field, TOO_MANY_ATTRIBUTES);
         return;
     }
     for (name, value) in attributes.iter() {
-        let pointer = || format!("/attributes/{}", name.replace('~', "~0").replace('/', "~1"));
+        let pointer = || format!("{field}/{}", name.replace('~', "~0").replace('/', "~1"));
         if !is_attribute_name(name) {
             reject(errors, &pointer(), ATTRIBUTE_NAME_RULE);
             continue;
@@ -228,7 +337,7 @@ fn check_attributes(errors: &mut Vec<FieldError>, attributes: &Attributes) {
 }
 
 /// Whether `name` is a valid name for an attribute. A colon separates it from the value in a filter.
-pub(crate) fn is_attribute_name(name: &str) -> bool {
+fn is_attribute_name(name: &str) -> bool {
     !name.is_empty()
         && !longer_than(name, MAX_ATTRIBUTE_NAME)
         && name.trim() == name
@@ -251,6 +360,51 @@ mod tests {
             .into_iter()
             .map(|error| (error.pointer, error.message))
             .collect()
+    }
+
+    #[test]
+    fn each_invalid_field_of_a_variant_is_named() {
+        let many: Vec<String> = (0..33).map(|n| n.to_string()).collect();
+        for (fields, expected) in [
+            (
+                json!({"slug": "тент-2_帳篷.हिंदी", "options": ["color"], "position": 0, "compare_at_amount": 1}),
+                "",
+            ),
+            (
+                json!({"slug": "a/b", "position": -1, "compare_at_amount": -1}),
+                "/compare_at_amount /slug /position",
+            ),
+            (json!({"slug": ".."}), "/slug"),
+            (json!({"slug": "x".repeat(201)}), "/slug"),
+            (json!({"options": ["color"]}), "/options"),
+            (
+                json!({"slug": "a", "options": ["color", "color", "size", "poles"]}),
+                "/options /options/2 /options/3",
+            ),
+            (
+                json!({"slug": "a", "options": many, "collections": many}),
+                "/collections /options",
+            ),
+            (
+                json!({"collections": [1, " a"]}),
+                "/collections/0 /collections/1",
+            ),
+            (
+                json!({"private_attributes": {"a:b": 1}}),
+                "/private_attributes/a:b",
+            ),
+        ] {
+            let mut input = json!({"sku": "TENT-1", "name": "Tent", "category": "camping",
+                "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "poles": [1, 2]}});
+            json_patch::merge(&mut input, &fields);
+            let pointers: Vec<String> = match NewProduct::from_json(input) {
+                Err(crate::CatalogError::Invalid(errors)) => {
+                    errors.into_iter().map(|error| error.pointer).collect()
+                }
+                other => other.map(|_| Vec::new()).unwrap(),
+            };
+            assert_eq!(pointers.join(" "), expected, "{fields}");
+        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use crate::CatalogError;
 use crate::error::corrupt;
 
-use super::{Attributes, AttributesJson, Image, ProductInput};
+use super::{Attributes, AttributesJson, Image, PrivateAttributes, ProductInput};
 
 /// A stored product.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -38,6 +38,26 @@ pub struct Product {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2350)]
     pub weight_grams: Option<i64>,
+    /// URL name. Products with the same slug are variants of each other.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "two-person-tent")]
+    pub slug: Option<String>,
+    /// Names of the attributes that distinguish the variants.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<String>,
+    /// Position among the variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub position: Option<i64>,
+    /// Crossed-out price in minor units of the currency of `price`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compare_at_amount: Option<i64>,
+    /// Names of further categories.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub collections: Vec<String>,
+    /// Attributes that only responses to callers with `catalog:write` contain.
+    #[serde(default, skip_serializing_if = "always")]
+    #[schema(value_type = Option<Attributes>)]
+    pub private_attributes: PrivateAttributes,
     /// Images in order.
     pub images: Vec<Image>,
     /// Number of views in the last 30 days with two significant digits. It is not part of the JSON document, because it changes without
@@ -52,6 +72,11 @@ pub struct Product {
     /// Time of the last change.
     #[schema(value_type = String, format = DateTime)]
     pub updated_at: Timestamp,
+}
+
+/// Skips a field but, unlike `skip_serializing`, keeps it in the OpenAPI document.
+fn always<T>(_: &T) -> bool {
+    true
 }
 
 /// An amount of money.
@@ -109,6 +134,11 @@ impl Product {
         PRODUCT
             + self.description.len()
             + self.attributes.bytes()
+            + self
+                .private_attributes
+                .reveal()
+                .map_or(0, AttributesJson::bytes)
+            + self.collections.iter().map(String::len).sum::<usize>()
             + self.images.len() * IMAGE
             + renditions.sum::<usize>() * RENDITION
     }
@@ -118,12 +148,22 @@ impl Product {
     /// # Errors
     /// [`CatalogError::Store`] if the stored attributes are damaged.
     pub fn to_input(&self) -> Result<ProductInput, CatalogError> {
-        let attributes = self.attributes.parse();
-        Ok(self.input_with(attributes.map_err(|error| corrupt(&error))?))
+        let parse = |json: &AttributesJson| json.parse().map_err(|error| corrupt(&error));
+        let private = self.private_attributes.reveal().map(parse).transpose()?;
+        Ok(self.input_with(parse(&self.attributes)?, private))
     }
 
-    /// Fields that clients set, with `attributes` in any form.
-    pub(crate) fn input_with<A>(&self, attributes: A) -> ProductInput<A> {
+    /// Like [`Product::to_input`], but the attributes are not parsed.
+    pub(crate) fn input(&self) -> ProductInput<&AttributesJson> {
+        self.input_with(&self.attributes, self.private_attributes.reveal())
+    }
+
+    /// Fields that clients set, with attributes in any form.
+    pub(crate) fn input_with<A>(
+        &self,
+        attributes: A,
+        private_attributes: Option<A>,
+    ) -> ProductInput<A> {
         ProductInput {
             sku: self.sku.clone(),
             name: self.name.clone(),
@@ -137,6 +177,12 @@ impl Product {
             status: self.status,
             barcode: self.barcode.clone(),
             weight_grams: self.weight_grams,
+            slug: self.slug.clone(),
+            options: self.options.clone(),
+            position: self.position,
+            compare_at_amount: self.compare_at_amount,
+            collections: self.collections.clone(),
+            private_attributes,
         }
     }
 }

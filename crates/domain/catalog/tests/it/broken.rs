@@ -1,19 +1,18 @@
 //! Faulty backends. The conformance suite must reject each fault with the named case.
 
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use stanchion_catalog::backend::{
-    CatalogStore, CheckedQuery, ImageRecords, IndexStore, Listed, Position, Prepared, RowKey, View,
+    CatalogStore, CheckedQuery, GroupStore, ImageRecords, Listed, Position, Prepared, RowKey, View,
     ViewStore,
 };
 use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::{
-    AddedImage, Catalog, CatalogError, Category, Edit, Image, ImageState, ImportOptions, Language,
-    NewImage, Precondition, Product, Rendition, Revision, RowState, Status,
+    AddedImage, Catalog, CatalogError, Category, Edit, GroupSummary, Image, ImageState,
+    ImportOptions, NewImage, Precondition, Product, Rendition, Revision, RowState, Status,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{StoreError, Tx};
@@ -30,8 +29,8 @@ enum Fault {
     OwnTransactionInsteadOfTheCallers,
     TiesAreSkipped,
     StatusIgnored,
-    AttributesIgnored,
-    RelevanceIgnored,
+    CategoryIgnored,
+    VariantsAreMixed,
     StoredProductsAreOld,
     ConflictsAreIgnored,
     ExportSkipsALine,
@@ -131,10 +130,7 @@ impl CatalogStore for Faulty {
         let mut after = after.cloned();
         match self.fault {
             Fault::StatusIgnored => query.statuses = Status::ALL.to_vec(),
-            Fault::AttributesIgnored => query.attributes.clear(),
-            Fault::RelevanceIgnored if query.sort == stanchion_catalog::Sort::Relevance => {
-                query.sort = stanchion_catalog::Sort::Newest;
-            }
+            Fault::CategoryIgnored => query.category = None,
             Fault::TiesAreSkipped => {
                 if let Some(position) = &mut after {
                     position.row = RowKey::Number(i64::MAX);
@@ -301,21 +297,26 @@ impl ImageRecords for Faulty {
 }
 
 #[async_trait]
-impl IndexStore for Faulty {
-    fn language(&self) -> Language {
-        self.inner.language()
+impl GroupStore for Faulty {
+    async fn variants(&self, slugs: &[&str]) -> Result<Vec<Product>, CatalogError> {
+        let mut variants = self.inner.variants(slugs).await?;
+        if self.is(Fault::VariantsAreMixed) {
+            variants.sort_by_key(|variant| variant.id);
+        }
+        Ok(variants)
     }
 
-    async fn count_terms(&self, versions: RangeInclusive<i64>) -> Result<u64, CatalogError> {
-        self.inner.count_terms(versions).await
-    }
-
-    async fn rewrite_terms(
+    async fn groups(
         &self,
-        versions: RangeInclusive<i64>,
+        after: &str,
+        any_status: bool,
         limit: u32,
-    ) -> Result<u64, CatalogError> {
-        self.inner.rewrite_terms(versions, limit).await
+    ) -> Result<Vec<GroupSummary>, CatalogError> {
+        self.inner.groups(after, any_status, limit).await
+    }
+
+    async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError> {
+        self.inner.ungrouped(after, limit).await
     }
 }
 
@@ -396,8 +397,8 @@ rejected! {
     OwnTransactionInsteadOfTheCallers by a_rollback_undoes_all_writes_of_a_shared_transaction,
     TiesAreSkipped by equal_sort_keys_lose_no_product_between_pages,
     StatusIgnored by lists_contain_only_the_requested_statuses,
-    AttributesIgnored by filters_are_exact,
-    RelevanceIgnored by matches_in_the_name_come_first,
+    CategoryIgnored by filters_are_exact,
+    VariantsAreMixed by a_scan_returns_whole_groups_in_order,
     StoredProductsAreOld by a_repeated_import_changes_nothing,
     ConflictsAreIgnored by an_upsert_skips_products_that_have_changed_since_they_were_read,
     ExportSkipsALine by export_import_export_is_byte_identical,

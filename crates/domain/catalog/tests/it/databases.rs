@@ -51,13 +51,6 @@ async fn subject(store: Store) -> Subject {
     Subject { store, catalog }
 }
 
-/// Opens the same catalog with a language.
-pub(crate) fn in_language(subject: &Subject, language: &str) -> Catalog {
-    let ids = Ids::new(Clock::system(), Entropy::system());
-    let language = serde_json::from_value(language.into()).unwrap();
-    Catalog::with_language(&subject.store, ids, language)
-}
-
 /// Imports the products `S-0`, `S-1` and so on into a category.
 pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) -> ImportSummary {
     let rest = r#""name":"Lamp","price":{"amount":5,"currency":"EUR"}"#;

@@ -18,6 +18,4 @@ mod broken;
 mod databases;
 mod postgres;
 mod real_products;
-mod reindex;
-mod relevance;
 mod sqlite;

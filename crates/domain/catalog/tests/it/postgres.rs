@@ -44,15 +44,6 @@ async fn an_import_updates_the_statistics_of_the_planner() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn an_import_empties_the_pending_list_of_the_search_index() {
-    let (subject, database) = databases::postgres().await;
-    import_1000_products(&subject.catalog).await;
-    let pages = "SELECT gin_clean_pending_list('stanchion_catalog.products_by_terms')";
-    assert_eq!(database.psql(pages).await, "0");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL"]
 async fn a_role_that_does_not_own_the_tables_can_import() {
     let (_subject, database) = databases::postgres().await;
     let role = format!("writer_{}", database.name());

@@ -28,14 +28,8 @@ async fn responses_contain_the_stored_text_of_the_attributes() {
 
     let catalog = &subject.catalog;
     let mut products = vec![catalog.product(tent.id).await.unwrap().unwrap()];
-    for search in [None, Some("tent".to_owned())] {
-        let query = ListQuery {
-            search,
-            ..ListQuery::default()
-        };
-        products.extend(catalog.list(&query).await.unwrap().items);
-    }
-    assert_eq!(products.len(), 3);
+    products.extend(catalog.list(&ListQuery::default()).await.unwrap().items);
+    assert_eq!(products.len(), 2);
     let mut responses: Vec<String> = products
         .iter()
         .map(|product| serde_json::to_string(product).unwrap())

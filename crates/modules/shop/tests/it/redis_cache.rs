@@ -80,9 +80,9 @@ impl Server {
         )
     }
 
-    async fn list(&self, search: &str) -> Source {
+    async fn list(&self, category: &str) -> Source {
         let query = ListQuery {
-            search: Some(search.to_owned()),
+            category: Some(category.to_owned()),
             ..ListQuery::default()
         };
         let load = || async { Ok(Bytes::from_static(b"{}")) };

@@ -60,8 +60,6 @@ const SCHEMA: Schema = Schema {
         WHERE key NOT IN (SELECT key FROM archived_objects) ORDER BY key",
     damaged_objects: "SELECT key, bytes FROM archived_objects WHERE bytes = 0",
     prepare: |_, _, _| Ok(()),
-    index_sqlite: |_| Ok(()),
-    index_postgres: |_| Box::pin(async { Ok(()) }),
 };
 
 const OBJECTS: u64 = 20;

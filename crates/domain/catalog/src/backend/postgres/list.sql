@@ -1,12 +1,10 @@
--- For a search, the planner chooses between the index of the sort order and the inverted index. It uses the statistics
--- of the terms.
+-- Reads the index of the sort order.
 SELECT
     {product}
 FROM stanchion_catalog.products AS p
 WHERE p.deleted_at IS NULL AND p.status = :status
   AND p.sku = :sku --? sku
   AND p.category = :category --? category
-  AND p.terms @@ :terms::tsquery --? terms
   AND p.id < :row --? newest after
   AND (p.name_key, p.id) > (:name_key, :row) --? name after
   AND (p.name_key, p.id) < (:name_key, :row) --? -name after

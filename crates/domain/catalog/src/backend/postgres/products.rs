@@ -7,7 +7,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
 use stanchion_store::{Statement, StoreError, Tx};
 
-use super::{PostgresCatalog, images, matching, statement};
+use super::{PostgresCatalog, groups, images, statement};
 use crate::CatalogError;
 use crate::backend::{
     CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
@@ -18,16 +18,17 @@ use crate::model::{Category, Product, Revision, Status};
 use crate::query::CheckedQuery;
 use crate::row::{COLUMNS, Column, Prepared, read_product};
 
-pub(super) static PRODUCTS: LazyLock<Statement> =
+static PRODUCTS: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("products.sql")));
 static KNOWN: LazyLock<Statement> =
     LazyLock::new(|| statement("product_known", include_str!("known.sql")));
 static WRITE: LazyLock<Statement> =
     LazyLock::new(|| statement("product_write", include_str!("write.sql")));
-pub(super) static EXPORT: LazyLock<Statement> =
+static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 const STATUSES: &str = include_str!("statuses.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
+const BY_OPTIONS: &str = include_str!("by_options.sql");
 const LOCK_SKU: &str = include_str!("lock_sku.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
 const CATEGORIES: &str = include_str!("categories.sql");
@@ -35,7 +36,6 @@ const ADD_CATEGORIES: &str = include_str!("add_categories.sql");
 const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");
-const CLEAN_PENDING_LIST: &str = include_str!("clean_pending_list.sql");
 
 #[async_trait]
 impl CatalogStore for PostgresCatalog {
@@ -127,7 +127,7 @@ impl CatalogStore for PostgresCatalog {
             Box::pin(async move {
                 add_categories(connection, new).await?;
                 if write(connection, "create", new).await?.is_empty() {
-                    return Err(sku_taken(connection, &new[0].product.sku).await);
+                    return Err(taken(connection, &new[0]).await);
                 }
                 product(connection, new[0].id).await
             })
@@ -142,12 +142,12 @@ impl CatalogStore for PostgresCatalog {
         precondition: &Precondition,
         edit: Edit,
     ) -> Result<Product, CatalogError> {
-        let arguments = (id, precondition, edit, self.language);
+        let arguments = (id, precondition, edit);
         let update = self.write(tx, "product_update", arguments, |connection, arguments| {
             Box::pin(async move {
-                let (id, precondition, edit, language) = arguments;
+                let (id, precondition, edit) = arguments;
                 let current = lock_product(connection, *id).await?;
-                let Some(new) = edited(&current, precondition, edit, *language)? else {
+                let Some(new) = edited(&current, precondition, edit)? else {
                     return Ok(current);
                 };
                 let new = [new];
@@ -159,7 +159,7 @@ impl CatalogStore for PostgresCatalog {
                     Err(error) => {
                         savepoint.rollback().await?;
                         if matches!(error, CatalogError::Store(StoreError::Duplicate(_))) {
-                            return Err(sku_taken(connection, &new[0].product.sku).await);
+                            return Err(taken(connection, &new[0]).await);
                         }
                         return Err(error);
                     }
@@ -222,8 +222,7 @@ impl CatalogStore for PostgresCatalog {
             })
         });
         add.await?;
-        let count = batch.len();
-        let upsert = self.write(None, "product_upsert", batch, |connection, batch| {
+        let upsert = self.write(None, "product_upsert", &batch, |connection, batch| {
             Box::pin(async move {
                 shorten_lock_timeout(connection, batch).await?;
                 let written = write(connection, "upsert", batch).await?;
@@ -232,8 +231,23 @@ impl CatalogStore for PostgresCatalog {
             })
         });
         match upsert.await {
+            Err(CatalogError::Store(StoreError::Duplicate(why)))
+                if why.contains("products_by_options") =>
+            {
+                let [new] = &batch[..] else {
+                    return Err(CatalogError::OptionsTaken { sku: None });
+                };
+                let find = self.write(None, "product_taken", new, |connection, new| {
+                    Box::pin(async move { Ok(taken(connection, new).await) })
+                });
+                match find.await? {
+                    // Another client has created the same product.
+                    CatalogError::SkuTaken { .. } => Ok(vec![None]),
+                    error => Err(error),
+                }
+            }
             // A product was deleted or got another SKU. Its id exists, so that it cannot be inserted again.
-            Err(CatalogError::Store(StoreError::Duplicate(_))) => Ok(vec![None; count]),
+            Err(CatalogError::Store(StoreError::Duplicate(_))) => Ok(vec![None; batch.len()]),
             result => result,
         }
     }
@@ -246,22 +260,28 @@ impl CatalogStore for PostgresCatalog {
     async fn refresh_statistics(&self) -> Result<(), CatalogError> {
         let analyze = sqlx::query(ANALYZE).execute(self.postgres.pool());
         self.postgres.timed("product_analyze", analyze).await?;
-        let clean = sqlx::query(CLEAN_PENDING_LIST).execute(self.postgres.pool());
-        self.postgres.timed("product_clean_index", clean).await?;
         Ok(())
     }
 }
 
-/// Names the product that has a SKU.
-async fn sku_taken(connection: &mut PgConnection, sku: &str) -> CatalogError {
-    let find = sqlx::query_scalar(BY_SKU).bind(sku);
-    match find.fetch_optional(connection).await {
-        Ok(id) => CatalogError::SkuTaken {
-            sku: sku.to_owned(),
-            id,
-        },
-        Err(error) => error.into(),
-    }
+/// Names the product that has the SKU or the options of `new`.
+async fn taken(connection: &mut PgConnection, new: &Prepared) -> CatalogError {
+    let find = async {
+        let sku = new.product.sku.clone();
+        let id = sqlx::query_scalar(BY_SKU)
+            .bind(&sku)
+            .fetch_optional(&mut *connection)
+            .await?;
+        if new.options_key.is_none() || id.is_some_and(|id| id != new.id) {
+            return Ok(CatalogError::SkuTaken { sku, id });
+        }
+        let find = sqlx::query_scalar(BY_OPTIONS)
+            .bind(&new.product.slug)
+            .bind(&new.options_key);
+        let sku = find.fetch_optional(connection).await?;
+        Ok(CatalogError::OptionsTaken { sku })
+    };
+    find.await.unwrap_or_else(|error: sqlx::Error| error.into())
 }
 
 /// Reads a product in a transaction.
@@ -300,7 +320,10 @@ async fn shorten_lock_timeout(tx: &mut PgConnection, batch: &[Prepared]) -> sqlx
 
 /// Creates the missing categories of products.
 async fn add_categories(tx: &mut PgConnection, batch: &[Prepared]) -> Result<(), CatalogError> {
-    let names = of_each(batch, |new| new.product.category.as_str());
+    let names: Vec<&str> = batch
+        .iter()
+        .flat_map(|new| new.product.categories())
+        .collect();
     sqlx::query(ADD_CATEGORIES).bind(names).execute(tx).await?;
     Ok(())
 }
@@ -312,9 +335,9 @@ async fn write(
     mode: &'static str,
     batch: &[Prepared],
 ) -> Result<HashMap<String, i64>, CatalogError> {
+    groups::check_room(connection, batch).await?;
     let mut write = sqlx::query_as(WRITE.postgres(&[mode]).sql)
         .bind(of_each(batch, |new| new.id))
-        .bind(of_each(batch, matching::lexemes))
         .bind(of_each(batch, |new| new.version));
     for column in COLUMNS {
         write = match column {

@@ -2,5 +2,4 @@ SELECT
     {product}
 FROM stanchion_catalog.products AS p
 WHERE p.id = ANY (:ids::uuid[]) AND p.deleted_at IS NULL
-ORDER BY array_position(:ids::uuid[], p.id) --? ordered
 FOR UPDATE OF p --? lock

@@ -1,15 +1,15 @@
 -- Writes products in one of three ways:
--- `create` skips SKUs that exist, `replace` replaces products by id, and `upsert` creates products or replaces those that
+-- `create` skips duplicates, `replace` replaces products by id, and `upsert` creates products or replaces those that
 -- still have the previous version. The order by SKU prevents deadlocks between two imports.
-INSERT INTO stanchion_catalog.products AS p (id, terms, version, created_at, updated_at, {columns})
-SELECT new.id, new.terms::tsvector, new.version, moment.now, moment.now, {new.columns}
-FROM unnest($1::uuid[], $2::text[], $3::bigint[], {parameters}) AS new (id, terms, version, {columns}),
+INSERT INTO stanchion_catalog.products AS p (id, version, created_at, updated_at, {columns})
+SELECT new.id, new.version, moment.now, moment.now, {new.columns}
+FROM unnest($1::uuid[], $2::bigint[], {parameters}) AS new (id, version, {columns}),
     (SELECT clock_timestamp() AS now) AS moment
 ORDER BY new.sku
-ON CONFLICT (sku) WHERE deleted_at IS NULL DO NOTHING --? create
+ON CONFLICT DO NOTHING --? create
 ON CONFLICT (sku) WHERE deleted_at IS NULL DO UPDATE --? upsert
 ON CONFLICT (id) DO UPDATE --? replace
-SET ({columns}) = ROW ({excluded.columns}), terms = excluded.terms, version = p.version + 1, --? !create
+SET ({columns}) = ROW ({excluded.columns}), version = p.version + 1, --? !create
     updated_at = greatest(excluded.updated_at, p.updated_at + interval '1 microsecond') --? !create
 WHERE p.id = excluded.id AND p.version = excluded.version - 1 --? upsert
 RETURNING p.sku, p.id, p.version

@@ -10,7 +10,6 @@ use stanchion_store::feed::append_sqlite;
 use stanchion_store::{Statement, StoreError, Tx};
 
 use super::{SqliteCatalog, images, one, statement};
-use crate::CatalogError;
 use crate::backend::{
     CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
 };
@@ -19,7 +18,7 @@ use crate::error::corrupt;
 use crate::model::{Category, Product, Revision, Status};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::{COLUMNS, Column, Prepared, read_product};
-use crate::terms::{category_tag, status_tag};
+use crate::{CatalogError, MAX_VARIANTS};
 
 static PRODUCT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("product.sql")));
@@ -27,15 +26,15 @@ static WRITE: LazyLock<Statement> =
     LazyLock::new(|| statement("product_write", include_str!("write.sql")));
 static KNOWN: LazyLock<Statement> =
     LazyLock::new(|| statement("product_known", include_str!("known.sql")));
-pub(super) static EXPORT: LazyLock<Statement> =
+static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 const STATUS: &str = include_str!("status.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
 const CATEGORIES: &str = include_str!("categories.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
+pub(super) const BY_OPTIONS: &str = include_str!("by_options.sql");
+pub(super) const GROUP_SIZE: &str = include_str!("group_size.sql");
 const DELETE: &str = include_str!("delete.sql");
-pub(super) const INDEX: &str = include_str!("index.sql");
-pub(super) const UNINDEX: &str = include_str!("unindex.sql");
 const ADD_CATEGORY: &str = include_str!("add_category.sql");
 
 /// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.
@@ -145,11 +144,10 @@ impl CatalogStore for SqliteCatalog {
     }
 
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
-        let new = Indexed::from(new);
         let create = self.write(tx, "product_create", move |connection, now| {
             add_categories(connection, now, std::slice::from_ref(&new))?;
             write(connection, now, &new)?;
-            existing(connection, new.row.id)
+            existing(connection, new.id)
         });
         create.await
     }
@@ -162,13 +160,11 @@ impl CatalogStore for SqliteCatalog {
         edit: Edit,
     ) -> Result<Product, CatalogError> {
         let precondition = precondition.clone();
-        let language = self.language;
         let update = self.write(tx, "product_update", move |connection, now| {
             let current = existing(connection, id)?;
-            let Some(new) = edited(&current, &precondition, &edit, language)? else {
+            let Some(new) = edited(&current, &precondition, &edit)? else {
                 return Ok(current);
             };
-            let new = Indexed::from(new);
             add_categories(connection, now, std::slice::from_ref(&new))?;
             write(connection, now, &new)?;
             existing(connection, id)
@@ -207,7 +203,6 @@ impl CatalogStore for SqliteCatalog {
             let mut delete = connection.prepare_cached(DELETE)?;
             let (revision, number) =
                 delete.query_row(row, |row| Ok((revision(row)?, row.get::<_, i64>(2)?)))?;
-            connection.prepare_cached(UNINDEX)?.execute([number])?;
             images::orphan(connection, number)?;
             append_sqlite(connection, now, &deleted(&current, revision.version))?;
             Ok(revision)
@@ -217,7 +212,7 @@ impl CatalogStore for SqliteCatalog {
 
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
         // Shared, so that the only writer thread does not spend time on freeing it.
-        let batch: Arc<[Indexed]> = batch.into_iter().map(Indexed::from).collect();
+        let batch: Arc<[Prepared]> = batch.into();
         let mut versions = Vec::new();
         while versions.len() < batch.len() {
             let (all, done, clock) = (Arc::clone(&batch), versions.len(), self.clock.clone());
@@ -249,33 +244,6 @@ impl CatalogStore for SqliteCatalog {
     }
 }
 
-/// A product with the text for the full-text index, which is built before the only writer thread is needed.
-pub(super) struct Indexed {
-    pub(super) row: Prepared,
-    pub(super) name: String,
-    pub(super) body: String,
-    pub(super) tags: String,
-}
-
-impl From<Prepared> for Indexed {
-    fn from(row: Prepared) -> Self {
-        let mut tags = join(&row.terms.tags);
-        tags.push_str(&category_tag(&row.product.category));
-        tags.push(' ');
-        tags.push_str(&status_tag(row.product.status));
-        Self {
-            name: join(&row.terms.name),
-            body: join(&row.terms.body),
-            tags,
-            row,
-        }
-    }
-}
-
-fn join(terms: &BTreeSet<String>) -> String {
-    terms.iter().flat_map(|term| [term.as_str(), " "]).collect()
-}
-
 fn revision(row: &rusqlite::Row<'_>) -> rusqlite::Result<Revision> {
     Ok(Revision {
         version: row.get(0)?,
@@ -298,10 +266,10 @@ pub(super) fn existing(connection: &Connection, id: Uuid) -> Result<Product, Cat
 fn upsert(
     connection: &Connection,
     now: Timestamp,
-    new: &Indexed,
+    new: &Prepared,
 ) -> Result<Option<i64>, CatalogError> {
-    let (id, version) = (*new.row.id.as_bytes(), new.row.version);
-    let stored: Option<([u8; 16], i64)> = one(connection, BY_SKU, [&new.row.product.sku], |row| {
+    let (id, version) = (*new.id.as_bytes(), new.version);
+    let stored: Option<([u8; 16], i64)> = one(connection, BY_SKU, [&new.product.sku], |row| {
         Ok::<_, rusqlite::Error>((row.get(0)?, row.get(1)?))
     })?;
     let expected = (version > 1).then(|| (id, version - 1));
@@ -311,12 +279,20 @@ fn upsert(
     write(connection, now, new).map(|()| Some(version))
 }
 
-/// Writes a product with its index entry and its change.
-fn write(connection: &Connection, now: Timestamp, new: &Indexed) -> Result<(), CatalogError> {
-    let id = new.row.id;
+/// Writes a product and its change.
+fn write(connection: &Connection, now: Timestamp, new: &Prepared) -> Result<(), CatalogError> {
+    if new.joins_group {
+        let size = one(connection, GROUP_SIZE, [&new.product.slug], |row| {
+            row.get::<_, u32>(0)
+        })?;
+        if size.unwrap_or_default() as usize >= MAX_VARIANTS {
+            return Err(CatalogError::TooManyVariants);
+        }
+    }
+    let id = new.id;
     let columns = COLUMNS.iter().map(|column| match column {
-        Column::Text(_, value) | Column::Json(_, value) => ValueRef::from(value(&new.row)),
-        Column::Integer(_, value) => value(&new.row).map_or(ValueRef::Null, ValueRef::Integer),
+        Column::Text(_, value) | Column::Json(_, value) => ValueRef::from(value(new)),
+        Column::Integer(_, value) => value(new).map_or(ValueRef::Null, ValueRef::Integer),
     });
     let parameters = [
         ValueRef::Blob(id.as_bytes()),
@@ -324,39 +300,37 @@ fn write(connection: &Connection, now: Timestamp, new: &Indexed) -> Result<(), C
     ];
     let parameters = parameters.into_iter().chain(columns);
     let parameters = params_from_iter(parameters.map(ToSqlOutput::Borrowed));
-    let (number, version): (i64, i64) = connection
-        .prepare_cached(WRITE.sqlite(&[]).sql)?
-        .query_row(parameters, |row| Ok((row.get(0)?, row.get(1)?)))
-        .map_err(|error| sku_taken(connection, error.into(), &new.row.product.sku))?;
-    if version > 1 {
-        connection.prepare_cached(UNINDEX)?.execute([number])?;
+    let mut write = connection.prepare_cached(WRITE.sqlite(&[]).sql)?;
+    match write.execute(parameters).map_err(StoreError::from) {
+        Ok(_) => Ok(append_sqlite(connection, now, &[written(id, new.version)])?),
+        Err(StoreError::Duplicate(_)) => Err(taken(connection, new)?),
+        Err(error) => Err(error.into()),
     }
-    let entry = (number, &new.name, &new.body, &new.tags);
-    connection.prepare_cached(INDEX)?.execute(entry)?;
-    Ok(append_sqlite(connection, now, &[written(id, version)])?)
 }
 
-/// Names the product that caused a unique violation.
-fn sku_taken(connection: &Connection, error: StoreError, sku: &str) -> CatalogError {
-    if !matches!(error, StoreError::Duplicate(_)) {
-        return error.into();
+/// Names the product that has the SKU or the options of `new`.
+fn taken(connection: &Connection, new: &Prepared) -> Result<CatalogError, CatalogError> {
+    let sku = new.product.sku.clone();
+    let id = one(connection, BY_SKU, [&sku], |row| row.get(0))?.map(Uuid::from_bytes);
+    if id.is_some_and(|id| id != new.id) {
+        return Ok(CatalogError::SkuTaken { sku, id });
     }
-    match one(connection, BY_SKU, [sku], |row| row.get(0)) {
-        Ok(id) => CatalogError::SkuTaken {
-            sku: sku.to_owned(),
-            id: id.map(Uuid::from_bytes),
-        },
-        Err(error) => error,
-    }
+    let sku = one(
+        connection,
+        BY_OPTIONS,
+        [&new.product.slug, &new.options_key],
+        |row| row.get(0),
+    )?;
+    Ok(CatalogError::OptionsTaken { sku })
 }
 
 /// Creates the missing categories of a batch.
 fn add_categories(
     connection: &Connection,
     now: Timestamp,
-    batch: &[Indexed],
+    batch: &[Prepared],
 ) -> Result<(), CatalogError> {
-    let names = batch.iter().map(|new| new.row.product.category.as_str());
+    let names = batch.iter().flat_map(|new| new.product.categories());
     let mut statement = connection.prepare_cached(ADD_CATEGORY)?;
     for name in names.collect::<BTreeSet<&str>>() {
         statement.execute((name, now.as_micros()))?;

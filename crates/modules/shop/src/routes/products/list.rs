@@ -74,9 +74,6 @@ pub(crate) async fn list_products(
     parameters: Parameters,
 ) -> Result<Response, Problem> {
     let mut query = read(parameters)?;
-    if query.search_text().is_some() {
-        shop.host.guard.require_default(&Switch::Search)?;
-    }
     if query.sort == Some(Sort::Popular) {
         shop.host.guard.require_default(&Switch::SortPopular)?;
     }
@@ -150,14 +147,8 @@ fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
         match name.as_str() {
             "limit" => once(&mut query.limit, &name, number(&name, &value)?)?,
             "cursor" => once(&mut query.cursor, &name, value)?,
-            "q" => once(&mut query.search, &name, value)?,
+            "q" | "attribute" => {}
             "sku" => once(&mut query.sku, &name, value)?,
-            "attribute" => {
-                let form = "`attribute` must have the form `NAME:VALUE`";
-                let malformed = || Problem::new(ProblemKind::BAD_REQUEST).detail(form);
-                let (attribute, value) = value.split_once(':').ok_or_else(malformed)?;
-                filter(&mut query, attribute, value)?;
-            }
             "category" => once(&mut query.category, &name, value)?,
             "sort" => {
                 let sort = Sort::named(&value).ok_or_else(|| one_of(&name, &sorts()))?;
@@ -168,21 +159,11 @@ fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
                 let status = value.parse().map_err(|()| one_of(&name, &statuses))?;
                 query.statuses.push(status);
             }
-            _ => match name.strip_prefix("attr.") {
-                Some(attribute) => filter(&mut query, attribute, &value)?,
-                None => return Err(unknown(&name)),
-            },
+            _ if name.starts_with("attr.") => {}
+            _ => return Err(unknown(&name)),
         }
     }
     Ok(query)
-}
-
-fn filter(query: &mut ListQuery, name: &str, value: &str) -> Result<(), Problem> {
-    match query.attributes.insert(name.to_owned(), value.to_owned()) {
-        None => Ok(()),
-        Some(_) => Err(Problem::new(ProblemKind::BAD_REQUEST)
-            .detail(format!("duplicate filter for the attribute `{name}`"))),
-    }
 }
 
 fn sorts() -> String {

@@ -1,0 +1,71 @@
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use async_trait::async_trait;
+use rusqlite::Connection;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::Statement;
+
+use super::{SqliteCatalog, statement};
+use crate::backend::GroupStore;
+use crate::query::SizeLimit;
+use crate::row::read_product;
+use crate::{CatalogError, GroupSummary, MAX_PAGE_BYTES, Product};
+
+pub(super) static VARIANTS: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_variants", include_str!("variants.sql")));
+pub(super) static UNGROUPED: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_ungrouped", include_str!("ungrouped.sql")));
+pub(super) const GROUPS: &str = include_str!("groups.sql");
+
+#[async_trait]
+impl GroupStore for SqliteCatalog {
+    async fn variants(&self, slugs: &[&str]) -> Result<Vec<Product>, CatalogError> {
+        let slugs: BTreeSet<String> = slugs.iter().map(|slug| (*slug).to_owned()).collect();
+        let read = move |connection: &Connection| {
+            let mut statement = connection.prepare_cached(VARIANTS.sqlite(&[]).sql)?;
+            let mut found = Vec::new();
+            for slug in slugs {
+                let start = found.len();
+                for variant in statement.query_and_then([slug], |row| read_product(row))? {
+                    found.push(variant?);
+                }
+                found[start..]
+                    .sort_by_key(|variant| (variant.position.unwrap_or(i64::MAX), variant.id));
+            }
+            Ok(found)
+        };
+        self.sqlite.read("product_variants", read).await
+    }
+
+    async fn groups(
+        &self,
+        after: &str,
+        any_status: bool,
+        limit: u32,
+    ) -> Result<Vec<GroupSummary>, CatalogError> {
+        let after = after.to_owned();
+        let read = move |connection: &Connection| {
+            let mut statement = connection.prepare_cached(GROUPS)?;
+            let groups = statement.query_and_then((after, any_status, limit), |row| {
+                Ok(GroupSummary {
+                    slug: row.get(0)?,
+                    variant_count: row.get(1)?,
+                    updated_at: Timestamp::from_micros(row.get(2)?),
+                })
+            })?;
+            groups.collect()
+        };
+        self.sqlite.read("group_list", read).await
+    }
+
+    async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError> {
+        let read = move |connection: &Connection| {
+            let mut statement = connection.prepare_cached(UNGROUPED.sqlite(&[]).sql)?;
+            let products =
+                statement.query_and_then((after.as_bytes(), limit), |row| read_product(row))?;
+            SizeLimit::new(MAX_PAGE_BYTES).collect(products, |product| Some(product))
+        };
+        self.sqlite.read("product_ungrouped", read).await
+    }
+}

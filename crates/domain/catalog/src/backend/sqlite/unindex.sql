@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog_terms WHERE rowid = ?1

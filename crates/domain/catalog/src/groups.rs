@@ -1,0 +1,64 @@
+//! Groups: the products that have the same slug.
+
+use futures_util::stream::try_unfold;
+use futures_util::{Stream, StreamExt as _};
+use serde::Serialize;
+use stanchion_kernel::{Timestamp, Uuid};
+use utoipa::ToSchema;
+
+use crate::{Catalog, CatalogError, Product};
+
+/// Largest number of products with the same slug.
+pub const MAX_VARIANTS: usize = 2_048;
+/// Number of products after which a chunk of a scan ends.
+const CHUNK: u32 = 1_000;
+
+/// A group in a list of groups.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct GroupSummary {
+    /// Slug of the variants.
+    pub slug: String,
+    /// Number of variants.
+    pub variant_count: i64,
+    /// Time of the last change of one of these variants.
+    #[schema(value_type = String, format = DateTime)]
+    pub updated_at: Timestamp,
+}
+
+impl Catalog {
+    /// Reads all products of any status in chunks that contain only whole groups, in the order of
+    /// [`variants`](crate::backend::CatalogStore::variants). A chunk has at most 1,000 products plus one group.
+    ///
+    /// A product that changes during the scan can be missing or occur twice. Follow the change feed from before the scan to correct this.
+    pub fn scan(&self) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
+        let ungrouped = try_unfold(
+            (self.backend(), Uuid::nil()),
+            |(backend, after)| async move {
+                let products = backend.ungrouped(after, CHUNK).await?;
+                let last = products.last().map(|last| last.id);
+                Ok(last.map(|last| (products, (backend, last))))
+            },
+        );
+        let grouped = try_unfold(
+            (self.backend(), Vec::new(), String::new()),
+            |(backend, mut groups, after)| async move {
+                if groups.is_empty() {
+                    groups = backend.groups(&after, true, CHUNK).await?;
+                }
+                let mut room = i64::from(CHUNK);
+                let fitting = groups.iter().take_while(|group| {
+                    room -= group.variant_count;
+                    room + group.variant_count > 0
+                });
+                let slugs: Vec<&str> = fitting.map(|group| group.slug.as_str()).collect();
+                let Some(last) = slugs.last().map(|last| (*last).to_owned()) else {
+                    return Ok(None);
+                };
+                let products = backend.variants(&slugs).await?;
+                let rest = groups.split_off(slugs.len());
+                Ok(Some((products, (backend, rest, last))))
+            },
+        );
+        ungrouped.chain(grouped)
+    }
+}

@@ -1,0 +1,27 @@
+use serde::Serialize;
+use stanchion_stock::StockRow;
+use utoipa::ToSchema;
+
+/// Stock level of a SKU as shoppers see it, without counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Availability {
+    /// More units are available than the threshold `low_stock`.
+    InStock,
+    /// At least one unit is available, but no more than `low_stock`.
+    Low,
+    /// No unit is available.
+    SoldOut,
+}
+
+impl Availability {
+    /// Returns the availability of a SKU. Without a row, it has never received stock and is sold out.
+    #[must_use]
+    pub fn of(row: Option<&StockRow>) -> Self {
+        match row {
+            Some(row) if row.available() > row.low_stock => Self::InStock,
+            Some(row) if row.available() > 0 => Self::Low,
+            _ => Self::SoldOut,
+        }
+    }
+}
