@@ -18,7 +18,7 @@ const CODINGS: [&str; 3] = ["-gzip", "-br", "-zstd"];
 /// Memory that is enough for the tag of a product.
 const USUAL_BYTES: usize = 64;
 
-/// Strong entity tag, including the quotes.
+/// Entity tag, including the quotes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ETag(String);
 
@@ -32,7 +32,7 @@ pub enum Tags {
 }
 
 impl ETag {
-    /// Creates a tag. The text must only contain letters, digits, `-`, `_` and `.`.
+    /// Creates a strong tag. The text must only contain letters, digits, `-`, `_` and `.`.
     #[must_use]
     pub fn new(opaque: fmt::Arguments<'_>) -> Self {
         let mut tag = Self(String::with_capacity(USUAL_BYTES));
@@ -48,7 +48,14 @@ impl ETag {
     /// Text between the quotes.
     #[must_use]
     pub fn opaque(&self) -> &str {
-        self.0.trim_matches('"')
+        self.0.trim_start_matches("W/").trim_matches('"')
+    }
+
+    /// Makes the tag weak, for a body that is sent with several content codings.
+    #[must_use]
+    pub fn weak(mut self) -> Self {
+        self.0.insert_str(0, "W/");
+        self
     }
 
     /// Converts the tag to a header value.

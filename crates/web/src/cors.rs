@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use axum::http::header::{
-    AUTHORIZATION, CONTENT_TYPE, ETAG, IF_MATCH, IF_NONE_MATCH, LOCATION, RETRY_AFTER,
-    WWW_AUTHENTICATE,
+    ACCEPT_RANGES, AGE, ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_RANGE, CONTENT_TYPE, ETAG,
+    IF_MATCH, IF_NONE_MATCH, IF_RANGE, LOCATION, RANGE, RETRY_AFTER, VARY, WWW_AUTHENTICATE,
 };
 use axum::http::{HeaderName, HeaderValue, Method};
+use axum::response::Response;
 use stanchion_limiter::tower::{POLICY, STATE};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
@@ -45,15 +46,22 @@ pub(crate) fn layer(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigi
         ])
         .allow_headers([
             AUTHORIZATION,
+            CACHE_CONTROL,
             CONTENT_TYPE,
             IF_MATCH,
             IF_NONE_MATCH,
+            IF_RANGE,
+            RANGE,
             custom("idempotency-key"),
             custom("traceparent"),
             custom("tracestate"),
             custom("x-request-id"),
         ])
         .expose_headers([
+            ACCEPT_RANGES,
+            AGE,
+            ALLOW,
+            CONTENT_RANGE,
             ETAG,
             LOCATION,
             RETRY_AFTER,
@@ -67,6 +75,18 @@ pub(crate) fn layer(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigi
         ])
         .max_age(MAX_AGE);
     Ok(Some(layer))
+}
+
+/// Joins the `Vary` of the CORS layer with that of the route. nginx before 1.23 reads only the last one, and would mix up the variants.
+pub(crate) async fn join_vary(mut response: Response) -> Response {
+    let fields = response.headers().get_all(VARY).iter();
+    let fields: Vec<&[u8]> = fields.map(HeaderValue::as_bytes).collect();
+    if fields.len() > 1
+        && let Ok(joined) = HeaderValue::try_from(fields.join(&b", "[..]))
+    {
+        response.headers_mut().insert(VARY, joined);
+    }
+    response
 }
 
 /// Parses an origin. It consists of scheme, host and port only, because browsers compare the whole text.

@@ -14,13 +14,20 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures_util::stream::{self, Stream, StreamExt as _};
-use tokio::sync::Semaphore;
+use tokio::sync::{OnceCell, Semaphore};
 
 use crate::body;
 use crate::problem::{Problem, ProblemKind};
 
 /// Minimum size of a compressed response in bytes.
 const COMPRESS_ABOVE: u64 = 1024;
+
+/// Storage for the compressed form of one body. Cheap to clone.
+///
+/// Keep it with a cached body, and add a clone to the extensions of each response with this body. A
+/// [compressed route](crate::Route::compressed) then compresses the body only for the first request.
+#[derive(Clone, Debug, Default)]
+pub struct CompressOnce(Arc<OnceCell<Bytes>>);
 
 /// Threads that compress responses. Cheap to clone.
 #[derive(Clone)]
@@ -61,6 +68,19 @@ impl Threads {
         )
     }
 
+    /// Compresses a complete body, unless `once` has the result.
+    async fn compress_once(
+        &self,
+        body: Body,
+        once: Option<CompressOnce>,
+    ) -> Result<Bytes, Problem> {
+        let once = once.unwrap_or_default();
+        once.0
+            .get_or_try_init(|| self.compress(body))
+            .await
+            .cloned()
+    }
+
     /// Compresses the chunks of a body as they arrive.
     fn compress_chunks(&self, body: Body) -> impl Stream<Item = Result<Bytes, BoxError>> + use<> {
         let (threads, chunks) = (self.clone(), body.into_data_stream());
@@ -86,7 +106,7 @@ impl Threads {
     }
 }
 
-/// These responses are compressed for each request, so that the time matters more than the size.
+/// Most responses are compressed for a single request, so that the time matters more than the size.
 fn encoder() -> GzEncoder<Vec<u8>> {
     GzEncoder::new(Vec::new(), Compression::fast())
 }
@@ -104,16 +124,23 @@ pub(crate) async fn compress(
     if headers.contains_key(CONTENT_ENCODING) || size.is_some_and(|size| size < COMPRESS_ABOVE) {
         return response;
     }
-    headers.insert(VARY, HeaderValue::from_static("accept-encoding"));
+    let varies = |names: &HeaderValue| {
+        names
+            .to_str()
+            .is_ok_and(|names| names.contains("accept-encoding"))
+    };
+    if !headers.get_all(VARY).iter().any(varies) {
+        headers.append(VARY, HeaderValue::from_static("accept-encoding"));
+    }
     if !accepts_gzip {
         return response;
     }
     headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     headers.remove(CONTENT_LENGTH);
-    let (head, body) = response.into_parts();
+    let (mut head, body) = response.into_parts();
     let body = match size {
         None => Body::from_stream(threads.compress_chunks(body)),
-        Some(_) => match threads.compress(body).await {
+        Some(_) => match threads.compress_once(body, head.extensions.remove()).await {
             Ok(compressed) => Body::from(compressed),
             Err(problem) => return problem.into_response(),
         },
@@ -162,6 +189,14 @@ mod tests {
         let mut plain = String::new();
         GzDecoder::new(&*gzip).read_to_string(&mut plain).unwrap();
         assert_eq!(plain, "first second");
+    }
+
+    #[tokio::test]
+    async fn a_cached_body_is_compressed_once() {
+        let (threads, once) = (Threads::new(), CompressOnce::default());
+        let compress = || threads.compress_once(Body::from("body"), Some(once.clone()));
+        let (first, second) = (compress().await.unwrap(), compress().await.unwrap());
+        assert_eq!(first.as_ptr(), second.as_ptr());
     }
 
     #[test]

@@ -36,6 +36,7 @@ pub use config::{AuthConfig, ForwardedHeader, HttpConfig};
 pub use cors::NotAnOrigin;
 pub use draining::Draining;
 pub use guard::{Guard, GuardSection};
+pub use gzip::CompressOnce;
 pub use host::{Host, HostConfig};
 pub use limits::{Callers, Per, RouteLimit};
 pub use listener::{Certificate, Drained, Listener, ListenerError};

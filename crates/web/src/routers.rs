@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::handler::Handler as _;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn_with_state, map_response};
 use stanchion_guard::Class;
 
 use crate::api::Api;
@@ -47,6 +47,7 @@ impl Routers {
             let preflights = Middleware::for_preflights(shared);
             public = public
                 .layer(cors)
+                .layer(map_response(cors::join_vary))
                 .layer(from_fn_with_state(preflights, handle_preflight));
         }
         Ok(Self {

@@ -1,10 +1,11 @@
 use reqwest::{Method, StatusCode};
+use serde_json::Value;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
 use crate::limits::half_a_post;
 use crate::raw::Raw;
-use crate::world::{Fetch as _, SOON, World, problem};
+use crate::world::{Fetch as _, SOON, World, header, problem};
 
 fn preflight(world: &World, origin: &str) -> reqwest::RequestBuilder {
     world
@@ -80,4 +81,61 @@ async fn preflights_count_as_requests_in_progress() {
     drop(holder);
     let is_allowed = || async { status().await == StatusCode::OK };
     eventually("the permit is released", SOON, is_allowed).await;
+}
+
+/// Collects the request headers and the response headers of a part of the OpenAPI document.
+fn headers_of(value: &Value, sent: &mut Vec<String>, read: &mut Vec<String>) {
+    if value["in"] == "header" {
+        sent.extend(value["name"].as_str().map(str::to_owned));
+    }
+    read.extend(
+        value["headers"]
+            .as_object()
+            .into_iter()
+            .flat_map(|it| it.keys().cloned()),
+    );
+    let fields = value.as_object().into_iter().flat_map(|it| it.values());
+    for child in fields.chain(value.as_array().into_iter().flatten()) {
+        headers_of(child, sent, read);
+    }
+}
+
+#[tokio::test]
+async fn browsers_can_send_and_read_every_documented_header() {
+    let world = World::with_http(|http| http.cors_origins = vec!["*".to_owned()]).await;
+    let (mut sent, mut read) = (Vec::new(), Vec::new());
+    headers_of(
+        &world.get("/openapi.json").read_json().await,
+        &mut sent,
+        &mut read,
+    );
+    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs")).unwrap() {
+        let text = std::fs::read_to_string(file.unwrap().path()).unwrap_or_default();
+        let options = text
+            .split(" -H ")
+            .skip(1)
+            .filter_map(|it| it.split_once(':'));
+        sent.extend(options.map(|(name, _)| name.trim_start_matches(['"', '\'']).to_owned()));
+    }
+    // Browsers expose this one without a rule.
+    read.retain(|name| name != "Cache-Control");
+    let allowed = preflight(&world, "https://shop.example").fetch().await;
+    let exposed = world
+        .get("/v1/products")
+        .header("origin", "https://shop.example");
+    for (names, rule) in [
+        (sent, header(&allowed, "access-control-allow-headers")),
+        (
+            read,
+            header(&exposed.fetch().await, "access-control-expose-headers"),
+        ),
+    ] {
+        assert!(!names.is_empty());
+        for name in names {
+            assert!(
+                rule.split(',').any(|it| it.eq_ignore_ascii_case(&name)),
+                "{name}: {rule}"
+            );
+        }
+    }
 }

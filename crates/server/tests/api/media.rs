@@ -30,13 +30,17 @@ async fn world(anonymous_read: bool) -> World {
 
 #[tokio::test]
 async fn shared_caches_store_only_public_files() {
-    for (anonymous_read, expected) in [
-        (true, "public, max-age=31536000, immutable"),
-        (false, "private, max-age=31536000, immutable"),
+    for (anonymous_read, has_key, expected) in [
+        (true, false, "public, max-age=31536000, immutable"),
+        (true, true, "private, max-age=31536000, immutable"),
+        (false, true, "private, max-age=31536000, immutable"),
     ] {
         let world = world(anonymous_read).await;
         let key = world.key(&[Scope::CatalogRead]).await;
-        let get = || world.get_as(&key, RENDITION);
+        let get = || match has_key {
+            true => world.get_as(&key, RENDITION),
+            false => world.get(RENDITION),
+        };
         for (request, status) in [
             (get(), StatusCode::OK),
             (

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::header::{CONTENT_TYPE, USER_AGENT};
+use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use axum::http::{HeaderName, HeaderValue, StatusCode, Version};
 use axum::response::Response;
 use stanchion_incident::Outcome;
@@ -13,6 +13,7 @@ use tracing::Span;
 use tracing::field::Empty;
 
 use super::request_id::{self, RequestId};
+use super::security_headers::make_private;
 use super::state::{Middleware, RouteState, Shared};
 use crate::problem::{self, Problem, ProblemKind};
 use crate::route::RouteKind;
@@ -32,6 +33,7 @@ pub(super) struct RequestScope<'a> {
     context: TraceContext,
     client: IpAddr,
     pub(super) calls: Calls,
+    has_credentials: bool,
     finished: bool,
     pub(super) span: Span,
 }
@@ -71,6 +73,7 @@ impl<'a> RequestScope<'a> {
             route,
             id,
             trace,
+            has_credentials: headers.contains_key(AUTHORIZATION),
             finished: false,
             span,
         }
@@ -106,6 +109,9 @@ impl<'a> RequestScope<'a> {
         headers.insert(request_id::FIELD, self.id.header());
         if let Some(trace) = self.trace.header() {
             headers.insert(TRACE_RESPONSE, trace);
+        }
+        if self.has_credentials {
+            make_private(headers);
         }
         self.shared.security.add(headers);
         response

@@ -36,3 +36,14 @@ impl SecurityHeaders {
         }
     }
 }
+
+/// Forbids shared caches to store a response, and keeps its rules for private ones.
+pub(super) fn make_private(headers: &mut HeaderMap) {
+    let Some(Ok(rules)) = headers.get(CACHE_CONTROL).map(HeaderValue::to_str) else {
+        return;
+    };
+    if rules != NO_STORE && !rules.starts_with("private") {
+        let private = format!("private, {}", rules.trim_start_matches("public, "));
+        headers.insert(CACHE_CONTROL, private.try_into().unwrap_or(NO_STORE));
+    }
+}

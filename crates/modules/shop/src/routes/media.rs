@@ -48,7 +48,7 @@ pub(crate) struct RenditionFile(Vec<u8>);
     responses(
         (status = 200, description = "Whole file", content((RenditionFile = "image/jpeg"), (RenditionFile = "image/webp")), headers(
             ("ETag" = String, description = "Entity tag of the file"),
-            ("Cache-Control" = String, description = "One year, `immutable`; `private` if reading requires credentials"),
+            ("Cache-Control" = String, description = "One year, `immutable`; `private` for a request with credentials"),
             ("Accept-Ranges" = String, description = "`bytes`"),
         )),
         (status = 206, description = "Requested range", content((RenditionFile = "image/jpeg"), (RenditionFile = "image/webp")), headers(
