@@ -71,7 +71,7 @@ section! {
         drain_timeout_ms: u64 = 20_000, Integer(0..=3_600_000);
         /// Duration above which a request is logged at `info`.
         slow_request_ms: u64 = 1_000, Integer(10..=3_600_000);
-        /// `max-age` of active products; with 0 caches revalidate each time.
+        /// `max-age` of products, lists, searches and categories that are read without credentials; with 0 caches revalidate each time.
         product_max_age_seconds: u32 = 0, Integer(0..=86_400);
         /// Retention time of the response to an `Idempotency-Key`.
         idempotency_keep_seconds: u64 = 86_400, Integer(60..=2_592_000);

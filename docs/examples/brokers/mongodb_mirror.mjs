@@ -55,8 +55,9 @@ async function receive(request) {
 }
 
 function get(path) {
-  // Without no-cache, a server can respond from a cache that is older than the event.
-  return fetch(STANCHION_URL + path, { headers: { authorization: `Bearer ${STANCHION_KEY}`, "cache-control": "no-cache" } });
+  // Without these directives, a server can respond from a cache that is older than the event.
+  const headers = { authorization: `Bearer ${STANCHION_KEY}`, "cache-control": "no-cache, stale-if-error=0" };
+  return fetch(STANCHION_URL + path, { headers });
 }
 
 async function copyProduct(id) {

@@ -29,7 +29,7 @@ class Mirror:
 
     def get(self, path):
         # Another server can serve a request for a changed product, and its cache can be older than the change.
-        headers = {"Authorization": f"Bearer {self.key}", "Cache-Control": "no-cache"}
+        headers = {"Authorization": f"Bearer {self.key}", "Cache-Control": "no-cache, stale-if-error=0"}
         request = urllib.request.Request(self.url + path, headers=headers)
         return urllib.request.urlopen(request, timeout=TIMEOUT_S)
 

@@ -90,10 +90,10 @@ where
 
     /// Returns the value of a key, and calls `load` if there is no usable entry.
     ///
-    /// If a load fails, a value without a known change is returned as [`Source::Stale`].
+    /// A load runs in a task of its own, and keeps its resources until it ends, also if all its callers are gone.
     ///
     /// # Errors
-    /// The error of `load`, which all waiting callers share.
+    /// The error of `load`, which all waiting callers share. [`Cache::get_stale`] may have a value to return instead.
     pub async fn get<F>(
         &self,
         key: &K,
@@ -106,7 +106,7 @@ where
         if let Some(cached) = self.try_get(key, need, &load) {
             return Ok(cached);
         }
-        let cached = self.load(key, &load).await?;
+        let cached = self.load(key, need, &load).await?;
         self.0.observed.read(cached.source);
         Ok(cached)
     }
@@ -132,6 +132,40 @@ where
         self.find(key, need, &load)
     }
 
+    /// Returns the entry of a key as [`Source::Stale`], instead of the error of a load. The entry can be expired, and outdated unless
+    /// `need` is [`Need::Current`]. It is never further behind the database than the limit of the [`FeedAge`].
+    #[must_use]
+    pub fn get_stale(&self, key: &K, need: Need) -> Option<Cached<V>> {
+        let inner = &*self.0;
+        let entry = inner.table.get(key)?;
+        let source = inner.stale(&entry, inner.clock.monotonic(), need)?;
+        inner.observed.read(source);
+        Some(cached(entry, source))
+    }
+
+    /// Runs a load within the bound of all loads, and does not store its value. Like every load, it outlives its caller.
+    ///
+    /// # Errors
+    /// The error of `load`.
+    pub async fn bypass<F>(&self, load: F) -> Result<Cached<V>, Arc<E>>
+    where
+        F: Future<Output = Result<V, E>> + Send + 'static,
+    {
+        let permit = Arc::clone(&self.0.permits).acquire_owned().await;
+        let load = stanchion_kernel::calls::inherit(async move {
+            let _permit = permit;
+            load.await
+        });
+        let value = match tokio::spawn(load.in_current_span()).await {
+            Ok(loaded) => loaded.map_err(Arc::new)?,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            // Only the shutdown of the runtime cancels the task, and it cancels the caller too.
+            Err(_) => std::future::pending().await,
+        };
+        let source = Source::Bypassed;
+        Ok(Cached { value, source })
+    }
+
     /// Loads the value of a key if there is no usable entry. Unlike [`Cache::get`], this does not count as a read.
     ///
     /// # Errors
@@ -140,7 +174,7 @@ where
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
-        self.load(key, &load).await.map(drop)
+        self.load(key, Need::Current, &load).await.map(drop)
     }
 
     /// Loads a value in the background, unless the key is being loaded or too many loads are in progress. Does nothing before the first
@@ -173,7 +207,12 @@ where
         if let Some(shared) = self.0.shared.get() {
             shared.record(None, transaction, &self.0.feed);
         }
-        self.0.table.forget_all();
+        let now = self.0.clock.monotonic();
+        self.0.table.forget_all(match self.0.feed.state(now) {
+            FeedState::Current => now,
+            // The change can be as old as the outage of the feed.
+            _ => self.0.feed.read_at().unwrap_or_default(),
+        });
     }
 
     /// Removes an entry and detaches its load, after a change that the feed has not delivered yet. The transaction of the change is
@@ -206,12 +245,6 @@ where
         source.map(|_| entry.value)
     }
 
-    /// Whether a read of this key would join a load in progress.
-    #[must_use]
-    pub fn is_loading(&self, key: &K) -> bool {
-        self.0.table.can_join(key)
-    }
-
     /// Whether the cache has entries that it can return while the database is unavailable.
     #[must_use]
     pub fn can_serve(&self) -> bool {
@@ -239,7 +272,7 @@ where
     }
 
     /// Waits for the load of a key, unless it has a current entry.
-    async fn load<F>(&self, key: &K, load: &impl Fn() -> F) -> Result<Cached<V>, Arc<E>>
+    async fn load<F>(&self, key: &K, need: Need, load: &impl Fn() -> F) -> Result<Cached<V>, Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
@@ -247,10 +280,12 @@ where
         let now = inner.clock.monotonic();
         let state = inner.feed.state(now);
         if state == FeedState::Unknown {
-            return bypass(load()).await;
+            return self.bypass(load()).await;
         }
         let source = |entry: &Entry<V>| inner.source(entry, now, state, Need::Current);
-        let outcome = match inner.table.begin(key, source) {
+        // Otherwise frequent changes would replace each slow load with another one, and none would be stored.
+        let tolerates = |changed_at| now.saturating_sub(changed_at) < inner.grace(need);
+        let outcome = match inner.table.begin(key, source, tolerates) {
             Begun::Found(entry, source) => return Ok(cached(entry, source)),
             Begun::Joined(outcome) => outcome,
             Begun::Registered(registered) => {
@@ -260,10 +295,9 @@ where
             }
         };
         match finished(outcome).await {
-            Some(Ok(cached)) => Ok(cached),
-            Some(Err(error)) => inner.after_error(key).ok_or(error),
+            Some(result) => result,
             // The load panicked.
-            None => bypass(load()).await,
+            None => self.bypass(load()).await,
         }
     }
 
@@ -300,20 +334,40 @@ where
         state: FeedState,
         need: Need,
     ) -> Option<Source> {
-        let is_current = entry.epoch == self.table.epoch();
-        match state {
-            FeedState::Unknown => None,
-            _ if !is_current => {
-                let age = now.saturating_sub(entry.loaded_at);
-                let max_age = match need {
-                    Need::Current => Duration::ZERO,
-                    Need::Recent => self.config.max_outdated,
-                    Need::Within(max_age) => max_age,
-                };
-                (age < max_age).then_some(Source::Outdated)
-            }
-            FeedState::Stale(age) => Some(Source::Stale(age)),
-            FeedState::Current => (now < entry.expires_at).then_some(Source::Hit),
+        match (state, self.outdated_for(entry, now)) {
+            (FeedState::Unknown, _) => None,
+            (FeedState::Stale(age), None) => Some(Source::Stale(age)),
+            (FeedState::Stale(_), Some(_)) => self.stale(entry, now, need),
+            (FeedState::Current, _) if now >= entry.expires_at => None,
+            (FeedState::Current, None) => Some(Source::Hit),
+            (FeedState::Current, Some(age)) => (age < self.grace(need)).then_some(Source::Outdated),
+        }
+    }
+
+    /// Source of an entry that replaces an error; `None` if the entry cannot be used.
+    fn stale(&self, entry: &Entry<V>, now: Duration, need: Need) -> Option<Source> {
+        let unread = now.saturating_sub(self.feed.read_at()?);
+        let age = match self.outdated_for(entry, now) {
+            None => unread,
+            Some(_) if need == Need::Current => return None,
+            Some(age) => age.max(unread),
+        };
+        (age < self.feed.stale_for()).then_some(Source::Stale(age))
+    }
+
+    /// Time since the change that outdated an entry; `None` without one.
+    fn outdated_for(&self, entry: &Entry<V>, now: Duration) -> Option<Duration> {
+        let changed_at = self.table.outdated_at(entry.epoch)?;
+        // The entry contains all changes from before its load.
+        Some(now.saturating_sub(changed_at.max(entry.loaded_at)))
+    }
+
+    /// Time after a change in which a caller accepts the old value.
+    fn grace(&self, need: Need) -> Duration {
+        match need {
+            Need::Current => Duration::ZERO,
+            Need::Recent => self.config.max_outdated,
+            Need::Within(grace) => grace,
         }
     }
 
@@ -328,18 +382,6 @@ where
         let bits = u32::try_from(self.entropy.below(1 << 32)).unwrap_or_default();
         let random = (f64::from(bits) + 1.0) / 4_294_967_296.0;
         entry.took.as_secs_f64() * -random.ln() >= left.as_secs_f64()
-    }
-
-    /// Returns the entry of a key whose load has failed, if no change has outdated it.
-    fn after_error(&self, key: &K) -> Option<Cached<V>> {
-        let entry = self.table.get(key)?;
-        let now = self.clock.monotonic();
-        let age = match self.feed.state(now) {
-            FeedState::Current => Duration::ZERO,
-            FeedState::Stale(age) => age,
-            FeedState::Unknown => return None,
-        };
-        (entry.epoch == self.table.epoch()).then(|| cached(entry, Source::Stale(age)))
     }
 
     fn entry(&self, value: V, epoch: u64, loaded_at: Duration, ttl: Duration) -> Entry<V> {
@@ -472,14 +514,6 @@ fn cached<V>(entry: Entry<V>, source: Source) -> Cached<V> {
         value: entry.value,
         source,
     }
-}
-
-async fn bypass<V, E>(load: impl Future<Output = Result<V, E>>) -> Result<Cached<V>, Arc<E>> {
-    let value = load.await.map_err(Arc::new)?;
-    Ok(Cached {
-        value,
-        source: Source::Bypassed,
-    })
 }
 
 /// Waits for the result of a load; `None` if the load ended without one.

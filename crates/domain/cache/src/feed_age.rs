@@ -78,6 +78,11 @@ impl FeedAge {
         read_at != 0 && u128::from(now_us.saturating_sub(read_at)) < self.current_for.as_micros()
     }
 
+    /// Longest time by which a stale value can be behind the database.
+    pub(crate) fn stale_for(&self) -> Duration {
+        self.stale_for
+    }
+
     /// Start of the last complete read; `None` if the feed is not followed.
     pub(crate) fn read_at(&self) -> Option<Duration> {
         let read_at = self.read_at.load(Ordering::Acquire);

@@ -9,8 +9,8 @@ pub struct CacheConfig {
     pub max_bytes: u64,
     /// Time after which an entry is loaded again. Each entry gets up to 10 % less, so that entries do not expire together.
     pub ttl: Duration,
-    /// Maximum age of an entry that [`Cache::forget_all_after`](crate::Cache::forget_all_after) has outdated. It is returned for
-    /// [`Need::Recent`] while one load replaces it. Zero for never.
+    /// Grace period of an entry that [`Cache::forget_all_after`](crate::Cache::forget_all_after) has outdated, counted from that change.
+    /// The entry is returned for [`Need::Recent`] while one load replaces it. Zero for never.
     pub max_outdated: Duration,
     /// Maximum number of concurrent loads.
     pub max_loads: usize,
@@ -21,9 +21,9 @@ pub struct CacheConfig {
 pub enum Need {
     /// No change of the value has been read since its load began.
     Current,
-    /// Like `Current`, or younger than [`CacheConfig::max_outdated`].
+    /// Like `Current`, or outdated for less than [`CacheConfig::max_outdated`].
     Recent,
-    /// Like `Current`, or younger than this age. An outdated entry causes no load before it reaches the age.
+    /// Like `Current`, or outdated for less than this time. An outdated entry causes no load until then.
     Within(Duration),
 }
 
@@ -41,15 +41,15 @@ pub struct Cached<V> {
 pub enum Source {
     /// An entry without a known change.
     Hit,
-    /// An entry that a change may have outdated, and that is young enough for the [`Need`] of the caller.
+    /// An entry that a change may have outdated, within the grace period of the caller's [`Need`].
     Outdated,
-    /// An entry that may be outdated, because the change feed or the database cannot be read. Contains the time since the last
-    /// successful read of the feed.
+    /// An entry that may be outdated, because the change feed or the database cannot be read. Contains the time by which it
+    /// can be behind: since the change that outdated it, or since the last successful read of the feed.
     Stale(Duration),
     /// Redis, with all changes that this process knows.
     Shared,
     /// A load, which the cache has stored unless the key changed in the meantime.
     Loaded,
-    /// A load that the cache could not store, because no feed is followed.
+    /// A load that the cache could not store, because the feed is not followed or cannot be read.
     Bypassed,
 }

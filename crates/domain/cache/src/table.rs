@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod interleavings;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -23,6 +23,9 @@ const ENTRY_BYTES: u64 = 128;
 /// Expected size of an entry, and largest number of entries for which memory is allocated at the start.
 const EXPECTED_BYTES: u64 = 1024;
 const MAX_EXPECTED: u64 = 1_000_000;
+/// Changes within this time share a record of their time, so that [`MAX_ENDS`] records cover at least five minutes.
+const END_PRECISION: Duration = Duration::from_millis(10);
+const MAX_ENDS: usize = 1 << 15;
 
 /// Result of a load; `None` while it is in progress.
 pub(crate) type Outcome<V, E> = Option<Result<Cached<V>, Arc<E>>>;
@@ -63,6 +66,8 @@ pub(crate) struct Table<K, V, E> {
     entries: Cache<K, Entry<V>, Weigh<K, V>>,
     loads: Mutex<Loads<K, V, E>>,
     epoch: AtomicU64,
+    /// Recent epochs with the time of their end, in ascending order. It has its own lock, because [`Table::begin`] reads it.
+    ends: Mutex<VecDeque<(u64, Duration)>>,
 }
 
 struct Loads<K, V, E> {
@@ -88,6 +93,7 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
                 last_id: 0,
             }),
             epoch: AtomicU64::new(0),
+            ends: Mutex::default(),
         }
     }
 
@@ -100,16 +106,27 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.epoch.load(Ordering::Acquire)
     }
 
+    /// Time of the change that outdated the entries and loads of an epoch, or an earlier time; `None` for the current epoch.
+    pub(crate) fn outdated_at(&self, epoch: u64) -> Option<Duration> {
+        (epoch != self.epoch()).then(|| {
+            let ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+            let after = ends.partition_point(|(ended, _)| *ended <= epoch);
+            after.checked_sub(1).map_or(Duration::ZERO, |at| ends[at].1)
+        })
+    }
+
     /// Number of entries, and their size in bytes.
     pub(crate) fn size(&self) -> (usize, u64) {
         (self.entries.len(), self.entries.weight())
     }
 
-    /// Joins the load of a key, or registers a new one, unless `source` accepts the entry. A load that began before the last [`Table::forget_all`] is replaced.
+    /// Joins the load of a key, or registers a new one, unless `source` accepts the entry. An outdated load is replaced, unless
+    /// `tolerates` accepts the time of the change.
     pub(crate) fn begin(
         &self,
         key: &K,
         source: impl Fn(&Entry<V>) -> Option<Source>,
+        tolerates: impl Fn(Duration) -> bool,
     ) -> Begun<V, E> {
         let mut loads = self.loads();
         if let Some(entry) = self.entries.get(key)
@@ -117,19 +134,12 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         {
             return Begun::Found(entry, source);
         }
-        let epoch = self.epoch();
         match loads.by_key.get(key) {
-            Some(load) if load.epoch == epoch => Begun::Joined(load.outcome.subscribe()),
-            _ => Begun::Registered(loads.register(key, epoch)),
+            Some(load) if self.outdated_at(load.epoch).is_none_or(tolerates) => {
+                Begun::Joined(load.outcome.subscribe())
+            }
+            _ => Begun::Registered(loads.register(key, self.epoch())),
         }
-    }
-
-    pub(crate) fn can_join(&self, key: &K) -> bool {
-        let loads = self.loads();
-        loads
-            .by_key
-            .get(key)
-            .is_some_and(|load| load.epoch == self.epoch())
     }
 
     /// Registers a load to replace an entry; `None` if the key is being loaded.
@@ -171,9 +181,19 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.entries.remove(key);
     }
 
-    /// Outdates all entries and all loads in progress.
-    pub(crate) fn forget_all(&self) {
+    /// Outdates all entries and all loads in progress, because of a change at this time.
+    pub(crate) fn forget_all(&self, at: Duration) {
         let _loads = self.loads();
+        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        if ends
+            .back()
+            .is_none_or(|(_, last)| at >= *last + END_PRECISION)
+        {
+            if ends.len() == MAX_ENDS {
+                ends.pop_front();
+            }
+            ends.push_back((self.epoch(), at));
+        }
         self.epoch.fetch_add(1, Ordering::AcqRel);
     }
 

@@ -1,22 +1,29 @@
 mod audit;
 mod codec;
+mod load;
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
 use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Follower, Need, Redis, Source};
 use stanchion_catalog::backend::TOPIC;
 use stanchion_catalog::{
     Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort, Status,
 };
+use stanchion_guard::Class;
 use stanchion_kernel::{Entropy, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind, append};
 use stanchion_store::{Store, StoreError};
+use stanchion_web::auth::Caller;
 use stanchion_web::conditional::body_hash;
+use stanchion_web::{CompressOnce, Guard, Host, Problem};
+use tokio::sync::mpsc;
 
+use crate::problems::from_catalog;
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
 
@@ -25,19 +32,21 @@ const PURGE: &str = "cache";
 const ALL: &str = "*";
 /// Share of the memory that lists get: one part of this number.
 const LIST_SHARE: u64 = 4;
-/// Maximum number of concurrent loads of products, and of lists.
-const MAX_LOADS: usize = 64;
+/// Maximum number of changed products that wait for their load with the policy `through`. Their next reader loads further ones.
+const MAX_CHANGED: usize = 100_000;
 
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
-    /// A list can be up to one minute old.
+    /// A list can lack the changes of the last minute.
     Stale,
-    /// A list can be up to `cache.list_ms` old.
+    /// A list can lack the changes of the last `cache.list_ms`.
     Recent,
-    /// The result contains all changes that this server knows.
+    /// The result contains all changes that this server knows. A list is never stale.
     Known,
-    /// The result contains all changes that are committed before the call.
+    /// Like `Latest`, but a stale result replaces an error.
+    LatestOrStale,
+    /// The result contains all changes that are committed before the call. It is never stale.
     Latest,
 }
 
@@ -48,7 +57,7 @@ impl Freshness {
             Self::Stale => Some(Need::Within(Duration::from_mins(1))),
             Self::Recent => Some(Need::Recent),
             Self::Known => Some(Need::Current),
-            Self::Latest => None,
+            Self::LatestOrStale | Self::Latest => None,
         }
     }
 }
@@ -82,6 +91,27 @@ impl CachedProduct {
     }
 }
 
+/// A list as its JSON document.
+#[derive(Debug)]
+pub struct CachedList {
+    /// The JSON document.
+    pub json: Bytes,
+    /// [`body_hash`] of the document.
+    pub hash: u64,
+    /// The compressed document, after the first request for it.
+    pub compressed: CompressOnce,
+}
+
+impl CachedList {
+    fn new(json: Bytes) -> Arc<Self> {
+        Arc::new(Self {
+            hash: body_hash(&json),
+            json,
+            compressed: CompressOnce::default(),
+        })
+    }
+}
+
 /// Writes a value of the catalog as JSON.
 ///
 /// # Errors
@@ -101,8 +131,8 @@ pub enum ListKey {
     Categories,
 }
 
-type Products = Cache<Uuid, Option<Arc<CachedProduct>>, CatalogError>;
-type Lists = Cache<ListKey, Bytes, CatalogError>;
+type Products = Cache<Uuid, Option<Arc<CachedProduct>>, Problem>;
+type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 
 /// Cached reads of the catalog. Cheap to clone.
 ///
@@ -110,6 +140,7 @@ type Lists = Cache<ListKey, Bytes, CatalogError>;
 #[derive(Clone, Debug)]
 pub struct CatalogCache {
     catalog: Catalog,
+    guard: Guard,
     follower: Follower,
     products: Products,
     lists: Lists,
@@ -118,15 +149,16 @@ pub struct CatalogCache {
 }
 
 impl CatalogCache {
-    /// Creates an empty cache for the catalog in `store`. `entropy` is not used for secrets. `redis` needs PostgreSQL.
+    /// Creates an empty cache for the catalog of `host`. `entropy` is not used for secrets. `redis` needs PostgreSQL.
     #[must_use]
     pub fn new(
-        store: &Store,
+        host: &Host,
         catalog: Catalog,
         entropy: &Entropy,
         config: &CacheSection,
         redis: Option<&Redis>,
     ) -> Self {
+        let store = &host.store;
         let stale_if_error = Duration::from_secs(config.stale_if_error_seconds);
         let follower = match redis {
             Some(_) => Follower::sharing(store, stale_if_error),
@@ -138,7 +170,8 @@ impl CatalogCache {
             max_bytes,
             ttl: Duration::from_secs(config.ttl_seconds),
             max_outdated,
-            max_loads: MAX_LOADS,
+            // The guard must be the first limit that a load meets, because only its queues are fair and shed load.
+            max_loads: host.http.max_in_flight,
         };
         let (clock, age) = (store.clock(), follower.age());
         let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
@@ -152,7 +185,8 @@ impl CatalogCache {
         );
         let mut lists: Lists = Cache::new(
             lists,
-            |key, json| key.bytes() + json.len(),
+            // A quarter is added as an estimate for the compressed document.
+            |key, list| key.bytes() + list.json.len() * 5 / 4,
             age,
             clock.clone(),
             entropy.clone(),
@@ -165,6 +199,7 @@ impl CatalogCache {
             products,
             lists,
             catalog,
+            guard: host.guard.clone(),
             follower,
             auditor: Arc::new(Auditor::new(store.clone())),
             write_through: config.policy == CachePolicy::Through,
@@ -202,6 +237,15 @@ impl CatalogCache {
     /// # Errors
     /// Errors of the database at the start.
     pub async fn follow(&self) -> Result<Infallible, StoreError> {
+        let (changed, to_load) = mpsc::channel(MAX_CHANGED);
+        let age = self.follower.age();
+        let forget = |id, transaction| {
+            self.products.forget(&id, transaction);
+            // The first read of the feed can contain old changes.
+            if self.write_through && age.is_followed() {
+                let _next_reader_loads_it = changed.try_send(id);
+            }
+        };
         let apply = |changes: Changes<'_>| match changes {
             Changes::Any => self.forget_all(),
             Changes::One(Entry {
@@ -211,20 +255,24 @@ impl CatalogCache {
             }) if change.topic == TOPIC || change.topic == PURGE => {
                 self.lists.forget_all_after(*transaction);
                 match change.key.parse() {
-                    Ok(id) => self.forget(id, *transaction),
+                    Ok(id) => forget(id, *transaction),
                     Err(_) => self.products.forget_all_after(*transaction),
                 }
             }
             Changes::One(_) => {}
         };
-        self.follower.follow(apply).await
+        tokio::select! {
+            result = self.follower.follow(apply) => result,
+            never = self.load_changed(to_load) => Ok(never),
+        }
     }
 
-    /// Loads the `count` most popular active products, one page after another. Returns their number.
+    /// Loads the `count` most popular active products, one page after another. Returns their number. The guard does not limit these loads,
+    /// because the server does not accept requests yet.
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn warm(&self, count: u32) -> Result<u32, Arc<CatalogError>> {
+    pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.follower.started().await;
         let mut query = ListQuery {
             statuses: vec![Status::Active],
@@ -234,9 +282,10 @@ impl CatalogCache {
         let mut loaded = 0;
         while loaded < count {
             query.limit = Some((count - loaded).min(MAX_LIMIT));
-            let page = self.catalog.list(&query).await?;
+            let page = self.catalog.list(&query).await;
+            let page = page.map_err(|error| from_catalog(&error))?;
             let ids = page.items.iter().map(|product| product.id);
-            let load = |id| async move { self.products.warm(&id, || self.load(id)).await };
+            let load = |id| async move { self.products.warm(&id, || self.query(id)).await };
             try_join_all(ids.map(load)).await?;
             loaded += u32::try_from(page.items.len()).unwrap_or(u32::MAX);
             query.cursor = page.next_cursor;
@@ -247,16 +296,19 @@ impl CatalogCache {
         Ok(loaded)
     }
 
-    /// Reads a product; `None` if it does not exist or is deleted.
+    /// Reads a product; `None` if it does not exist or is deleted. A load counts against the share of `caller`, or of the server itself.
     ///
     /// # Errors
-    /// Errors of the database, if the product is not cached.
+    /// Overload and errors of the database, unless a stale product can replace them. A product with a known change never does.
     pub async fn product(
         &self,
         id: Uuid,
         freshness: Freshness,
-    ) -> Result<Cached<Option<Arc<CachedProduct>>>, Arc<CatalogError>> {
-        let found = self.read(&self.products, &id, freshness, || self.load(id));
+        caller: Option<&Caller>,
+    ) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
+        let if_error = (freshness != Freshness::Latest).then_some(Need::Current);
+        let load = || self.load(id, caller);
+        let found = self.read(&self.products, &id, freshness, if_error, load);
         let found = found.await?;
         if matches!(found.source, Source::Hit | Source::Shared) {
             self.sample(id);
@@ -273,46 +325,35 @@ impl CatalogCache {
     ) -> Option<Cached<Option<Arc<CachedProduct>>>> {
         let found = self
             .products
-            .try_get(&id, freshness.need()?, || self.load(id))?;
+            .try_get(&id, freshness.need()?, || self.load(id, None))?;
         if found.source == Source::Hit {
             self.sample(id);
         }
         Some(found)
     }
 
-    /// Like [`CatalogCache::list`], but returns `None` if the result needs the database.
-    pub fn try_list<F>(
-        &self,
-        key: &ListKey,
-        freshness: Freshness,
-        load: impl Fn() -> F,
-    ) -> Option<Cached<Bytes>>
-    where
-        F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
-    {
-        self.lists.try_get(key, freshness.need()?, load)
-    }
-
-    /// Whether a read of this list would join a load in progress.
-    #[must_use]
-    pub fn is_loading(&self, key: &ListKey) -> bool {
-        self.lists.is_loading(key)
-    }
-
-    /// Reads a list as JSON. `load` reads it from the database.
+    /// Reads a list. `load` reads its JSON from the database, and counts against the share of `caller`, or of the server itself.
     ///
     /// # Errors
-    /// The error of `load`, if the list is not cached.
+    /// Overload and the error of `load`, unless a stale list can replace them.
     pub async fn list<F>(
         &self,
         key: &ListKey,
         freshness: Freshness,
+        caller: Option<&Caller>,
         load: impl Fn() -> F,
-    ) -> Result<Cached<Bytes>, Arc<CatalogError>>
+    ) -> Result<Cached<Arc<CachedList>>, Problem>
     where
         F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
     {
-        self.read(&self.lists, key, freshness, load).await
+        let load = || {
+            let json = load().map_ok(CachedList::new);
+            let json = json.map_err(|error| from_catalog(&error));
+            self.admitted(Class::Lists, caller, json)
+        };
+        let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);
+        let if_error = (!is_strict).then_some(Need::Recent);
+        self.read(&self.lists, key, freshness, if_error, load).await
     }
 
     /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
@@ -340,38 +381,6 @@ impl CatalogCache {
         self.products.can_serve()
     }
 
-    async fn read<K, V, F>(
-        &self,
-        cache: &Cache<K, V, CatalogError>,
-        key: &K,
-        freshness: Freshness,
-        load: impl Fn() -> F,
-    ) -> Result<Cached<V>, Arc<CatalogError>>
-    where
-        K: Clone + Eq + std::hash::Hash + Send + Sync + 'static,
-        V: Clone + Send + Sync + 'static,
-        F: Future<Output = Result<V, CatalogError>> + Send + 'static,
-    {
-        let need = match freshness.need() {
-            Some(need) => need,
-            None if self.follower.catch_up().await.is_ok() => Need::Current,
-            None => {
-                return Ok(Cached {
-                    value: load().await?,
-                    source: Source::Bypassed,
-                });
-            }
-        };
-        cache.get(key, need, load).await
-    }
-
-    fn forget(&self, id: Uuid, transaction: u64) {
-        self.products.forget(&id, transaction);
-        if self.write_through {
-            self.products.refresh(&id, || self.load(id));
-        }
-    }
-
     /// Removes a product, and all lists because any of them may depend on it, without the feed.
     fn evict(&self, id: Uuid) {
         self.products.evict(&id);
@@ -381,18 +390,6 @@ impl CatalogCache {
     fn forget_all(&self) {
         self.products.forget_all();
         self.lists.forget_all();
-    }
-
-    fn load(
-        &self,
-        id: Uuid,
-    ) -> impl Future<Output = Result<Option<Arc<CachedProduct>>, CatalogError>> + Send + use<> {
-        let catalog = self.catalog.clone();
-        async move {
-            let product = catalog.product(id).await?;
-            let product = product.as_ref().map(CachedProduct::new).transpose()?;
-            Ok(product.map(Arc::new))
-        }
     }
 }
 

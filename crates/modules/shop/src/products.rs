@@ -71,7 +71,7 @@ impl Products {
         };
         Ok(Self(Arc::new(Inner {
             cache: CatalogCache::new(
-                store,
+                host,
                 catalog.clone(),
                 &entropy,
                 &settings.cache,

@@ -1,6 +1,7 @@
 //! The routes of products, images, stock and the change feed.
 
-mod cache_status;
+mod cached_list;
+mod caching;
 mod categories;
 mod changes;
 mod extract;

@@ -31,7 +31,7 @@ pub struct Shop {
     pub images: Images,
     pub(crate) host: Host,
     pub(crate) settings: ShopSettings,
-    /// `Cache-Control` of products that anyone may read.
+    /// `Cache-Control` of responses that anyone may read.
     pub(crate) public_caching: HeaderValue,
     /// One permit for each request that waits for changes.
     pub(crate) waiting_for_changes: Semaphore,
@@ -48,13 +48,15 @@ impl Shop {
         settings.media.create_directory()?;
         let images = ImageSettings::new(&settings.media, jobs.settings().memory_mb << 20)?;
         let max_age = host.http.product_max_age_seconds;
+        let stale = settings.cache.stale_if_error_seconds;
         Ok(Self {
             images: Images::new(&products, jobs.jobs.clone(), objects, images),
             sales: Sales::new(products.clone()),
             products,
             host: host.clone(),
             settings,
-            public_caching: format!("public, max-age={max_age}, must-revalidate").try_into()?,
+            public_caching: format!("public, max-age={max_age}, stale-if-error={stale}")
+                .try_into()?,
             waiting_for_changes: Semaphore::new(MAX_WAITING),
         })
     }

@@ -20,7 +20,7 @@ async fn a_cached_product_returns_not_modified_without_a_body() {
         assert_eq!(response.headers()["etag"].to_str().unwrap(), tag);
         assert_eq!(
             response.headers()["cache-control"],
-            "public, max-age=60, must-revalidate"
+            "public, max-age=60, stale-if-error=300"
         );
         assert!(response.bytes().await.unwrap().is_empty());
     }

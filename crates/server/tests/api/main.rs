@@ -24,6 +24,7 @@ macro_rules! on_both_databases {
 
 mod access;
 mod bad_input;
+mod caching;
 mod categories;
 mod changes;
 mod concurrency;

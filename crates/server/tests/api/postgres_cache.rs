@@ -297,6 +297,7 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     for path in &paths {
         assert_eq!(world.get_as(&reader, path).status().await, StatusCode::OK);
     }
+    assert_eq!(world.get_as(&writer, "/v1/categories").status().await, 200);
 
     postgres.stop().await;
     let is_stale = || async { status_of(&world, &paths[0]).await.ends_with("detail=stale") };
@@ -309,6 +310,7 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
         }
     }
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
+    only_explicit_requests_and_lists_of_writers_fail(&world, &paths[0], &writer).await;
     let rename = world.request(Method::PATCH, &paths[0]).bearer_auth(&writer);
     let rename = rename.header("if-match", "*").json(&json!({"name": "New"}));
     problem(rename.fetch().await, "unavailable").await;
@@ -316,6 +318,22 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     postgres.start_again().await;
     let is_current = || async { status_of(&world, &paths[0]).await == "stanchion; hit" };
     eventually("the cache is current", Duration::from_secs(30), is_current).await;
+}
+
+async fn only_explicit_requests_and_lists_of_writers_fail(world: &World, path: &str, writer: &str) {
+    let get = |path, directives| world.get(path).header("cache-control", directives);
+    for path in [path, "/v1/categories"] {
+        let implicit = get(path, "no-cache").fetch().await;
+        assert_eq!(implicit.status(), StatusCode::OK);
+        assert!(cache_status(&implicit).ends_with("detail=stale"));
+    }
+    for request in [
+        get(path, "no-cache, stale-if-error=0"),
+        get(path, "no-cache").header("if-none-match", "\"newer\""),
+        world.get_as(writer, "/v1/categories"),
+    ] {
+        problem(request.fetch().await, "unavailable").await;
+    }
 }
 
 /// Paths of all products.

@@ -54,7 +54,7 @@ async fn a_product_is_created_updated_and_deleted(world: World) {
     assert_eq!(header(&got, "etag"), first);
     assert_eq!(
         got.headers()["cache-control"],
-        "public, max-age=0, must-revalidate"
+        "public, max-age=0, stale-if-error=300"
     );
     assert_eq!(got.json::<Value>().await.unwrap(), body);
     change_and_delete(

@@ -27,7 +27,8 @@ async fn every_response_has_a_request_id_a_trace_and_security_headers() {
             header("content-security-policy"),
             "default-src 'none'; frame-ancestors 'none'"
         );
-        assert_eq!(header("cache-control"), "no-store");
+        let is_public = path == "/v1/products";
+        assert_eq!(header("cache-control") == "no-store", !is_public, "{path}");
         assert!(
             !response.headers().contains_key("strict-transport-security"),
             "not over plain HTTP"

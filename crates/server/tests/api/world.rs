@@ -17,7 +17,7 @@ use stanchion_limiter::Limiter;
 use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
 use stanchion_limiter::registry::Registry;
 use stanchion_limits_api::BackendWord;
-use stanchion_shop::CacheSection;
+use stanchion_shop::{CacheSection, CatalogCache};
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, TempDir, eventually};
@@ -68,6 +68,7 @@ pub(crate) struct World {
     pub(crate) job_store: Arc<dyn JobStore>,
     pub(crate) limits: Registry,
     pub(crate) guard: Guard,
+    pub(crate) cache: CatalogCache,
     pub(crate) routes: Vec<RouteInfo>,
     pub(crate) draining: Draining,
     pub(crate) stop: CancellationToken,
@@ -133,6 +134,7 @@ impl World {
             job_store: modules.jobs.jobs.job_store().clone(),
             limits: modules.limits.registry.clone(),
             guard: host.guard,
+            cache: modules.shop.products.cache().clone(),
             routes: routers.routes,
             draining,
             stop,

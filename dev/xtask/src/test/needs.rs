@@ -85,11 +85,12 @@ const TOOLS: &[Need] = &[
     PythonModule("standardwebhooks", "standardwebhooks==1.*"),
     JDK,
     Jar(JDBC_DRIVER),
-    // Checks of the alert rules, the Kubernetes manifest, the systemd unit and the configuration of the load balancer.
+    // Checks of the alert rules, the Kubernetes manifest, the systemd unit and the configurations of the proxies.
     Debian("promtool", "prometheus"),
     PythonTool("kubernetes-validate", "kubernetes-validate==1.*"),
     Debian("systemd-analyze", "systemd"),
     Debian("haproxy", "haproxy"),
+    Debian("nginx", "nginx-light"),
 ];
 /// Further needs of its slow tests.
 const SLOW_TOOLS: &[Need] = &[

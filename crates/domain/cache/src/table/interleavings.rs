@@ -1,11 +1,13 @@
 //! All interleavings of two requests, a write and a read of the change feed, with the real table.
 //!
 //! A request must not get a value that is older than a write that was acknowledged before the request. Deliberately wrong variants
-//! show that the test finds such values.
+//! show that the test finds such values. This also holds for the stale value that replaces the error of a load.
 
 use super::*;
 
 const KEY: u8 = 0;
+/// Result of a request without a value. No version is newer.
+const ERROR: u64 = u64::MAX;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Variant {
@@ -18,6 +20,8 @@ enum Variant {
     ForgottenBeforeTheCommit,
     LoadStaysRegistered,
     CheckedAndStoredInTwoSteps,
+    OutdatedLoadIsJoined,
+    OutdatedEntryReplacesAnError,
 }
 
 /// Progress of a request.
@@ -27,6 +31,7 @@ enum Request {
     Registered(Arc<Load<u64, ()>>),
     Read(Arc<Load<u64, ()>>, u64),
     Checked(Arc<Load<u64, ()>>, u64),
+    Failed,
     Done(u64),
 }
 
@@ -41,6 +46,8 @@ enum Write {
 
 struct World {
     variant: Variant,
+    /// Request whose load fails.
+    failing: Option<usize>,
     table: Table<u8, u64, ()>,
     /// Version in the database.
     version: u64,
@@ -56,9 +63,10 @@ const WRITER: usize = 2;
 const FEED: usize = 3;
 
 impl World {
-    fn new(variant: Variant) -> Self {
+    fn new(variant: Variant, failing: Option<usize>) -> Self {
         Self {
             variant,
+            failing,
             table: Table::new(10_000, |_, _| 8),
             version: 0,
             reading: None,
@@ -118,7 +126,9 @@ impl World {
     fn forget(&self) {
         match self.variant {
             Variant::Correct | Variant::CheckedAndStoredInTwoSteps => self.table.forget(&KEY),
-            Variant::CorrectWithoutTheKey => self.table.forget_all(),
+            Variant::CorrectWithoutTheKey
+            | Variant::OutdatedLoadIsJoined
+            | Variant::OutdatedEntryReplacesAnError => self.table.forget_all(Duration::ZERO),
             Variant::Cleared => self.table.clear(),
             Variant::NeverForgotten | Variant::ForgottenBeforeTheCommit => {}
             Variant::LoadStaysRegistered => drop(self.table.entries.remove(&KEY)),
@@ -135,7 +145,8 @@ impl World {
                 };
                 let is_current =
                     |entry: &Entry<u64>| (entry.epoch == self.table.epoch()).then_some(Source::Hit);
-                let begun = self.table.begin(&KEY, is_current);
+                let tolerates = |_| self.variant == Variant::OutdatedLoadIsJoined;
+                let begun = self.table.begin(&KEY, is_current, tolerates);
                 self.requests[actor].1 = acknowledged;
                 match begun {
                     Begun::Found(entry, _) => Request::Done(entry.value),
@@ -146,8 +157,14 @@ impl World {
             Request::Waiting(outcome) => {
                 let value = outcome.borrow().clone();
                 let cached = value.and_then(Result::ok);
-                Request::Done(cached.map_or(0, |cached| cached.value))
+                cached.map_or(Request::Failed, |cached| Request::Done(cached.value))
             }
+            Request::Registered(load) if self.failing == Some(actor) => {
+                load.outcome.send_replace(Some(Err(Arc::new(()))));
+                self.table.end(&KEY, &load);
+                Request::Failed
+            }
+            Request::Failed => Request::Done(self.stale_value().unwrap_or(ERROR)),
             Request::Registered(load) => Request::Read(load, self.version),
             Request::Read(load, value) if self.variant == Variant::CheckedAndStoredInTwoSteps => {
                 match self.table.loads().remove(&KEY, &load) {
@@ -166,6 +183,13 @@ impl World {
             Request::Done(value) => Request::Done(value),
         };
         self.requests[actor].0 = next;
+    }
+
+    fn stale_value(&self) -> Option<u64> {
+        let entry = self.table.get(&KEY)?;
+        let is_outdated = self.table.outdated_at(entry.epoch).is_some();
+        (!is_outdated || self.variant == Variant::OutdatedEntryReplacesAnError)
+            .then_some(entry.value)
     }
 
     fn has_stale_read(&self) -> bool {
@@ -194,13 +218,17 @@ fn finish(load: &Load<u64, ()>, value: u64) -> Request {
     Request::Done(value)
 }
 
-/// Runs every interleaving. Returns their number, or the first one with a stale read as a list of actors.
+/// Runs every interleaving, with and without a failing load. Returns their number, or the first one with a stale read as a list of actors.
 fn explore(variant: Variant) -> Result<usize, Vec<usize>> {
+    Ok(explore_with(variant, None)? + explore_with(variant, Some(1))?)
+}
+
+fn explore_with(variant: Variant, failing: Option<usize>) -> Result<usize, Vec<usize>> {
     let mut runs = 0;
     // For each step the chosen actor, as an index into those that can continue, and their number.
     let mut choices: Vec<(usize, usize)> = Vec::new();
     loop {
-        let mut world = World::new(variant);
+        let mut world = World::new(variant, failing);
         let mut actors = Vec::new();
         loop {
             let ready: Vec<usize> = (0..=FEED).filter(|at| world.can_continue(*at)).collect();
@@ -252,6 +280,8 @@ fn wrong_variants_return_old_values() {
         Variant::ForgottenBeforeTheCommit,
         Variant::LoadStaysRegistered,
         Variant::CheckedAndStoredInTwoSteps,
+        Variant::OutdatedLoadIsJoined,
+        Variant::OutdatedEntryReplacesAnError,
     ] {
         assert!(explore(variant).is_err(), "{variant:?}");
     }

@@ -56,7 +56,8 @@ impl Subject {
 
     async fn read_without_database(&self) -> Result<Cached<u32>, Arc<&'static str>> {
         let load = || async { Err("unavailable") };
-        self.cache.get(&1, Need::Current, load).await
+        let read = self.cache.get(&1, Need::Current, load).await;
+        read.or_else(|error| self.cache.get_stale(&1, Need::Current).ok_or(error))
     }
 
     fn advance(&self, by: Duration) {
@@ -147,6 +148,46 @@ async fn an_outdated_value_is_returned_for_a_limited_time_while_one_load_replace
     subject.cache.forget_all();
     assert!(!subject.cache.can_serve());
     assert_eq!(subject.read(Need::Recent).await, cached(4, Source::Loaded));
+}
+
+#[tokio::test]
+async fn the_grace_period_and_the_age_of_a_stale_value_count_from_the_first_change() {
+    let second = Duration::from_secs(1);
+    let subject = Subject::new(|_| {});
+    subject.read(Need::Current).await;
+    subject.advance(second * 50);
+    subject.cache.forget_all_after(1);
+    assert_eq!(
+        subject.read(Need::Within(second)).await,
+        cached(1, Source::Outdated)
+    );
+    subject.advance(second);
+    subject.cache.forget_all_after(2);
+    let stale = |need| subject.cache.get_stale(&1, need);
+    assert_eq!(stale(Need::Recent), Some(cached(1, Source::Stale(second))));
+    assert_eq!(stale(Need::Current), None);
+    subject.advance(STALE_FOR.saturating_sub(second));
+    assert_eq!(stale(Need::Recent), None);
+
+    // A change that arrives after an outage of the feed can be as old as the outage.
+    subject.read(Need::Current).await;
+    subject.hand.advance(second * 20);
+    subject.cache.forget_all_after(3);
+    subject.advance(Duration::ZERO);
+    assert_eq!(
+        stale(Need::Recent),
+        Some(cached(2, Source::Stale(second * 20)))
+    );
+}
+
+#[tokio::test]
+async fn a_change_starts_no_second_load_within_the_grace_period() {
+    let subject = Subject::new(|config| config.max_outdated = Duration::from_secs(1));
+    let mut first = Box::pin(subject.read(Need::Recent));
+    assert!(futures_util::poll!(&mut first).is_pending());
+    subject.cache.forget_all_after(1);
+    assert_eq!(subject.read(Need::Recent).await.value, 1);
+    assert_eq!(subject.read(Need::Current).await.value, 2);
 }
 
 #[tokio::test]

@@ -73,11 +73,11 @@ impl CatalogCache {
     /// Whether the cached product has the content in the database; `None` if it is not cached any more, or has changed during the
     /// comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
-        let before = self.load(id).await.ok()?;
+        let before = self.load(id, None).await.ok()?;
         // All changes up to `before` are applied now.
         self.follower.catch_up().await.ok()?;
         let cached = self.products.peek(&id)?;
-        let after = self.load(id).await.ok()?;
+        let after = self.load(id, None).await.ok()?;
         (before == after).then_some(cached == after)
     }
 }

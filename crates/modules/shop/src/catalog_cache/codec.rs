@@ -7,7 +7,7 @@ use stanchion_cache::Codec;
 use stanchion_catalog::{Revision, Status};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use super::{CachedProduct, ListKey, body_hash};
+use super::{CachedList, CachedProduct, ListKey, body_hash};
 
 pub(super) const PRODUCTS: Codec<Uuid, Option<Arc<CachedProduct>>> = Codec {
     key: |id| id.to_string(),
@@ -15,11 +15,11 @@ pub(super) const PRODUCTS: Codec<Uuid, Option<Arc<CachedProduct>>> = Codec {
     read: read_product,
 };
 
-pub(super) const LISTS: Codec<ListKey, Bytes> = Codec {
+pub(super) const LISTS: Codec<ListKey, Arc<CachedList>> = Codec {
     // The text contains all fields, also those that are added later.
     key: |key| format!("{key:?}"),
-    write: |json| json.to_vec(),
-    read: |json| Some(json.clone()),
+    write: |list| list.json.to_vec(),
+    read: |json| Some(CachedList::new(json.clone())),
 };
 
 /// Size of the status, the version and the time.

@@ -8,8 +8,8 @@ use stanchion_web::auth::Caller;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use super::products::list::cached_list;
-use crate::routes::cache_status::NoCache;
+use super::cached_list::cached_list;
+use super::caching::CacheHeaders;
 use crate::{ListKey, Shop, json};
 
 /// List of categories.
@@ -22,13 +22,15 @@ pub(crate) struct CategoryList {
 /// List all categories, sorted by name
 #[utoipa::path(get, path = "/v1/categories", tag = "catalog", responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
+        ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
+        ("Cache-Control" = String, description = "Caching rules"),
         ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
     )),
 ))]
 pub(crate) async fn list_categories(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
-    no_cache: NoCache,
+    request: CacheHeaders,
 ) -> Result<Response, Problem> {
     let load = || {
         let catalog = shop.products.catalog().clone();
@@ -37,5 +39,5 @@ pub(crate) async fn list_categories(
             json(&CategoryList { items })
         }
     };
-    cached_list(&shop, &caller, &no_cache, &ListKey::Categories, load).await
+    cached_list(&shop, &caller, &request, &ListKey::Categories, load).await
 }

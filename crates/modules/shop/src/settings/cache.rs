@@ -8,17 +8,17 @@ use stanchion_kernel::settings::ServerUrl;
 section! {
     /// `[cache]`: the cache of products and lists in the memory of each server.
     [cache] CacheSection {
-        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and searches.
+        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists.
         l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
         /// `aside`: a changed product is loaded by its next reader. `through`: each server loads it immediately.
         policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);
         /// Time after which an entry is loaded again, also without a change.
         ttl_seconds: u64 = 3_600, Integer(1..=604_800);
-        /// Maximum age of lists and searches after a change of any product. Callers with the scope `catalog:write` always get
-        /// current lists.
+        /// Time after a change of any product in which the old lists are returned while they are loaded again. Callers with the scope
+        /// `catalog:write` always get current lists.
         list_ms: u64 = 1_000, Integer(0..=60_000);
-        /// Time for which cached products are returned while the database is unavailable. API keys that this server knows stay valid
-        /// for reads.
+        /// Time for which stale products and lists are returned while the database is unavailable or overloaded; also `stale-if-error` of
+        /// public responses. API keys that this server knows stay valid for reads during an outage.
         stale_if_error_seconds: u64 = 300, Integer(0..=86_400);
         /// Number of the most popular products that a server loads before it accepts requests; 0 disables this. It takes 3 seconds at most.
         warm_products: u32 = 1_000, Integer(0..=100_000);

@@ -41,7 +41,10 @@ async fn warm(cache: &CatalogCache, products: u32) {
     }
     match tokio::time::timeout(MAX_WARMING, cache.warm(products)).await {
         Ok(Ok(products)) => tracing::info!(products, "loaded popular products into the cache"),
-        Ok(Err(error)) => tracing::warn!(%error, "cannot load popular products into the cache"),
+        Ok(Err(problem)) => tracing::warn!(
+            error = problem.kind().name(),
+            "cannot load popular products into the cache"
+        ),
         Err(_) => tracing::warn!("popular products were not loaded into the cache in time"),
     }
 }

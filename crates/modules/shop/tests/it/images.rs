@@ -202,7 +202,12 @@ async fn an_upload_without_http_obeys_read_only_and_reaches_the_cache() {
     let product = shop.product("A-1", "active").await;
     let (cache, followed) = (shop.products.cache(), shop.products.cache().clone());
     let _following = AbortOnDropHandle::new(tokio::spawn(async move { followed.follow().await }));
-    let read = || async { cache.product(product.id, Freshness::Known).await.unwrap() };
+    let read = || async {
+        cache
+            .product(product.id, Freshness::Known, None)
+            .await
+            .unwrap()
+    };
     let is_cached = || async { read().await.source == Source::Hit };
     eventually("the product is cached", DEADLINE, is_cached).await;
     for seed in 1..=5 {

@@ -16,6 +16,7 @@ use stanchion_testkit::{
     Postgres, PostgresOptions, Redis as RedisServer, RedisCluster, RedisOptions, Sentinels,
     SentinelsOptions, eventually,
 };
+use stanchion_web::{Host, HostConfig};
 use tokio::task::JoinSet;
 
 use crate::shop::{DEADLINE, new_product};
@@ -32,12 +33,18 @@ impl Server {
         let (clock, entropy) = (Clock::system(), Entropy::system());
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
-        let migrations = [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
+        let migrations = [
+            stanchion_store::MIGRATIONS,
+            stanchion_catalog::MIGRATIONS,
+            stanchion_guard::MIGRATIONS,
+        ];
         store.migrate(&migrations).await.unwrap();
         store.ready().await.unwrap();
         let catalog = Catalog::new(&store, Ids::new(clock, entropy.clone()));
         let (section, redis) = (CacheSection::default(), Redis::new(config(place)).unwrap());
-        let cache = CatalogCache::new(&store, catalog.clone(), &entropy, &section, Some(&redis));
+        let host = Host::open(store.clone(), HostConfig::default(), Default::default());
+        let host = host.await.unwrap();
+        let cache = CatalogCache::new(&host, catalog.clone(), &entropy, &section, Some(&redis));
         let mut follow = JoinSet::new();
         let followed = cache.clone();
         follow.spawn(async move {
@@ -72,7 +79,7 @@ impl Server {
 
     /// JSON document of a product, and its source. The document of a missing product is empty.
     async fn read(&self, id: Uuid, freshness: Freshness) -> (String, Source) {
-        let found = self.cache.product(id, freshness).await.unwrap();
+        let found = self.cache.product(id, freshness, None).await.unwrap();
         let json = found.value.map(|product| product.json.to_vec());
         (
             String::from_utf8(json.unwrap_or_default()).unwrap(),
@@ -87,7 +94,7 @@ impl Server {
         };
         let load = || async { Ok(Bytes::from_static(b"{}")) };
         let key = ListKey::Products(query);
-        let list = self.cache.list(&key, Freshness::Latest, load);
+        let list = self.cache.list(&key, Freshness::Latest, None, load);
         list.await.unwrap().source
     }
 

@@ -1,26 +1,22 @@
 use std::sync::Arc;
 
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use stanchion_catalog::Product;
-use stanchion_guard::Class;
 use stanchion_web::auth::Caller;
-use stanchion_web::conditional::IfNoneMatch;
 use stanchion_web::extract::Id;
 use stanchion_web::problem::{Problem, ProblemKind};
 
-use super::representation::{JSON, describe, etag, may_be_newer};
-use crate::routes::cache_status::{self, NoCache};
+use super::representation::{etag, may_be_newer};
+use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::visibility::sees;
-use crate::{Freshness, Shop};
+use crate::{Freshness, Shop, Source};
 
 /// Get a product
 ///
 /// Callers without `catalog:write` see only active products. The response can come from the cache of the server, which contains all
-/// writes that this server has acknowledged. With `Cache-Control: no-cache`, it contains the writes of all servers.
+/// writes that this server has acknowledged. With `Cache-Control: no-cache`, it contains the writes of all servers. While the database
+/// is unavailable, it can be stale, unless the request has `Cache-Control: stale-if-error=0`.
 #[utoipa::path(get, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
@@ -41,27 +37,17 @@ pub(crate) async fn get_product(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
     caller: Caller,
-    IfNoneMatch(known): IfNoneMatch,
-    NoCache(no_cache): NoCache,
+    request: CacheHeaders,
 ) -> Result<Response, Problem> {
-    let freshness = match no_cache {
-        true => Freshness::Latest,
-        false => Freshness::Known,
-    };
+    let freshness = request.freshness.unwrap_or(Freshness::Known);
     // Boxed, so that a hit does not copy the state of a load.
-    let load = |freshness| {
-        Box::pin(cache_status::load(
-            &shop.host.guard,
-            Class::Reads,
-            &caller,
-            shop.products.cache().product(id, freshness),
-        ))
-    };
+    let load = |freshness| Box::pin(shop.products.cache().product(id, freshness, Some(&caller)));
     let mut found = match shop.products.cache().try_product(id, freshness) {
         Some(found) => found,
         None => load(freshness).await?,
     };
-    if !no_cache && let Some(known) = &known {
+    let is_latest = request.freshness.is_some() && !matches!(found.source, Source::Stale(_));
+    if !is_latest && let Some(known) = &request.known {
         let revision = found.value.as_ref().map(|product| product.revision);
         if may_be_newer(&shop, known, revision) {
             found = load(Freshness::Latest).await?;
@@ -69,14 +55,6 @@ pub(crate) async fn get_product(
     }
     let product = found.value.filter(|product| sees(&caller, product.status));
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
-    let mut response = cache_status::response(Body::empty(), found.source);
-    let headers = response.headers_mut();
-    describe(&shop, &product, headers);
-    if known.is_some_and(|known| known.has(&etag(&shop, &product))) {
-        *response.status_mut() = StatusCode::NOT_MODIFIED;
-        return Ok(response);
-    }
-    headers.insert(CONTENT_TYPE, JSON);
-    *response.body_mut() = Body::from(product.json.clone());
-    Ok(response)
+    let response = request.respond(&shop, etag(&shop, &product), product.json.clone());
+    Ok(with_status(response, found.source))
 }

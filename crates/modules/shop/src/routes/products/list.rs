@@ -1,11 +1,11 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::response::{IntoResponse as _, Response};
-use bytes::Bytes;
+use axum::http::HeaderMap;
+use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{CatalogError, ListQuery, Product, Sort, Status};
-use stanchion_guard::{Class, Switch};
+use stanchion_catalog::{ListQuery, Product, Sort, Status};
+use stanchion_guard::Switch;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
@@ -14,9 +14,10 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::problems::{PageProblems, from_catalog};
-use crate::routes::cache_status::{self, NoCache};
+use crate::routes::cached_list::cached_list;
+use crate::routes::caching::{CacheHeaders, public_json};
 use crate::routes::visibility::sees_everything;
-use crate::{Freshness, ListKey, Shop, json};
+use crate::{ListKey, Shop, json};
 
 /// A page of products.
 #[derive(Serialize, ToSchema)]
@@ -46,8 +47,8 @@ impl ToSchema for SortName {}
 ///
 /// Pages are stable: a product that does not change is returned exactly once, even if other products are written between two
 /// pages. With `sort=popular`, this applies until the next calculation of the order, which takes place every 10 minutes. A page ends
-/// early after about 1 MB. Callers without `catalog:write` see only active products, and can get a page that is up to `cache.list_ms` old,
-/// unless they send `Cache-Control: no-cache`.
+/// early after about 1 MB. Callers without `catalog:write` see only active products, and can get a page without the changes of the last
+/// `cache.list_ms`, unless they send `Cache-Control: no-cache`.
 #[utoipa::path(get, path = "/v1/products", tag = "catalog",
     params(
         ("limit" = Option<u32>, Query, description = "Maximum number of products; default 50", minimum = 1, maximum = 200),
@@ -63,6 +64,8 @@ impl ToSchema for SortName {}
     ),
     responses(
         (status = 200, description = "Page of results", body = ProductPage, headers(
+            ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
+            ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
         )),
         PageProblems,
@@ -70,7 +73,8 @@ impl ToSchema for SortName {}
 pub(crate) async fn list_products(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
-    no_cache: NoCache,
+    request: CacheHeaders,
+    headers: HeaderMap,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
     let mut query = read(parameters)?;
@@ -84,7 +88,8 @@ pub(crate) async fn list_products(
                 items: Vec::new(),
                 next_cursor: None,
             };
-            return Ok(axum::Json(nothing).into_response());
+            let nothing = json(&nothing).map_err(|error| from_catalog(&error))?;
+            return Ok(public_json(&shop, &headers, nothing));
         }
     }
     let load = || {
@@ -98,47 +103,7 @@ pub(crate) async fn list_products(
         }
     };
     let key = ListKey::Products(query.clone());
-    cached_list(&shop, &caller, &no_cache, &key, load).await
-}
-
-/// Responds with a cached list, or loads it within the concurrency limit of lists.
-pub(crate) async fn cached_list<F>(
-    shop: &Shop,
-    caller: &Caller,
-    no_cache: &NoCache,
-    key: &ListKey,
-    load: impl Fn() -> F,
-) -> Result<Response, Problem>
-where
-    F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
-{
-    let freshness = freshness(shop, caller, no_cache);
-    if let Some(found) = shop.products.cache().try_list(key, freshness, &load) {
-        return Ok(cache_status::list(found));
-    }
-    let list = Box::pin(shop.products.cache().list(key, freshness, load));
-    let found = match shop.products.cache().is_loading(key) {
-        // Callers that share a load need no slot.
-        true => list.await.map_err(|error| from_catalog(&error))?,
-        false => cache_status::load(&shop.host.guard, Class::Lists, caller, list).await?,
-    };
-    Ok(cache_status::list(found))
-}
-
-/// Callers that write get lists with all changes that this server knows.
-fn freshness(shop: &Shop, caller: &Caller, NoCache(no_cache): &NoCache) -> Freshness {
-    let stale_reads = || {
-        shop.host
-            .guard
-            .mitigations
-            .check_switch(&Switch::StaleReads)
-    };
-    match no_cache {
-        true => Freshness::Latest,
-        false if sees_everything(caller) => Freshness::Known,
-        false if stale_reads().is_enabled => Freshness::Stale,
-        false => Freshness::Recent,
-    }
+    cached_list(&shop, &caller, &request, &key, load).await
 }
 
 fn read(parameters: Parameters) -> Result<ListQuery, Problem> {

@@ -1,16 +1,15 @@
 //! Responses with products, and their entity tags.
 
+use axum::http::HeaderMap;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG};
-use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
-use stanchion_catalog::{Precondition, Product, Revision, Status};
+use stanchion_catalog::{Precondition, Product, Revision};
 use stanchion_kernel::Timestamp;
 use stanchion_web::conditional::{ETag, Tags, required_if_match};
 use stanchion_web::problem::Problem;
 
+use crate::routes::caching::{JSON, PRIVATE};
 use crate::{CachedProduct, Shop, ShopError};
-
-pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 /// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
 pub(super) fn etag(shop: &Shop, product: &CachedProduct) -> ETag {
@@ -68,17 +67,7 @@ pub(super) fn document(shop: &Shop, product: &Product) -> Result<(HeaderMap, Byt
     let document = CachedProduct::new(product)?;
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, JSON);
-    describe(shop, &document, &mut headers);
+    headers.insert(ETAG, etag(shop, &document).header());
+    headers.insert(CACHE_CONTROL, PRIVATE);
     Ok((headers, document.json))
-}
-
-/// Adds `ETag` and `Cache-Control`. Only active products can be stored by shared caches.
-pub(super) fn describe(shop: &Shop, product: &CachedProduct, headers: &mut HeaderMap) {
-    headers.insert(ETAG, etag(shop, product).header());
-    let caching = if shop.settings.anonymous_read && product.status == Status::Active {
-        shop.public_caching.clone()
-    } else {
-        HeaderValue::from_static("private, no-cache")
-    };
-    headers.insert(CACHE_CONTROL, caching);
 }

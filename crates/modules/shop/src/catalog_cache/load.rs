@@ -1,0 +1,127 @@
+//! Loads of the cache: their slots of the concurrency limit, and the stale results that replace their errors.
+
+use std::convert::Infallible;
+use std::hash::Hash;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use futures_util::{StreamExt as _, stream};
+use stanchion_cache::{Cache, Cached, Need, Source};
+use stanchion_guard::{Class, ClientId};
+use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
+use stanchion_web::{Problem, ProblemKind, guard};
+use tokio::sync::mpsc;
+
+use super::{CachedProduct, CatalogCache, Freshness};
+use crate::problems::from_catalog;
+
+/// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of reads, so that clients find a slot.
+const THROUGH_LOADS: usize = 32;
+
+type LoadedProduct = Result<Option<Arc<CachedProduct>>, Problem>;
+
+impl CatalogCache {
+    /// Reads a value. `if_error` is the requirement for a stale one; `None` forbids it.
+    pub(super) async fn read<K, V, F>(
+        &self,
+        cache: &Cache<K, V, Problem>,
+        key: &K,
+        freshness: Freshness,
+        if_error: Option<Need>,
+        load: impl Fn() -> F,
+    ) -> Result<Cached<V>, Problem>
+    where
+        K: Clone + Eq + Hash + Send + Sync + 'static,
+        V: Clone + Send + Sync + 'static,
+        F: Future<Output = Result<V, Problem>> + Send + 'static,
+    {
+        let stale = || cache.get_stale(key, if_error?);
+        let bypass = async || cache.bypass(load()).await.map_err(Arc::unwrap_or_clone);
+        let need = match freshness.need() {
+            Some(need) => need,
+            None if self.follower.catch_up().await.is_ok() => Need::Current,
+            None => match stale() {
+                Some(found) => return Ok(found),
+                None => return bypass().await,
+            },
+        };
+        let is_own_load = AtomicBool::new(false);
+        let own_load = || {
+            is_own_load.store(true, Ordering::Relaxed);
+            load()
+        };
+        let mut found = cache.get(key, need, &own_load).await;
+        if let Err(problem) = &found
+            && problem.kind().status().is_server_error()
+        {
+            if let Some(found) = stale() {
+                return Ok(found);
+            }
+            // The caller has joined the load of another client, who may have used up its share.
+            if problem.kind() == ProblemKind::OVERLOADED && !is_own_load.load(Ordering::Relaxed) {
+                found = cache.get(key, need, &load).await;
+            }
+        }
+        match found {
+            Ok(found) if if_error.is_none() && matches!(found.source, Source::Stale(_)) => {
+                bypass().await
+            }
+            found => found.map_err(Arc::unwrap_or_clone),
+        }
+    }
+
+    /// Loads changed products in the order of their changes.
+    pub(super) async fn load_changed(&self, mut changed: mpsc::Receiver<Uuid>) -> Infallible {
+        let load = |id| async move {
+            let _next_reader_tries_again = self.products.warm(&id, || self.load(id, None)).await;
+        };
+        let changed = stream::poll_fn(|context| changed.poll_recv(context));
+        changed.for_each_concurrent(THROUGH_LOADS, load).await;
+        std::future::pending().await
+    }
+
+    /// Reads a product from the database within the concurrency limit of reads.
+    pub(super) fn load(
+        &self,
+        id: Uuid,
+        caller: Option<&Caller>,
+    ) -> impl Future<Output = LoadedProduct> + Send + use<> {
+        self.admitted(Class::Reads, caller, self.query(id))
+    }
+
+    pub(super) fn query(&self, id: Uuid) -> impl Future<Output = LoadedProduct> + Send + use<> {
+        let catalog = self.catalog.clone();
+        async move {
+            let product = catalog.product(id).await;
+            let product = product.and_then(|it| it.as_ref().map(CachedProduct::new).transpose());
+            Ok(product.map_err(|error| from_catalog(&error))?.map(Arc::new))
+        }
+    }
+
+    /// Runs a query in a slot of its class. The slot belongs to the returned future, which the cache runs to its end in a task of its
+    /// own, so that a client cannot free the slot by disconnecting.
+    pub(super) fn admitted<T, F>(
+        &self,
+        class: Class,
+        caller: Option<&Caller>,
+        query: F,
+    ) -> impl Future<Output = Result<T, Problem>> + Send + use<T, F>
+    where
+        F: Future<Output = Result<T, Problem>> + Send,
+    {
+        let (guard, caller) = (self.guard.clone(), caller.cloned());
+        async move {
+            let slot = match &caller {
+                Some(caller) => guard.admit(class, caller).await?,
+                None => guard.shedder.admit(class, ClientId::of("cache")).await?,
+            };
+            let loaded = query.await;
+            match &loaded {
+                Ok(_) => slot.finish(true),
+                Err(problem) => guard::finish(slot, problem.kind().status()),
+            }
+            loaded
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! Responses with lists from the cache of the server.
+
+use axum::response::Response;
+use bytes::Bytes;
+use stanchion_catalog::CatalogError;
+use stanchion_guard::Switch;
+use stanchion_web::auth::Caller;
+use stanchion_web::problem::Problem;
+
+use super::caching::{CacheHeaders, with_status};
+use super::visibility::sees_everything;
+use crate::{Cached, Freshness, ListKey, Shop};
+
+/// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
+pub(crate) async fn cached_list<F>(
+    shop: &Shop,
+    caller: &Caller,
+    request: &CacheHeaders,
+    key: &ListKey,
+    load: impl Fn() -> F,
+) -> Result<Response, Problem>
+where
+    F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+{
+    let freshness = freshness(shop, caller, request);
+    // Boxed, so that the middleware does not copy the state of a load.
+    let list = Box::pin(
+        shop.products
+            .cache()
+            .list(key, freshness, Some(caller), load),
+    );
+    let Cached {
+        value: list,
+        source,
+    } = list.await?;
+    let mut response = request.respond_weak(shop, list.hash, list.json.clone());
+    response.extensions_mut().insert(list.compressed.clone());
+    Ok(with_status(response, source))
+}
+
+/// Callers that write get lists with all changes that this server knows, and never stale ones.
+fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
+    let mitigations = &shop.host.guard.mitigations;
+    match request.freshness {
+        Some(_) if sees_everything(caller) => Freshness::Latest,
+        Some(requested) => requested,
+        None if sees_everything(caller) => Freshness::Known,
+        None if mitigations.check_switch(&Switch::StaleReads).is_enabled => Freshness::Stale,
+        None => Freshness::Recent,
+    }
+}
