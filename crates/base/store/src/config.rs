@@ -13,6 +13,7 @@ pub struct StoreConfig {
     /// PostgreSQL: URL of the server behind the pooler, for migrations and notifications. Without it, consumers of the feed poll.
     pub direct_url: Option<String>,
     /// Largest number of connections of this process (PostgreSQL, at least 2) or of reader threads (SQLite, at least 1).
+    /// The three [`Reserved`](crate::Reserved) ones are additional.
     pub max_connections: u32,
     /// Timeout for a connection, a write lock or a place in a queue. The error is [`StoreError::Busy`](crate::StoreError::Busy).
     pub acquire_timeout: Duration,

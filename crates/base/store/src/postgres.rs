@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
-use sqlx::{PgPool, Postgres as Pg};
+use sqlx::{Executor as _, PgPool, Postgres as Pg};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::BreakerConfig;
 use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::error::Unreachable;
-use crate::{StoreConfig, StoreError, observe};
+use crate::{Reserved, StoreConfig, StoreError, observe};
 use hosts::Hosts;
 use reachability::Reachability;
 use timeouts::Timeouts;
@@ -36,9 +36,13 @@ pub struct Postgres {
     timeouts: Timeouts,
     /// A permit for each write that may run. There are fewer than connections, because writes can wait for row locks.
     writes: Arc<Semaphore>,
+    /// A pool of one connection, and a permit for a write on it, for each kind of [`Reserved`] work.
+    reserves: Arc<[(PgPool, Arc<Semaphore>); Reserved::COUNT]>,
+    reserved: Option<Reserved>,
     acquire_timeout: Duration,
 }
 
+const CHECK_CLIENT: &str = include_str!("postgres/check_client.sql");
 const BEGIN_POOLED: &str = include_str!("postgres/begin_pooled.sql");
 
 impl Postgres {
@@ -53,14 +57,19 @@ impl Postgres {
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
         let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
         let timeouts = Timeouts::new(config, clock);
-        let connections = connections(config, &hosts, &timeouts);
-        let (pool, checks) = (connections.clone(), timeouts.clone());
+        let pool_of = |size| connections(config, size, &hosts, &timeouts);
+        let reserve = |_| (pool_of(1), Arc::new(Semaphore::new(1)));
+        let reserves: Arc<[_; Reserved::COUNT]> = Arc::new(std::array::from_fn(reserve));
+        let connections = pool_of(config.max_connections.max(2));
+        let (pool, others, checks) = (connections.clone(), Arc::clone(&reserves), timeouts.clone());
         let reachability = Reachability::watch(hosts, breaker, move |options| {
             tracing::warn!(
                 host = hosts::name(&options),
                 "the database has another primary"
             );
-            pool.set_connect_options(options);
+            for pool in others.iter().map(|(pool, _)| pool).chain([&pool]) {
+                pool.set_connect_options(options.clone());
+            }
             checks.retire_connections();
         });
         let pool = if config.pooler {
@@ -73,8 +82,19 @@ impl Postgres {
             clock: clock.clone(),
             timeouts,
             writes: Arc::new(Semaphore::new(most_writes(config.max_connections))),
+            reserves,
+            reserved: None,
             acquire_timeout: config.acquire_timeout,
         })
+    }
+
+    /// Returns the same database for work with a connection and a write permit of its own.
+    #[must_use]
+    pub fn reserved(&self, work: Reserved) -> Self {
+        let mut reserved = self.clone();
+        reserved.pool.own = Some(self.reserves[work as usize].0.clone());
+        reserved.reserved = Some(work);
+        reserved
     }
 
     /// The pool, for statements without a transaction.
@@ -156,7 +176,18 @@ impl Postgres {
     pub async fn write_permit(&self) -> Result<OwnedSemaphorePermit, StoreError> {
         let started = self.clock.monotonic();
         let _wait = calls::begin(CallKind::Pool, "postgres-write");
-        let permit = Arc::clone(&self.writes).acquire_owned();
+        let shared = Arc::clone(&self.writes).acquire_owned();
+        let own = self
+            .reserved
+            .map(|work| Arc::clone(&self.reserves[work as usize].1));
+        let permit = async {
+            let Some(own) = own else { return shared.await };
+            tokio::select! {
+                biased;
+                permit = own.acquire_owned() => permit,
+                permit = shared => permit,
+            }
+        };
         let permit = tokio::time::timeout(self.acquire_timeout, permit).await;
         let waited = self.clock.monotonic().saturating_sub(started);
         observe::pool_wait("postgres-write", waited);
@@ -251,17 +282,20 @@ fn most_writes(max_connections: u32) -> usize {
     most.saturating_sub(1).max(1) as usize
 }
 
-fn connections(config: &StoreConfig, hosts: &Hosts, timeouts: &Timeouts) -> PgPool {
+fn connections(config: &StoreConfig, size: u32, hosts: &Hosts, timeouts: &Timeouts) -> PgPool {
     let (lent, returned) = (timeouts.clone(), timeouts.clone());
-    let needs_writable = hosts.needs_writable;
+    let (needs_writable, is_direct) = (hosts.needs_writable, !config.pooler);
     PgPoolOptions::new()
-        .max_connections(config.max_connections.max(2))
+        .max_connections(size)
         .acquire_timeout(config.acquire_timeout)
         .test_before_acquire(false)
         .after_connect(move |connection, _| {
             Box::pin(async move {
                 if needs_writable && timeouts::is_read_only(connection).await? {
                     return Err(Unreachable("the server is read-only".into()).into());
+                }
+                if is_direct {
+                    let _unsupported_on_windows = connection.execute(CHECK_CLIENT).await;
                 }
                 Ok(())
             })

@@ -21,7 +21,7 @@ pub use content::restore_mark;
 pub use session::SqliteTx;
 
 use crate::feed::Hint;
-use crate::{StoreConfig, StoreError, observe};
+use crate::{Reserved, StoreConfig, StoreError, observe};
 use connection::{Deadline, LOCK_POLL, Role, bound_time, open};
 use content::Source;
 use lookup::Lookups;
@@ -34,7 +34,7 @@ use writer::{Job, Writer};
 /// share the next transaction (group commit). Each has its own savepoint, so that an error undoes only one write. The result is
 /// returned after the commit is on disk (`synchronous = FULL`).
 #[derive(Clone, Debug)]
-pub struct Sqlite(Arc<Inner>);
+pub struct Sqlite(Arc<Inner>, Option<Reserved>);
 
 #[derive(Debug)]
 struct Inner {
@@ -44,6 +44,8 @@ struct Inner {
     clock: Clock,
     lookups: Lookups,
     readers: Readers,
+    /// One thread for each kind of [`Reserved`] work.
+    reserved: Vec<Readers>,
     writer: Writer,
     hint: Hint,
     /// A permit for each reader thread and for each survey.
@@ -59,7 +61,7 @@ const SURVEYS: u32 = 4;
 
 /// Number of permits for the reader threads and surveys.
 fn permits(config: &StoreConfig) -> u32 {
-    config.max_connections.max(1) + SURVEYS
+    config.max_connections.max(1) + Reserved::COUNT as u32 + SURVEYS
 }
 
 fn closed() -> StoreError {
@@ -113,7 +115,11 @@ impl Sqlite {
         let readers = open_readers(config.max_connections.max(1))?;
         let lookups = open_readers(LOOKUPS)?;
         let in_use = Arc::new(Semaphore::new(permits(config) as usize));
-        Ok(Self(Arc::new(Inner {
+        let reserve = |_| Readers::start(open_readers(1)?, config, clock, &in_use);
+        let inner = Inner {
+            reserved: (0..Reserved::COUNT)
+                .map(reserve)
+                .collect::<Result<_, _>>()?,
             config: config.clone(),
             clock: clock.clone(),
             lookups: Lookups::new(lookups, config, clock)?,
@@ -124,7 +130,14 @@ impl Sqlite {
             source,
             in_use,
             survey_deadline: Deadline::never(),
-        })))
+        };
+        Ok(Self(Arc::new(inner), None))
+    }
+
+    /// Returns the same file for work with a reader thread of its own.
+    #[must_use]
+    pub fn reserved(&self, work: Reserved) -> Self {
+        Self(Arc::clone(&self.0), Some(work))
     }
 
     /// Waits for running reads and writes, and closes all connections. Later calls fail.
@@ -134,6 +147,7 @@ impl Sqlite {
         let inner = &self.0;
         inner.lookups.close();
         inner.readers.close();
+        inner.reserved.iter().for_each(Readers::close);
         inner.survey_deadline.set(Duration::ZERO);
         let _ended = inner.in_use.acquire_many(permits(&inner.config)).await;
         inner.in_use.close();
@@ -176,7 +190,10 @@ impl Sqlite {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
-        self.timed(name, self.0.readers.run(read)).await
+        let readers = self
+            .1
+            .map_or(&self.0.readers, |work| &self.0.reserved[work as usize]);
+        self.timed(name, readers.run(read)).await
     }
 
     /// Runs `read`, which finds a few rows by their keys. It runs on the calling thread if a connection is free, because a change of

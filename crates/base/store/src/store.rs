@@ -6,7 +6,7 @@ use stanchion_kernel::{Clock, Entropy};
 
 use crate::feed::{Hint, Listener, Start, position_at};
 use crate::observe::Fault;
-use crate::{Instance, Postgres, Sqlite, StoreConfig, StoreError, Tx, TxKind};
+use crate::{Instance, Postgres, Reserved, Sqlite, StoreConfig, StoreError, Tx, TxKind};
 
 /// A SQLite or PostgreSQL database. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -30,6 +30,17 @@ pub enum Backend {
     Sqlite(Sqlite),
     /// A PostgreSQL database.
     Postgres(Postgres),
+}
+
+impl Backend {
+    /// Returns the same database for work with a connection of its own.
+    #[must_use]
+    pub fn reserved(&self, work: Reserved) -> Self {
+        match self {
+            Self::Sqlite(sqlite) => Self::Sqlite(sqlite.reserved(work)),
+            Self::Postgres(postgres) => Self::Postgres(postgres.reserved(work)),
+        }
+    }
 }
 
 const PING: &str = include_str!("ping.sql");

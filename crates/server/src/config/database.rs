@@ -17,6 +17,7 @@ section! {
         /// Whether `stanchion serve` migrates an old PostgreSQL schema. SQLite is always migrated.
         auto_migrate: bool = false, Boolean;
         /// PostgreSQL: maximum number of connections of this process. SQLite: number of reader threads.
+        /// Sales, the change feed and key checks have one more each.
         max_connections: u32 = defaults().max_connections, Integer(2..=1_000);
         /// Timeout for a connection or a lock. The request then gets 503 with `Retry-After`. PostgreSQL: the timeout for a lock is at
         /// most `stock.deadline_ms`.

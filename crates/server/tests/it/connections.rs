@@ -8,8 +8,8 @@ use reqwest::{Response, StatusCode};
 use crate::server::Server;
 use crate::site::Site;
 
-/// `database.max_connections`, and three connections for the leases of jobs.
-const MOST: usize = 8 + 3;
+/// `database.max_connections`, three reserved connections, and three for the leases of jobs.
+const MOST: usize = 8 + 3 + 3;
 const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
     WHERE datname = current_database() AND pid <> pg_backend_pid()";
 

@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension as _, Row};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Backend, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Backend, Reserved, Store, StoreError, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
 
@@ -27,7 +27,7 @@ pub(super) async fn find_live(
     store: &Store,
     id: Uuid,
 ) -> Result<Option<(KeyRecord, Option<Duration>)>, StoreError> {
-    let (record, now) = match store.backend() {
+    let (record, now) = match &store.backend().reserved(Reserved::Keys) {
         Backend::Sqlite(sqlite) => {
             let find = move |connection: &Connection| -> Result<_, StoreError> {
                 let mut statement = connection.prepare_cached(FIND_SQLITE)?;

@@ -49,7 +49,7 @@ impl Store {
         after: &ClientPosition,
         limit: usize,
     ) -> Result<Option<ClientPage>, StoreError> {
-        Ok(match read(self, &after.0, limit).await? {
+        Ok(match read(self.backend(), &after.0, limit).await? {
             Read::Page(entries, position) => Some(ClientPage {
                 entries,
                 next: ClientPosition(position),

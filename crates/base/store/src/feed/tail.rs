@@ -5,8 +5,8 @@ use tokio::sync::watch;
 
 use super::position::{Position, Start, Transactions};
 use super::{Entry, Read, poll_postgres, poll_sqlite};
-use crate::StoreError;
 use crate::store::{Backend, Store};
+use crate::{Reserved, StoreError};
 
 /// Default number of entries for one poll.
 const PAGE: usize = 2_000;
@@ -130,7 +130,8 @@ impl Tail {
 
     async fn read(&mut self) -> Result<Polled, StoreError> {
         self.hints.mark_unchanged();
-        let (entries, position) = match read(&self.store, &self.position, self.page).await? {
+        let backend = self.store.backend().reserved(Reserved::Feed);
+        let (entries, position) = match read(&backend, &self.position, self.page).await? {
             Read::Page(entries, position) => (entries, position),
             Read::Missed => return self.start_over().await,
             Read::Replaced(instance) => {
@@ -188,11 +189,11 @@ impl Tail {
 
 /// Reads up to `limit` entries after a position.
 pub(super) async fn read(
-    store: &Store,
+    backend: &Backend,
     after: &Position,
     limit: usize,
 ) -> Result<Read, StoreError> {
-    match store.backend() {
+    match backend {
         Backend::Sqlite(sqlite) => poll_sqlite::poll(sqlite, after, limit).await,
         Backend::Postgres(postgres) => poll_postgres::poll(postgres, after, limit).await,
     }

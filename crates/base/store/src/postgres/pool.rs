@@ -1,12 +1,14 @@
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, select_ok};
 use futures_util::stream::{self, BoxStream};
-use futures_util::{StreamExt as _, TryStreamExt as _};
+use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgListener, PgPoolOptions, PgQueryResult, PgRow, PgStatement, PgTypeInfo};
 use sqlx::{
-    AssertSqlSafe, Either, Error, Execute, Executor, PgPool, Postgres as Pg, SqlStr, Transaction,
+    AssertSqlSafe, Either, Error, Execute, Executor, PgPool, Postgres as Pg, SqlSafeStr as _,
+    SqlStr, Transaction,
 };
 use stanchion_kernel::calls::{self, CallKind};
 
@@ -15,10 +17,15 @@ use super::hosts::Hosts;
 use super::reachability::Reachability;
 use crate::error::Unreachable;
 
+/// Time after which reserved work also waits for its other pool, because another caller may have taken the free connection.
+const PATIENCE: Duration = Duration::from_millis(100);
+
 /// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.
 #[derive(Clone, Debug)]
 pub struct Pool {
     connections: PgPool,
+    /// The connection of [`Reserved`](crate::Reserved) work.
+    pub(super) own: Option<PgPool>,
     reachability: Reachability,
     /// Behind a pooler: the statements that begin a transaction.
     begin: Option<Arc<str>>,
@@ -31,6 +38,7 @@ impl Pool {
         Self {
             listening: None,
             connections,
+            own: None,
             reachability,
             begin: None,
         }
@@ -45,28 +53,28 @@ impl Pool {
     ) -> Self {
         Self {
             connections,
+            own: None,
             reachability,
             begin: Some(begin.into()),
             listening: listening.map(Arc::new),
         }
     }
 
-    /// Number of open connections.
+    /// Number of open connections. Reserved ones count only for their own work.
     #[must_use]
     pub fn size(&self) -> u32 {
-        self.connections.size()
+        self.own.as_ref().unwrap_or(&self.connections).size()
     }
 
-    /// Number of free connections.
+    /// Number of those that are free.
     #[must_use]
     pub fn num_idle(&self) -> usize {
-        self.connections.num_idle()
+        self.own.as_ref().unwrap_or(&self.connections).num_idle()
     }
 
-    /// Whether there is a free connection, or room for another one.
+    /// Whether the shared pool has a free connection, or room for another one.
     pub(super) fn has_spare(&self) -> bool {
-        let most = self.connections.options().get_max_connections();
-        self.num_idle() > 0 || self.size() < most
+        has_spare(&self.connections)
     }
 
     /// Gets a connection for single statements.
@@ -83,18 +91,45 @@ impl Pool {
             None => Transaction::begin(self.connect().await?, None).await,
             // A pooler accepts connections without its server, and the first statement then waits.
             Some(begin) => {
-                let _wait = calls::begin(CallKind::Pool, "postgres");
-                let begin = AssertSqlSafe(Arc::clone(begin));
-                let begin = self.connections.begin_with(begin);
-                self.reachability.or_unreachable(begin).await
+                let begin = async {
+                    let begin = AssertSqlSafe(Arc::clone(begin)).into_sql_str();
+                    Transaction::begin(self.free_connection().await?, Some(begin)).await
+                };
+                self.wait(begin).await
             }
         }
     }
 
     async fn connect(&self) -> Result<PoolConnection<Pg>, Error> {
+        self.wait(self.free_connection()).await
+    }
+
+    async fn wait<T>(&self, connect: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
         let _wait = calls::begin(CallKind::Pool, "postgres");
-        let acquire = self.connections.acquire();
-        self.reachability.or_unreachable(acquire).await
+        match self.own {
+            // The breaker also opens if other work exhausts the shared pool.
+            Some(_) => self.reachability.without_breaker(Box::pin(connect)).await,
+            None => self.reachability.or_unreachable(connect).await,
+        }
+    }
+
+    /// Takes the own connection, or a shared one while that is busy.
+    fn free_connection(&self) -> BoxFuture<'_, Result<PoolConnection<Pg>, Error>> {
+        let (first, second) = match &self.own {
+            None => return self.connections.acquire().boxed(),
+            Some(own) if has_spare(own) => (own, &self.connections),
+            Some(own) => (&self.connections, own),
+        };
+        // Waiting for both at once would abort the attempts of the slower one to connect.
+        let is_patient = has_spare(first);
+        let second = async move {
+            if is_patient {
+                tokio::time::sleep(PATIENCE).await;
+            }
+            second.acquire().await
+        };
+        let either = select_ok([first.acquire().boxed(), second.boxed()]);
+        either.map(|taken| Ok(taken?.0)).boxed()
     }
 
     /// Takes a connection for notifications; `None` if there can be none behind a pooler.
@@ -111,6 +146,10 @@ impl Pool {
         let listener = PgListener::connect_with(&connections);
         self.reachability.or_unreachable(listener).await.map(Some)
     }
+}
+
+fn has_spare(pool: &PgPool) -> bool {
+    pool.num_idle() > 0 || pool.size() < pool.options().get_max_connections()
 }
 
 impl<'c> Executor<'c> for &Pool {

@@ -66,14 +66,22 @@ impl Reachability {
         let connect = Box::pin(connect);
         async move {
             let permit = self.breaker.acquire().map_err(|_| self.rejection())?;
-            let connected = tokio::select! {
-                // A free connection is used even if new connections fail.
-                biased;
-                connected = connect => connected,
-                unreachable = self.unreachable() => Err(unreachable.into()),
-            };
+            let connected = self.without_breaker(connect).await;
             permit.finish(connected.is_ok());
             connected
+        }
+    }
+
+    /// Waits for a connection while the server is reachable.
+    pub(super) async fn without_breaker<T>(
+        &self,
+        connect: impl Future<Output = Result<T, sqlx::Error>>,
+    ) -> Result<T, sqlx::Error> {
+        tokio::select! {
+            // A free connection is used even if new connections fail.
+            biased;
+            connected = connect => connected,
+            unreachable = self.unreachable() => Err(unreachable.into()),
         }
     }
 

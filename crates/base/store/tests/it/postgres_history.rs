@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stanchion_store::feed::Start;
-use stanchion_store::{Store, StoreConfig};
+use stanchion_store::{Reserved, Store, StoreConfig};
 use stanchion_testkit::{Postgres, PostgresOptions, Proxy, eventually};
 
-use crate::databases::{Guard, migrated, postgres_alone};
+use crate::databases::{Guard, backend, migrated, postgres_alone};
 use crate::feed::{append, change, commit, delivered, expected, without_retention};
 
 /// Uses transaction ids up to a number.
@@ -24,11 +24,12 @@ async fn next_id(server: &Postgres) -> u64 {
     id.trim().parse().unwrap()
 }
 
-/// Waits until all connections of the pool work again.
+/// Waits until all connections of the pool, and that of the feed, work again.
 async fn reconnected(store: &Store) {
     eventually("the server responds", Duration::from_secs(30), || async {
         let pings = join_all((0..6).map(|_| store.ping())).await;
-        pings.iter().all(Result::is_ok)
+        let feed = backend(store).reserved(Reserved::Feed).probe().await;
+        pings.iter().all(Result::is_ok) && feed.is_ok()
     })
     .await;
 }

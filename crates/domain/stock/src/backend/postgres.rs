@@ -7,7 +7,7 @@ mod write;
 use async_trait::async_trait;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Postgres, Store, StoreError, Transaction};
+use stanchion_store::{Postgres, Reserved, Store, StoreError, Transaction};
 
 use super::{DueSearch, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
@@ -29,11 +29,18 @@ const ATTEMPTS_WITHIN: u32 = 3;
 pub(crate) struct PostgresLedger {
     store: Store,
     postgres: Postgres,
+    /// The same database for the statements of a sale.
+    sales: Postgres,
 }
 
 impl PostgresLedger {
     pub(crate) fn new(store: Store, postgres: Postgres) -> Self {
-        Self { store, postgres }
+        let sales = postgres.reserved(Reserved::Sales);
+        Self {
+            store,
+            postgres,
+            sales,
+        }
     }
 
     async fn decide_alone(
@@ -41,11 +48,11 @@ impl PostgresLedger {
         sticky: &mut StickyConnection,
         batch: &Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
-        let mut connection = sticky.take(&self.postgres).await?;
+        let mut connection = sticky.take(&self.sales).await?;
         let mut tx = connection.begin().await?;
         let (outcomes, announced) = decide_on(&mut tx, batch).await?;
-        self.postgres.commit(tx).await?;
-        sticky.keep(&self.postgres, connection).await?;
+        self.sales.commit(tx).await?;
+        sticky.keep(&self.sales, connection).await?;
         if announced {
             self.store.hint();
         }
@@ -53,7 +60,7 @@ impl PostgresLedger {
     }
 
     async fn apply_alone(&self, plan: &Plan) -> Result<(), StoreError> {
-        let mut tx = self.postgres.begin().await?;
+        let mut tx = self.sales.begin().await?;
         // The update locks a single row. Several rows must be locked in order before it.
         if plan.rows.len() > 1 {
             let skus: Vec<String> = plan.rows.iter().map(|(_, row)| row.sku.clone()).collect();
@@ -69,7 +76,7 @@ impl PostgresLedger {
         tx: sqlx::Transaction<'_, sqlx::Postgres>,
         announced: bool,
     ) -> Result<(), StoreError> {
-        self.postgres.commit(tx).await?;
+        self.sales.commit(tx).await?;
         if announced {
             self.store.hint();
         }
@@ -116,14 +123,14 @@ async fn decide_within(
 #[async_trait]
 impl StockStore for PostgresLedger {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
-        let mut connection = self.postgres.acquire().await?;
+        let mut connection = self.sales.acquire().await?;
         let view = read::view(&mut connection, batch, false);
-        self.postgres.timed("stock_view", view).await
+        self.sales.timed("stock_view", view).await
     }
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
         let apply = self.apply_alone(&plan);
-        self.postgres.timed_commit("stock_apply", apply).await
+        self.sales.timed_commit("stock_apply", apply).await
     }
 
     async fn decide(
@@ -145,9 +152,9 @@ impl StockStore for PostgresLedger {
         connection: &mut StickyConnection,
         batch: Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
-        connection.make_room(&self.postgres);
+        connection.make_room(&self.sales);
         let decide = self.decide_alone(connection, &batch);
-        self.postgres.timed_commit("stock_decide", decide).await
+        self.sales.timed_commit("stock_decide", decide).await
     }
 
     async fn take(
@@ -155,14 +162,14 @@ impl StockStore for PostgresLedger {
         sticky: &mut StickyConnection,
         batch: &Batch,
     ) -> Result<Option<Reservation>, StoreError> {
-        sticky.make_room(&self.postgres);
+        sticky.make_room(&self.sales);
         let take = async {
-            let mut connection = sticky.take(&self.postgres).await?;
+            let mut connection = sticky.take(&self.sales).await?;
             let taken = take::take(&mut connection, batch).await?;
-            sticky.keep(&self.postgres, connection).await?;
+            sticky.keep(&self.sales, connection).await?;
             Ok(taken)
         };
-        self.postgres.timed_commit("stock_take", take).await
+        self.sales.timed_commit("stock_take", take).await
     }
 
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError> {
@@ -178,20 +185,20 @@ impl StockStore for PostgresLedger {
     }
 
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
-        let _permit = self.postgres.write_permit().await?;
+        let _permit = self.sales.write_permit().await?;
         let read = async {
-            let mut tx = self.postgres.begin().await?;
+            let mut tx = self.sales.begin().await?;
             let (_, rows) = read::rows(&mut tx, &skus, true, None).await?;
             tx.rollback().await?;
             Ok(rows)
         };
-        self.postgres.timed("stock_locked_rows", read).await
+        self.sales.timed("stock_locked_rows", read).await
     }
 
     async fn locked_by_others(&self, skus: Vec<String>) -> Result<Vec<RowLock>, StoreError> {
-        let mut connection = self.postgres.acquire().await?;
+        let mut connection = self.sales.acquire().await?;
         let locked = read::locked(&mut connection, skus);
-        self.postgres.timed("stock_locked", locked).await
+        self.sales.timed("stock_locked", locked).await
     }
 
     async fn reservation(
@@ -202,9 +209,9 @@ impl StockStore for PostgresLedger {
         let (_, found) = match tx {
             Some(tx) => read::reservations(tx.postgres()?, vec![id]).await?,
             None => {
-                let mut connection = self.postgres.acquire().await?;
+                let mut connection = self.sales.acquire().await?;
                 let found = read::reservations(&mut connection, vec![id]);
-                self.postgres.timed("stock_reservation", found).await?
+                self.sales.timed("stock_reservation", found).await?
             }
         };
         Ok(found.into_iter().next())

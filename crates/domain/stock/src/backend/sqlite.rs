@@ -10,7 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Timestamp, Uuid};
-use stanchion_store::{Sqlite, Store, StoreError, Transaction};
+use stanchion_store::{Reserved, Sqlite, Store, StoreError, Transaction};
 
 use super::{DueSearch, RowLock, StockStore, finding};
 use crate::audit::Finding;
@@ -26,6 +26,8 @@ const AUDIT: &str = include_str!("sqlite/audit.sql");
 pub(crate) struct SqliteLedger {
     store: Store,
     sqlite: Sqlite,
+    /// The same file for the reads of a sale.
+    sales: Sqlite,
     clock: Clock,
     /// Longest wait for the lock of the file.
     lock_timeout: Duration,
@@ -36,6 +38,7 @@ impl SqliteLedger {
         let clock = store.clock().clone();
         Self {
             store,
+            sales: sqlite.reserved(Reserved::Sales),
             sqlite,
             clock,
             lock_timeout,
@@ -93,7 +96,7 @@ impl StockStore for SqliteLedger {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
         let (batch, now) = (batch.clone(), self.clock.now());
         let read = move |connection: &Connection| read::view(connection, now, &batch);
-        self.sqlite.read("stock_view", read).await
+        self.sales.read("stock_view", read).await
     }
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
@@ -148,7 +151,7 @@ impl StockStore for SqliteLedger {
     ) -> Result<Option<Reservation>, StoreError> {
         let read = move |connection: &Connection| read::reservation(connection, id);
         match tx {
-            None => self.sqlite.read("stock_reservation", read).await,
+            None => self.sales.read("stock_reservation", read).await,
             Some(tx) => tx.sqlite()?.0.run(read).await,
         }
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use stanchion_stock::conformance::{Fault, Faulty, config, over};
 use stanchion_stock::{Refusal, Reserve, Stock, StockError, Strategy};
-use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, StoreError};
+use stanchion_store::{Reserved, idempotency::IdempotencyKey};
 use stanchion_testkit::{Direction, Postgres, Proxy, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve};
@@ -32,7 +32,8 @@ async fn a_reservation_whose_response_was_lost_is_found_on_postgres() {
     let Backend::Postgres(postgres) = store.backend() else {
         panic!("PostgreSQL")
     };
-    let is_idle = || async { postgres.pool().num_idle() == 1 };
+    let sales = postgres.reserved(Reserved::Sales);
+    let is_idle = || async { sales.pool().num_idle() == 1 };
     eventually("the connection is idle", PATIENCE, is_idle).await;
     proxy.drop_bytes(Direction::ToClient);
     let lossy = stock.clone();

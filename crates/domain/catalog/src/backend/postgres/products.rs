@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use sqlx::{Connection as _, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
-use stanchion_store::{Statement, StoreError, Tx};
+use stanchion_store::{Reserved, Statement, StoreError, Tx};
 
 use super::{PostgresCatalog, groups, images, statement};
 use crate::CatalogError;
@@ -61,7 +61,8 @@ impl CatalogStore for PostgresCatalog {
 
     async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
         let find = sqlx::query_as(STATUSES).bind(skus);
-        let find = find.fetch_all(self.postgres.pool());
+        let sales = self.postgres.reserved(Reserved::Sales);
+        let find = find.fetch_all(sales.pool());
         let found: Vec<(String, String)> = self.postgres.timed("product_statuses", find).await?;
         let found: HashMap<String, String> = found.into_iter().collect();
         let status = |sku: &&str| {

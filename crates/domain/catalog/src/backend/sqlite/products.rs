@@ -7,7 +7,7 @@ use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ToSql, params_from_iter};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append_sqlite;
-use stanchion_store::{Statement, StoreError, Tx};
+use stanchion_store::{Reserved, Statement, StoreError, Tx};
 
 use super::{SqliteCatalog, images, one, statement};
 use crate::backend::{
@@ -80,7 +80,8 @@ impl CatalogStore for SqliteCatalog {
             };
             skus.iter().map(status).collect()
         };
-        self.sqlite.look_up("product_statuses", read).await
+        let sales = self.sqlite.reserved(Reserved::Sales);
+        sales.look_up("product_statuses", read).await
     }
 
     async fn row_state(&self, id: Uuid) -> Result<Option<RowState>, CatalogError> {

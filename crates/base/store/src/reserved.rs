@@ -1,0 +1,18 @@
+/// Work with a connection of its own, in addition to [`max_connections`](crate::StoreConfig::max_connections), so that no other work
+/// can keep it from the database.
+///
+/// On PostgreSQL the connection is opened at its first use, and further calls use the shared pool while it is busy. On SQLite it is a
+/// reader thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reserved {
+    /// Reservations, their commits and releases.
+    Sales,
+    /// Polls of every [`Tail`](crate::feed::Tail) of this process.
+    Feed,
+    /// Checks of API keys.
+    Keys,
+}
+
+impl Reserved {
+    pub(crate) const COUNT: usize = 3;
+}
