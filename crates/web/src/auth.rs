@@ -14,7 +14,6 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue};
-use stanchion_guard::ClientId;
 use stanchion_kernel::Clock;
 
 use crate::background::Background;
@@ -131,6 +130,20 @@ impl Authenticator {
         }
     }
 
+    /// Returns the identity of a request before its authentication; `None` for an API key that this server has not verified. A token
+    /// counts as anonymous, because the check of its signature is expensive.
+    pub(crate) fn recall(&self, headers: &HeaderMap) -> Option<Identity> {
+        match bearer::read(headers) {
+            Bearer::Token(text) if ApiKey::looks_like_one(text) => {
+                let ApiKey { id, secret } = text.parse().ok()?;
+                self.keys
+                    .is_verified(id, &secret)
+                    .then_some(Identity::Key(id))
+            }
+            Bearer::Absent | Bearer::Malformed | Bearer::Token(_) => Some(Identity::Anonymous),
+        }
+    }
+
     /// Returns the caller of valid credentials; `None` if the request has no credentials.
     async fn identify(
         &self,
@@ -200,15 +213,6 @@ impl Authenticator {
             ..Caller::anonymous(client)
         }))
     }
-}
-
-/// Identifies a client by its network and its credentials, which are not verified yet.
-pub(crate) fn client_id(client: IpAddr, headers: &HeaderMap) -> ClientId {
-    let token = match bearer::read(headers) {
-        Bearer::Token(text) => text,
-        Bearer::Absent | Bearer::Malformed => "",
-    };
-    ClientId::of((stanchion_guard::Scope::client(client), token))
 }
 
 /// Problem for invalid credentials.

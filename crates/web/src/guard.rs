@@ -22,7 +22,7 @@ stanchion_kernel::section! {
     [guard] GuardSection {
         /// Whether reads, writes and lists have adaptive concurrency limits. `server.max_in_flight` applies in any case.
         adaptive: bool = ShedderConfig::default().enabled, Boolean;
-        /// Expected wait in the queue from which lists are rejected. It is four times as long for writes, and six times for reads.
+        /// Longest wait of a list in the queue during an overload. It is four times as long for writes, and six times for reads.
         max_wait_ms: u64 = millis(ShedderConfig::default().max_wait), Integer(1..=60_000);
         /// Longest time to live of a mitigation.
         max_ttl_seconds: u64 = MitigationsConfig::new("").max_ttl.as_secs(), Integer(1..=604_800);
@@ -103,18 +103,21 @@ impl Guard {
         })
     }
 
-    /// Waits for a slot of the adaptive limit. Release it with [`finish`].
+    /// Waits for a slot of the adaptive limit. Move it into work that can outlive the request, and release it with [`finish`].
     ///
     /// # Errors
     /// `overloaded`.
-    pub async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot<'_>, Problem> {
+    pub async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot, Problem> {
+        if caller.is_excess && caller.identity == Identity::Anonymous {
+            return Err(self.shedder.reject(class).into());
+        }
         let _wait = calls::begin(CallKind::Queue, "admission");
         Ok(self.shedder.admit(class, caller.id).await?)
     }
 }
 
 /// Releases a slot. Other errors than 503 do not depend on the load.
-pub fn finish(slot: Slot<'_>, status: StatusCode) {
+pub fn finish(slot: Slot, status: StatusCode) {
     if status.is_success() || status == StatusCode::SERVICE_UNAVAILABLE {
         slot.finish(status.is_success());
     }

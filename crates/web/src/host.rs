@@ -70,9 +70,11 @@ impl Host {
         let shedding = ShedderConfig {
             enabled: config.guard.adaptive,
             max_in_flight: config.http.max_in_flight,
-            // The other connections belong to higher classes and to the change feed.
+            // The other connections belong to higher classes.
             max_lists: store.config().max_connections as usize * 5 / 8,
             max_wait: Duration::from_millis(config.guard.max_wait_ms),
+            // The rest of the timeout is for the work.
+            burst_wait: config.http.request_timeout() * 2 / 3,
         };
         let guard = Guard {
             shedder: Arc::new(Shedder::new(&shedding, clock.clone())),

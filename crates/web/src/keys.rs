@@ -3,6 +3,7 @@
 mod cache;
 mod rows;
 
+use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +36,8 @@ pub const TOPIC: &str = "key";
 const HASH_CONTEXT: &str = "stanchion 2026-11 api key hash";
 /// Pause after an error of the feed. It is short, because the cache cannot be used without the feed.
 const RETRY: Duration = Duration::from_millis(50);
+/// Pause between two reads of the outdated keys.
+const REFRESH: Duration = Duration::from_millis(200);
 /// Largest number of keys that one statement lists or revokes.
 const MAX_DESCENDANTS: u32 = 1_000;
 /// Scope of the keys that each server loads before their first use.
@@ -121,7 +124,8 @@ pub struct CreatedKey {
 /// API keys of a database. Cheap to clone.
 ///
 /// This server rejects a revoked key immediately, and other servers within a second. They learn of the revocation through the change
-/// feed. A server that has had no contact with the feed for almost a second reads each key from the database.
+/// feed. A server that has had no contact with the feed for almost a second reads each key from the database: before the
+/// request in [`Keys::verify`], and in the background for [`Keys::verify_read`].
 #[derive(Clone, Debug)]
 pub struct Keys {
     store: Store,
@@ -147,7 +151,7 @@ impl Keys {
         }
     }
 
-    /// Sets the time for which [`Keys::verify_read`] accepts known keys while the database is unavailable. The default is zero.
+    /// Sets the time for which [`Keys::verify_read`] accepts known keys while the change feed cannot be read. The default is zero.
     #[must_use]
     pub fn valid_in_outage(mut self, validity: Duration) -> Self {
         self.read_validity = validity;
@@ -185,8 +189,9 @@ impl Keys {
         Ok(Some(record))
     }
 
-    /// Like [`Keys::verify`], for requests that only read. While the database is unavailable, it accepts keys that this server has
-    /// verified and that were valid at the last successful poll of the change feed.
+    /// Like [`Keys::verify`], for requests that a cache may serve. A key that this server has verified never waits for the database,
+    /// because [`Keys::follow`] removes revoked keys. It stays valid for the time of [`Keys::valid_in_outage`] after the last successful
+    /// poll of the change feed.
     ///
     /// # Errors
     /// Errors of the database for all other keys.
@@ -195,12 +200,10 @@ impl Keys {
         id: Uuid,
         secret: &[u8; 32],
     ) -> Result<Option<Arc<KeyRecord>>, StoreError> {
-        let verified = self.verify(id, secret).await;
-        verified.or_else(|error| {
-            self.verify_in_outage(id, secret, self.read_validity)
-                .map(Some)
-                .ok_or(error)
-        })
+        match self.verify_in_outage(id, secret, self.read_validity) {
+            Some(known) => Ok(Some(known)),
+            None => self.verify(id, secret).await,
+        }
     }
 
     /// Like [`Keys::verify_read`], for an operator during an outage of up to 24 hours. The newest 100 keys with [`OPERATOR_SCOPE`] are
@@ -228,6 +231,12 @@ impl Keys {
     #[must_use]
     pub fn may_be_guess(&self, id: Uuid, secret: &[u8; 32]) -> bool {
         !self.cache.is_known(id, || self.hash(secret))
+    }
+
+    /// Whether this server has verified a key, and knows of no revocation. Needs no query.
+    pub(crate) fn is_verified(&self, id: Uuid, secret: &[u8; 32]) -> bool {
+        self.verify_in_outage(id, secret, OPERATOR_VALIDITY)
+            .is_some()
     }
 
     /// Creates a key.
@@ -310,7 +319,26 @@ impl Keys {
     ///
     /// # Errors
     /// Errors of the database at the start.
-    pub async fn follow(&self) -> Result<std::convert::Infallible, StoreError> {
+    pub async fn follow(&self) -> Result<Infallible, StoreError> {
+        tokio::select! {
+            failed = self.follow_feed() => failed,
+            never = self.refresh() => Ok(never),
+        }
+    }
+
+    /// Reads outdated keys again, so that no request has to.
+    async fn refresh(&self) -> Infallible {
+        loop {
+            tokio::time::sleep(REFRESH).await;
+            for id in self.cache.outdated() {
+                if self.load(id).await.is_err_and(|error| error.is_transient()) {
+                    break;
+                }
+            }
+        }
+    }
+
+    async fn follow_feed(&self) -> Result<Infallible, StoreError> {
         let mut tail = self.store.tail("keys", Start::Now).await?;
         let mut has_operators = false;
         loop {

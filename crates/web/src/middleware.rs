@@ -6,6 +6,7 @@
 //! 4. [`under_load`]: mitigations and the adaptive concurrency limit, then the handler.
 
 mod admission;
+mod detach;
 mod metrics;
 mod permits;
 mod request_id;
@@ -15,6 +16,7 @@ mod state;
 mod steps;
 
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 
 use axum::extract::{Request, State};
 use axum::http::Method;
@@ -22,6 +24,8 @@ use axum::http::header::ACCEPT_ENCODING;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
+use futures_util::future::poll_immediate;
+use stanchion_guard::Slot;
 use tracing::Instrument as _;
 
 use crate::auth::Caller;
@@ -41,8 +45,8 @@ pub(crate) async fn handle(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let client = route.client(&request);
-    let permits = match route.admit(&request, client.id) {
+    let mut client = route.client(&request);
+    let permits = match route.admit(&request, &mut client) {
         Ok(permits) => permits,
         Err(overloaded) => return route.reject(&request, client.address, &overloaded),
     };
@@ -69,6 +73,18 @@ async fn within_deadline(
     next: Next,
 ) -> Result<Response, Problem> {
     let response = AssertUnwindSafe(for_caller(route, client, request, next)).catch_unwind();
+    let mut response = pin!(response);
+    let _permit = if client.is_excess {
+        // A cache hit is ready at once. Only a request that waits needs a permit, because it keeps its memory.
+        if let Some(response) = poll_immediate(&mut response).await {
+            return response.map_err(|panic| route.panicked(panic.as_ref()));
+        }
+        let (shared, class) = (&route.shared, route.route.info.class);
+        let permit = shared.permits.excess.try_acquire();
+        Some(permit.map_err(|_| shared.guard.shedder.reject(class))?)
+    } else {
+        None
+    };
     let response = match route.route.info.kind {
         RouteKind::Stream | RouteKind::Upload => response.await,
         _ => tokio::time::timeout(route.shared.config.request_timeout(), response)
@@ -88,7 +104,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     };
     let mut response = match refusal {
         Some(problem) => problem.into_response(),
-        None => under_load(route, caller, request, next)
+        None => under_load(route, client, caller, request, next)
             .await
             .into_response(),
     };
@@ -99,6 +115,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
 /// This step is the last one, so that a request holds no slot while it waits for the issuer of its token or for Redis.
 async fn under_load(
     route: &Middleware,
+    client: Client,
     caller: Caller,
     mut request: Request,
     next: Next,
@@ -108,17 +125,27 @@ async fn under_load(
     }
     route.apply_mitigations(&caller)?;
     let slot = route.wait_for_slot(&caller, &mut request).await?;
+    if let Some(slot) = slot.filter(Slot::is_limited) {
+        request.extensions_mut().insert(caller);
+        let work = in_slot(slot, request, next).boxed();
+        return Ok(detach::run_to_end(work, &route.shared.clock, client.deadline).await);
+    }
     let stream = route.count_stream(&caller)?;
     let response = route.call_handler(caller, request, next).await;
-    // A switch says nothing about the load, although its status is 503.
-    let problem = response.extensions().get().map(Problem::kind);
-    if let Some(slot) = slot.filter(|_| problem != Some(ProblemKind::SWITCHED_OFF)) {
-        guard::finish(slot, response.status());
-    }
     Ok(match stream {
         Some(permit) => GuardedBody::attach(response, permit),
         None => response,
     })
+}
+
+/// Calls the handler of an ordinary route, and releases its slot.
+async fn in_slot(slot: Slot, request: Request, next: Next) -> Response {
+    let response = next.run(request).await;
+    // A switch says nothing about the load, although its status is 503.
+    if response.extensions().get().map(Problem::kind) != Some(ProblemKind::SWITCHED_OFF) {
+        guard::finish(slot, response.status());
+    }
+    response
 }
 
 /// Middleware for CORS preflights, which get their response before they reach a route. Other requests pass.

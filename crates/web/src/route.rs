@@ -59,6 +59,7 @@ pub enum RouteKind {
     /// Limited in concurrency and time.
     Ordinary,
     /// Like `Ordinary`, but most requests need no statement of their own. The handler takes a slot of the adaptive limit if necessary.
+    /// A `GET` request reaches it even if the server is overloaded, so that a cache hit is not shed.
     Light,
     /// Like `Ordinary`, but waiting is expected, so that slow requests are not logged.
     LongPoll,

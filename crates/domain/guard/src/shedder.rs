@@ -1,10 +1,11 @@
 //! Load shedding by class.
 
+mod backlog;
 mod class_queue;
 
 use std::hash::{BuildHasher as _, Hash};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{LazyLock, PoisonError};
+use std::sync::{Arc, LazyLock, PoisonError};
 #[cfg(not(test))]
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -15,14 +16,13 @@ use stanchion_kernel::Clock;
 
 use crate::traffic::LastMinute;
 use crate::{Class, GradientConfig, Overloaded};
+use backlog::Waits;
 use class_queue::{ClassQueue, Ticket};
 
 /// Time after a rejection in which a class counts as overloaded.
 const OVERLOADED_US: u64 = 1_000_000;
 /// Time without rejections after which the next one is logged.
 const QUIET_US: u64 = 60_000_000;
-/// Timeout in a queue, as a multiple of the intended wait.
-const TIMEOUT_FACTOR: u32 = 8;
 /// Duration from which a cancelled request counts as a timeout.
 const CANCELLED_AS_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -35,8 +35,11 @@ pub struct ShedderConfig {
     pub max_in_flight: usize,
     /// Highest limit for lists. It should be lower than the number of database connections, so that sales find a free one.
     pub max_lists: usize,
-    /// Intended wait of a list in a full queue. Writes wait four times as long, and reads six times.
+    /// Longest wait of a list during an overload. Writes wait four times as long, and reads six times.
     pub max_wait: Duration,
+    /// Longest wait of any request of a burst. A queue whose wait stays above `max_wait` is overloaded after half of this time at the
+    /// earliest.
+    pub burst_wait: Duration,
 }
 
 impl Default for ShedderConfig {
@@ -46,19 +49,31 @@ impl Default for ShedderConfig {
             max_in_flight: 1_024,
             max_lists: 5,
             max_wait: Duration::from_millis(250),
+            burst_wait: Duration::from_secs(10),
         }
     }
 }
 
 /// Hash that identifies a client within this process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct ClientId(pub(crate) u64);
+pub struct ClientId(pub(crate) u64, bool);
 
 impl ClientId {
-    /// Hashes an address, a credential or both.
+    /// Hashes an address, a credential or both. The client counts as anonymous.
     pub fn of(client: impl Hash) -> Self {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::default);
-        Self(HASHER.hash_one(client))
+        Self(HASHER.hash_one(client), false)
+    }
+
+    /// Marks a client whose credentials are valid, which gives it a larger share.
+    #[must_use]
+    pub fn verified(self) -> Self {
+        Self(self.0, true)
+    }
+
+    /// Index of the backlog in which the client waits.
+    fn backlog(self) -> usize {
+        usize::from(self.1)
     }
 }
 
@@ -77,7 +92,9 @@ pub struct ClassLoad {
 
 /// Admits requests by their class.
 ///
-/// * Reads, writes and lists each have an adaptive limit and a short queue. A hanging class therefore takes no slots from the others.
+/// * Reads, writes and lists each have an adaptive limit and a queue. A hanging class therefore takes no slots from the others.
+/// * A burst waits. If the measured wait stays long, late requests are rejected.
+/// * Clients take turns, and verified clients get three of four turns.
 /// * A full queue rejects a request of the client with the most open requests.
 /// * While a class is overloaded, lower classes do not queue, and bulk requests are rejected.
 /// * Control requests and sales are always admitted.
@@ -90,20 +107,20 @@ pub struct Shedder {
 
 #[derive(Debug)]
 struct ClassState {
-    queue: Option<Mutex<ClassQueue>>,
+    queue: Option<Arc<Mutex<ClassQueue>>>,
     /// 0 before the first rejection.
     overloaded_until_us: AtomicU64,
     rejected: LastMinute,
     rejected_total: Counter,
 }
 
-/// Permission for one request. It is released on drop.
+/// Permission for the work of one request. It is released on drop, so move it into work that can outlive the request.
 #[derive(Debug)]
 #[must_use]
-pub struct Slot<'a> {
+pub struct Slot {
     /// `None` for a class without a limit.
-    queue: Option<&'a Mutex<ClassQueue>>,
-    clock: &'a Clock,
+    queue: Option<Arc<Mutex<ClassQueue>>>,
+    clock: Clock,
     client: ClientId,
     /// Place in the queue, until the request begins.
     ticket: Option<Ticket>,
@@ -117,22 +134,23 @@ impl Shedder {
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
         let queue = |class: Class| {
             // The queue must be full before the upper bound is reached, because only the queue distinguishes clients.
-            let quarters = if class == Class::Lists { 2 } else { 3 };
-            let max_open = (class.share_of(config.max_in_flight) * quarters).div_ceil(4);
+            let percent = if class == Class::Lists { 90 } else { 75 };
+            let max_open = (class.share_of(config.max_in_flight) * percent).div_ceil(100);
             // Concurrent reads share a query, and concurrent writes share a commit. Low limits would slow them down.
-            let (min, initial, max, waits) = match class {
+            let (min, initial, max, factor) = match class {
                 Class::Reads => (64, 256, max_open, 6),
                 Class::Writes => (64, 256, max_open, 4),
                 Class::Lists => (2, 20, max_open.min(config.max_lists), 1),
                 Class::Control | Class::Sales | Class::Bulk => return None,
             };
             let bounds = GradientConfig { min, initial, max };
-            Some(Mutex::new(ClassQueue::new(
-                class,
-                bounds,
-                max_open,
-                config.max_wait * waits,
-            )))
+            let waits = Waits {
+                target: config.burst_wait.min(config.max_wait * factor),
+                burst: config.burst_wait,
+            };
+            Some(Arc::new(Mutex::new(ClassQueue::new(
+                class, bounds, max_open, waits,
+            ))))
         };
         let classes = Class::ALL.map(|class| ClassState {
             queue: config.enabled.then(|| queue(class)).flatten(),
@@ -147,8 +165,8 @@ impl Shedder {
         }
     }
 
-    /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue, because a cache may
-    /// serve them. Takes no lock while the class is not overloaded.
+    /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue.
+    /// Takes no lock while the class is not overloaded.
     ///
     /// # Errors
     /// If the request is rejected.
@@ -168,12 +186,11 @@ impl Shedder {
     /// Waits for a slot. The wait can be cancelled.
     ///
     /// # Errors
-    /// If the queue is full, a client with fewer requests takes the place, or the wait lasts eight times as long as intended.
-    pub async fn admit(&self, class: Class, client: ClientId) -> Result<Slot<'_>, Overloaded> {
+    /// If the queue is full, another client takes the place, or the wait is too long.
+    pub async fn admit(&self, class: Class, client: ClientId) -> Result<Slot, Overloaded> {
         let mut slot = self.enter(class, client)?;
         if let Some(ticket) = &mut slot.ticket {
-            let timeout = ticket.intended_wait * TIMEOUT_FACTOR;
-            let Ok(Ok(())) = tokio::time::timeout(timeout, &mut ticket.granted).await else {
+            let Ok(Ok(())) = tokio::time::timeout(ticket.timeout, &mut ticket.granted).await else {
                 return Err(self.reject(class));
             };
             slot.ticket = None;
@@ -194,21 +211,22 @@ impl Shedder {
     }
 
     /// Takes a slot, or a place in the queue.
-    fn enter(&self, class: Class, client: ClientId) -> Result<Slot<'_>, Overloaded> {
-        let queue = self.classes[class as usize].queue.as_ref();
-        let ticket = match queue {
+    fn enter(&self, class: Class, client: ClientId) -> Result<Slot, Overloaded> {
+        let queue = self.classes[class as usize].queue.clone();
+        let now = self.clock.monotonic();
+        let ticket = match &queue {
             Some(queue) => {
-                let entered = lock(queue).enter(client, || self.may_wait(class));
+                let entered = lock(queue).enter(client, now, || self.may_wait(class));
                 entered.map_err(|Overloaded| self.reject(class))?
             }
             None => self.check(class, client).map(|()| None)?,
         };
         Ok(Slot {
             queue,
-            clock: &self.clock,
+            clock: self.clock.clone(),
             client,
             ticket,
-            began: self.clock.monotonic(),
+            began: now,
             is_success: None,
         })
     }
@@ -226,7 +244,9 @@ impl Shedder {
         Overloaded
     }
 
-    fn is_overloaded(&self, class: Class) -> bool {
+    /// Whether a request of this class was rejected within the last second.
+    #[must_use]
+    pub fn is_overloaded(&self, class: Class) -> bool {
         let until_us = self.classes[class as usize]
             .overloaded_until_us
             .load(Ordering::Relaxed);
@@ -241,7 +261,13 @@ impl Shedder {
     }
 }
 
-impl Slot<'_> {
+impl Slot {
+    /// Whether the class of this slot has a limit.
+    #[must_use]
+    pub fn is_limited(&self) -> bool {
+        self.queue.is_some()
+    }
+
     /// Ends a request with its result: `false` for a timeout or an error of a dependency. Drop the slot of an invalid request
     /// instead, because its latency does not show the load.
     pub fn finish(mut self, is_success: bool) {
@@ -249,19 +275,19 @@ impl Slot<'_> {
     }
 }
 
-impl Drop for Slot<'_> {
+impl Drop for Slot {
     fn drop(&mut self) {
-        let Some(queue) = self.queue else { return };
-        if let Some(ticket) = self.ticket.take() {
-            return lock(queue).cancel(self.client, ticket);
-        }
+        let Some(queue) = &self.queue else { return };
         let now = self.clock.monotonic();
+        if let Some(ticket) = self.ticket.take() {
+            return lock(queue).cancel(self.client, now, ticket);
+        }
         let took = now.saturating_sub(self.began);
         let mut queue = lock(queue);
         if self.is_success.is_some() || took >= CANCELLED_AS_TIMEOUT {
             queue.record(now, (self.is_success == Some(true)).then_some(took));
         }
-        queue.release(self.client);
+        queue.release(self.client, now);
     }
 }
 

@@ -24,7 +24,7 @@ async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response 
     request.bearer_auth(key).json(&body).fetch().await
 }
 
-async fn is_cached(world: &World, path: &str) -> bool {
+pub(crate) async fn is_cached(world: &World, path: &str) -> bool {
     world.get(path).fetch().await.headers()["cache-status"] == "stanchion; hit"
 }
 
@@ -328,7 +328,7 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
             let mut request = world
                 .guard
                 .shedder
-                .admit(class, ClientId::of(client))
+                .admit(class, ClientId::of(client).verified())
                 .boxed();
             hanging.push(((&mut request).now_or_never(), request));
         }

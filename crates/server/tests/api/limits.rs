@@ -42,7 +42,7 @@ async fn excess_requests_are_rejected_immediately_but_probes_succeed() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     let holder = Raw::open(world.address, half_a_post(&key)).await;
     let busy = StatusCode::SERVICE_UNAVAILABLE;
-    world.wait_for_status("/v1/products", busy).await;
+    world.wait_for_status("/v1/stock/A", busy).await;
     let refused = world.get("/v1/products").fetch().await;
     assert_eq!(refused.headers()["retry-after"], "1");
     problem(refused, "overloaded").await;

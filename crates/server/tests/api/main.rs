@@ -41,6 +41,7 @@ mod keys;
 mod limits;
 mod listener;
 mod media;
+mod overload;
 mod postgres_cache;
 mod postgres_pool;
 mod products;

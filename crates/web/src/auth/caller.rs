@@ -21,10 +21,12 @@ pub struct Caller {
     pub client: IpAddr,
     /// Identity for load shedding. The middleware sets it.
     pub(crate) id: ClientId,
+    /// Whether the request exceeds `server.max_in_flight`, and was admitted because a cache may serve it.
+    pub(crate) is_excess: bool,
 }
 
 /// Identity of a caller.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Identity {
     /// No credentials.
     Anonymous,
@@ -34,6 +36,17 @@ pub enum Identity {
     Token(Arc<str>),
 }
 
+impl Identity {
+    /// Identifies a client for load shedding, by its network and its verified credentials.
+    pub(crate) fn client_id(&self, address: IpAddr) -> ClientId {
+        let id = ClientId::of((stanchion_guard::Scope::client(address), self));
+        match self {
+            Self::Anonymous => id,
+            Self::Key(_) | Self::Token(_) => id.verified(),
+        }
+    }
+}
+
 impl Caller {
     pub(crate) fn anonymous(client: IpAddr) -> Self {
         Self {
@@ -41,6 +54,7 @@ impl Caller {
             scopes: ScopeSet::default(),
             client,
             id: ClientId::default(),
+            is_excess: false,
         }
     }
 

@@ -14,6 +14,8 @@ const MAX_AGE: Duration = Duration::from_secs(60);
 /// Time after the last poll of the feed during which the cache is valid. It limits the delay of a revocation. It is less than the
 /// promised second, which also includes the next read.
 const VALIDITY: Duration = Duration::from_millis(900);
+/// Time after the last poll of the feed from which all keys are read again. With the pause between two reads it is below a second.
+const STALLED: Duration = Duration::from_millis(600);
 
 /// Cache of API keys, and of ids without a valid key. An entry is stored only if no key changed while it was read, so that a slow
 /// read cannot restore a revoked key.
@@ -95,6 +97,16 @@ impl Cache {
             let outdated = state.valid.get(&id);
             outdated.is_some_and(|key| has_hash(&key.record))
         }
+    }
+
+    /// Returns the keys that must be read again: the old ones, or all while the feed may hide a revocation.
+    pub(super) fn outdated(&self) -> Vec<Uuid> {
+        let now = self.clock.monotonic();
+        let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
+        let is_stalled = !state.is_valid(now, STALLED);
+        let keys = state.valid.iter();
+        let outdated = keys.filter(|(_, key)| is_stalled || now >= key.until);
+        outdated.map(|(id, _)| *id).collect()
     }
 
     /// Counter of removals. Read it before the database, and pass it to [`Cache::put`].

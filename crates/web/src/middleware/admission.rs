@@ -1,20 +1,22 @@
 //! The first step: a request gets its permits, or is rejected at the lowest possible cost.
 
+use std::cell::LazyCell;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::HeaderValue;
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::response::Response;
-use stanchion_guard::{Class, ClientId};
+use stanchion_guard::Class;
 use stanchion_incident::Outcome;
 use stanchion_incident::ingest::SampledRequest;
 
 use super::permits::{Admission, Permit};
 use super::request_id::{self, RequestId};
 use super::state::Middleware;
-use crate::auth::{self, Access};
+use crate::auth::{Access, Identity};
 use crate::listener::OnlyProbes;
 use crate::problem::{MEDIA_TYPE, Problem, ProblemKind};
 use crate::response_body::{GuardedBody, StallTimeout};
@@ -27,8 +29,10 @@ const REJECTION_HEADERS: usize = 9;
 #[derive(Clone, Copy)]
 pub(super) struct Client {
     pub(super) address: IpAddr,
-    /// Identity for load shedding.
-    pub(super) id: ClientId,
+    /// Monotonic time at which the request times out.
+    pub(super) deadline: Duration,
+    /// Whether the request has no permit, and was admitted because a cache may serve it.
+    pub(super) is_excess: bool,
 }
 
 /// Permit for a request, and permit for a stream or a download.
@@ -40,8 +44,11 @@ impl Middleware {
         let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
         let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
         let address = self.shared.proxies.client(peer, request.headers());
-        let id = auth::client_id(address, request.headers());
-        Client { address, id }
+        Client {
+            address,
+            deadline: self.shared.clock.monotonic() + self.shared.config.request_timeout(),
+            is_excess: false,
+        }
     }
 
     /// Acquires the permits for a request.
@@ -51,7 +58,7 @@ impl Middleware {
     pub(super) fn admit(
         &self,
         request: &Request,
-        client: ClientId,
+        client: &mut Client,
     ) -> Result<HeldPermits, Problem> {
         let shared = &self.shared;
         let special = match self.route.info.kind {
@@ -68,18 +75,31 @@ impl Middleware {
             return Err(Problem::new(ProblemKind::OVERLOADED).detail(why));
         }
         let (shedder, class) = (&shared.guard.shedder, self.route.info.class);
-        // Cached responses stay available while the reads of the database are overloaded.
-        if class > Class::Reads {
-            shedder.check(class, client)?;
+        let identity = LazyCell::new(|| shared.services.auth.recall(request.headers()));
+        // An unknown key is no reason to go on, because its check needs a query.
+        let may_hit = || {
+            self.route.info.kind == RouteKind::Light
+                && self.route.info.method == "GET"
+                && identity.is_some()
+        };
+        let may_be_shed =
+            class == Class::Bulk || (class > Class::Reads && shedder.is_overloaded(class));
+        if may_be_shed && !may_hit() {
+            let identity = identity.as_ref().unwrap_or(&Identity::Anonymous);
+            shedder.check(class, identity.client_id(client.address))?;
         }
         let special = special.map(Admission::try_acquire).transpose()?;
-        let permit = shared.permits.requests.try_acquire_for(class);
-        Ok([
-            Some(permit.inspect_err(|_| {
+        match shared.permits.requests.try_acquire_for(class) {
+            Ok(permit) => Ok([Some(permit), special]),
+            Err(_) if may_hit() => {
+                client.is_excess = true;
+                Ok([None, None])
+            }
+            Err(overloaded) => {
                 shedder.reject(class);
-            })?),
-            special,
-        ])
+                Err(overloaded)
+            }
+        }
     }
 
     /// Rejects a request at the lowest possible cost: without authentication, a trace and a log line.
@@ -88,19 +108,16 @@ impl Middleware {
         self.shared.metrics.refused.increment(1);
         self.route.metrics.count(status);
         if let Some(tap) = &self.route.tap {
-            tap.record(
-                std::time::Duration::ZERO,
-                Outcome::Rejection,
-                u32::MAX,
-                || SampledRequest {
+            tap.record(Duration::ZERO, Outcome::Rejection, u32::MAX, || {
+                SampledRequest {
                     trace: u128::from_le_bytes(self.shared.trace_ids.bytes()),
                     span: 1,
                     parent: 0,
                     end: self.shared.clock.now(),
                     client,
                     calls: None,
-                },
-            );
+                }
+            });
         }
         let id = RequestId::of(request.headers(), &self.shared.ids);
         let mut response = Response::new(Body::from(problem.to_json(id.as_str())));

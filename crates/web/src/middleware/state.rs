@@ -56,6 +56,8 @@ pub(crate) struct Shared {
 /// Limits on concurrent requests.
 pub(super) struct Permits {
     pub(super) requests: Admission,
+    /// Requests beyond `requests` that a cache may serve, but not at once.
+    pub(super) excess: Admission,
     pub(super) streams: Admission,
     pub(super) uploads: Admission,
     pub(super) downloads: Admission,
@@ -70,6 +72,7 @@ impl Shared {
         let streams = "imports and exports";
         let permits = Permits {
             requests: Admission::new("requests", config.max_in_flight, metrics.in_flight.clone()),
+            excess: Admission::new("requests", config.max_in_flight, metrics.in_flight.clone()),
             streams: Admission::new(streams, config.max_streams, metrics.streams.clone()),
             uploads: Admission::new("uploads", config.max_uploads, metrics.uploads.clone()),
             downloads: Admission::new("downloads", config.max_downloads, metrics.downloads.clone()),

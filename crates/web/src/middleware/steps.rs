@@ -37,7 +37,8 @@ impl Middleware {
             .auth
             .admit(access, headers, client.address, Some(limits))
             .await;
-        caller.id = client.id;
+        caller.id = caller.identity.client_id(client.address);
+        caller.is_excess = client.is_excess;
         if let Identity::Key(key) = &caller.identity {
             calls::tag(Tag::Client.attribute(), key);
         }
@@ -77,7 +78,7 @@ impl Middleware {
         &self,
         caller: &Caller,
         request: &mut Request,
-    ) -> Result<Option<Slot<'_>>, Problem> {
+    ) -> Result<Option<Slot>, Problem> {
         let route = &self.route.info;
         if route.kind != RouteKind::Ordinary {
             return Ok(None);

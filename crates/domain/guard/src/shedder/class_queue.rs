@@ -1,58 +1,49 @@
 //! Running and waiting requests of one class. No step waits.
 
-use std::collections::VecDeque;
-use std::collections::hash_map::Entry;
 use std::time::Duration;
 
-use foldhash::HashMap;
 use metrics::{Gauge, gauge};
 use tokio::sync::oneshot;
 
+use super::backlog::{Backlog, Waits};
 use crate::{Class, ClassLoad, ClientId, Gradient, GradientConfig, Overloaded, Sample};
 
-/// Smallest capacity of a queue, so that a short burst of slow requests is not rejected.
-const MIN_WAITING: usize = 32;
 /// Number of open requests from which a client is rejected early. A browser opens up to six connections.
 const MANY: usize = 8;
+/// Slots and places of verified clients for each one of anonymous clients, while both wait.
+const VERIFIED_WEIGHT: usize = 3;
 
 #[derive(Debug)]
 pub(super) struct ClassQueue {
     gradient: Gradient,
-    running: usize,
-    /// Oldest first. It is empty while a slot is free.
-    waiting: VecDeque<(ClientId, oneshot::Sender<()>)>,
-    /// Number of running and waiting requests of each client.
-    open: HashMap<ClientId, usize>,
+    /// Anonymous and verified clients. No request waits while a slot is free.
+    backlogs: [Backlog; 2],
+    /// Number of slots that verified clients have got since the last one of an anonymous client.
+    verified_turns: usize,
     max_open: usize,
-    intended_wait: Duration,
+    waits: Waits,
     limit: Gauge,
 }
 
 /// Place of a waiting request.
 #[derive(Debug)]
 pub(super) struct Ticket {
-    /// Receives the slot. It is closed if another client takes the place.
+    /// Receives the slot. It is closed if the request loses its place.
     pub(super) granted: oneshot::Receiver<()>,
-    pub(super) intended_wait: Duration,
+    pub(super) timeout: Duration,
 }
 
 impl ClassQueue {
-    pub(super) fn new(
-        class: Class,
-        bounds: GradientConfig,
-        max_open: usize,
-        intended_wait: Duration,
-    ) -> Self {
+    pub(super) fn new(class: Class, bounds: GradientConfig, max_open: usize, waits: Waits) -> Self {
         let gradient = Gradient::new(bounds);
         let limit = gauge!("stanchion_guard_concurrency_limit", "class" => class.as_str());
         limit.set(gradient.limit() as f64);
         Self {
             gradient,
-            running: 0,
-            waiting: VecDeque::new(),
-            open: HashMap::default(),
+            backlogs: Default::default(),
+            verified_turns: 0,
             max_open,
-            intended_wait,
+            waits,
             limit,
         }
     }
@@ -60,58 +51,59 @@ impl ClassQueue {
     pub(super) fn load(&self) -> ClassLoad {
         ClassLoad {
             limit: Some(self.gradient.limit()),
-            running: self.running,
-            waiting: self.waiting.len(),
+            running: self.running(),
+            waiting: self.waiting(),
             rejected: 0,
         }
     }
 
     /// Whether [`ClassQueue::enter`] would fail for a client with many open requests.
     pub(super) fn rejects(&self, client: ClientId, may_wait: bool) -> bool {
-        self.open.get(&client) >= Some(&MANY)
+        self.backlogs[client.backlog()].open(client) >= MANY
             && !self.has_slot()
             && self.is_full(may_wait)
-            && self.place_of_busier_client(client).is_none()
+            && self.place_for(client).is_none()
     }
 
     /// Adds a request. It has a slot if there is no ticket.
     pub(super) fn enter(
         &mut self,
         client: ClientId,
+        now: Duration,
         may_wait: impl FnOnce() -> bool,
     ) -> Result<Option<Ticket>, Overloaded> {
-        let ticket = if self.has_slot() {
-            self.running += 1;
-            None
-        } else {
-            if self.is_full(may_wait()) {
-                self.remove(self.place_of_busier_client(client).ok_or(Overloaded)?);
-            }
-            let (grant, granted) = oneshot::channel();
-            self.waiting.push_back((client, grant));
-            Some(Ticket {
-                granted,
-                intended_wait: self.intended_wait,
-            })
-        };
-        *self.open.entry(client).or_default() += 1;
-        Ok(ticket)
+        if self.has_slot() {
+            self.backlogs[client.backlog()].start(client);
+            return Ok(None);
+        }
+        self.shed(now);
+        if self.is_full(may_wait()) {
+            let (backlog, place) = self.place_for(client).ok_or(Overloaded)?;
+            self.backlogs[backlog].remove(place);
+        }
+        let backlog = &mut self.backlogs[client.backlog()];
+        Ok(Some(Ticket {
+            granted: backlog.push(client, now),
+            timeout: match backlog.is_overloaded(now) {
+                true => self.waits.target,
+                false => self.waits.burst,
+            },
+        }))
     }
 
     /// Removes a request that has not begun. It may have received a slot or lost its place in the meantime.
-    pub(super) fn cancel(&mut self, client: ClientId, mut ticket: Ticket) {
+    pub(super) fn cancel(&mut self, client: ClientId, now: Duration, mut ticket: Ticket) {
         if ticket.granted.try_recv().is_ok() {
-            return self.release(client);
+            return self.release(client, now);
         }
         drop(ticket);
-        if let Some(place) = self.waiting.iter().position(|(_, grant)| grant.is_closed()) {
-            self.remove(place);
-        }
+        self.shed(now);
+        self.backlogs[client.backlog()].cancel(now, self.waits);
     }
 
     /// Adds the result of a request before its release.
     pub(super) fn record(&mut self, at: Duration, latency: Option<Duration>) {
-        let running = self.running;
+        let running = self.running();
         if self.gradient.record(Sample {
             at,
             latency,
@@ -122,57 +114,56 @@ impl ClassQueue {
     }
 
     /// Frees a slot, and passes all free slots to waiting requests.
-    pub(super) fn release(&mut self, client: ClientId) {
-        self.running -= 1;
-        self.close(client);
-        while self.has_slot()
-            && let Some((_, grant)) = self.waiting.pop_front()
-        {
-            self.running += 1;
-            let _ticket_exists_until_cancel = grant.send(());
+    pub(super) fn release(&mut self, client: ClientId, now: Duration) {
+        self.backlogs[client.backlog()].release(client);
+        self.shed(now);
+        while self.has_slot() && self.waiting() > 0 {
+            let [anonymous, verified] = &mut self.backlogs;
+            // The second condition keeps slow requests from collecting all slots, although they get few turns.
+            let is_due = self.verified_turns >= VERIFIED_WEIGHT
+                && anonymous.running * (VERIFIED_WEIGHT + 1) < self.gradient.limit();
+            if anonymous.waiting() > 0 && (is_due || verified.waiting() == 0) {
+                self.verified_turns = 0;
+                anonymous.grant(now, self.waits);
+            } else {
+                self.verified_turns += 1;
+                verified.grant(now, self.waits);
+            }
         }
+    }
+
+    fn shed(&mut self, now: Duration) {
+        for backlog in &mut self.backlogs {
+            backlog.shed(now, self.waits);
+        }
+    }
+
+    fn running(&self) -> usize {
+        self.backlogs.iter().map(|backlog| backlog.running).sum()
+    }
+
+    fn waiting(&self) -> usize {
+        self.backlogs.iter().map(Backlog::waiting).sum()
     }
 
     fn has_slot(&self) -> bool {
-        self.running < self.gradient.limit()
+        self.running() < self.gradient.limit()
     }
 
-    /// Whether another request would wait for longer than intended. The estimate follows Little's law.
     fn is_full(&self, may_wait: bool) -> bool {
-        let waiting = self.waiting.len();
-        let wait =
-            |baseline: Duration| baseline.mul_f64(waiting as f64 / self.gradient.limit() as f64);
-        let is_long = self
-            .gradient
-            .baseline()
-            .is_some_and(|baseline| wait(baseline) >= self.intended_wait);
-        !may_wait || self.running + waiting >= self.max_open || (waiting >= MIN_WAITING && is_long)
+        !may_wait || self.running() + self.waiting() >= self.max_open
     }
 
-    /// Returns the newest waiting request of the client with the most open requests, if it has more than `client` would have.
-    fn place_of_busier_client(&self, client: ClientId) -> Option<usize> {
-        let own = self.open.get(&client).map_or(1, |open| open + 1);
-        // Most rejections end here, without a lookup for each waiting request.
-        if self.open.values().all(|open| *open <= own) {
-            return None;
-        }
-        let open = self.waiting.iter().map(|(other, _)| self.open[other]);
-        let (most, place) = open.zip(0..).max()?;
-        (most > own).then_some(place)
-    }
-
-    fn remove(&mut self, place: usize) {
-        if let Some((client, _)) = self.waiting.remove(place) {
-            self.close(client);
-        }
-    }
-
-    fn close(&mut self, client: ClientId) {
-        if let Entry::Occupied(mut open) = self.open.entry(client) {
-            *open.get_mut() -= 1;
-            if *open.get() == 0 {
-                open.remove();
-            }
-        }
+    /// Returns the backlog and the place of the request that gives way to `client` in a full queue. It belongs to the other backlog if
+    /// that exceeds its share, and otherwise to a busier client.
+    fn place_for(&self, client: ClientId) -> Option<(usize, usize)> {
+        let (own, other) = (client.backlog(), 1 - client.backlog());
+        let weighted =
+            |at: usize, more| (self.backlogs[at].waiting() + more) * [VERIFIED_WEIGHT, 1][at];
+        let (backlog, than) = match weighted(other, 0) > weighted(own, 1) {
+            true => (other, 0),
+            false => (own, self.backlogs[own].open(client) + 1),
+        };
+        Some((backlog, self.backlogs[backlog].place_of_busiest(than)?))
     }
 }

@@ -9,10 +9,10 @@ use stanchion_kernel::Timestamp;
 use super::*;
 
 /// Runs a client with three requests and a client with one, on one slot and two places in the queue.
-fn check(end: fn(Slot<'_>)) {
+fn check(end: fn(Slot)) {
     let model = move || {
         let config = ShedderConfig {
-            max_in_flight: 6,
+            max_in_flight: 3,
             max_lists: 1,
             ..ShedderConfig::default()
         };
@@ -21,7 +21,7 @@ fn check(end: fn(Slot<'_>)) {
         let threads = [3, 1].map(|requests| {
             let shedder = Arc::clone(&shedder);
             let client = move || {
-                let enter = |_| shedder.enter(Class::Lists, ClientId(requests)).ok();
+                let enter = |_| shedder.enter(Class::Lists, ClientId(requests, false)).ok();
                 let slots: Vec<_> = (0..requests).filter_map(enter).collect();
                 assert!(!slots.is_empty(), "each client has a place");
                 let load = shedder.load(Class::Lists);
@@ -49,17 +49,17 @@ fn spawn(run: impl FnOnce() + Send + 'static) -> thread::JoinHandle<()> {
 
 #[test]
 fn no_interleaving_exceeds_the_limit_or_loses_a_slot() {
-    check(|slot| drop(slot));
+    check(drop);
 }
 
 #[test]
 fn wrong_cancellations_are_detected() {
-    let ignores_a_granted_slot = |mut slot: Slot<'_>| {
+    let ignores_a_granted_slot = |mut slot: Slot| {
         if let Some(ticket) = &mut slot.ticket {
             let _lost = ticket.granted.try_recv();
         }
     };
-    let closes_its_ticket_without_the_lock = |mut slot: Slot<'_>| {
+    let closes_its_ticket_without_the_lock = |mut slot: Slot| {
         if let Some(ticket) = &mut slot.ticket {
             ticket.granted.close();
         }

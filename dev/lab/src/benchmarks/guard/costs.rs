@@ -26,7 +26,7 @@ const CALLS: u32 = 2_000_000;
 const ROUNDS: usize = 5;
 const CLIENTS: u32 = 32;
 /// Number of open lists with `max_in_flight = 64`.
-const OPEN_LISTS: u32 = 24;
+const OPEN_LISTS: u32 = 44;
 
 pub(super) async fn measure(report: &mut Report) -> anyhow::Result<()> {
     let config = BreakerConfig::for_timeout(Duration::from_secs(5));

@@ -42,7 +42,8 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             report.note(&name, format!("p95 {p95:.1} ms"), beside);
         }
         let window = Window {
-            warm_up: Duration::from_secs(5),
+            // The beginning of an overload is treated as a burst.
+            warm_up: Duration::from_secs(15),
             ..window
         };
         let overload = async |variables| {
