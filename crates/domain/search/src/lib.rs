@@ -1,1 +1,20 @@
-//! Search.
+#![doc = include_str!("../README.md")]
+
+mod directory;
+mod facets;
+mod matching;
+mod model;
+mod schema;
+mod searcher;
+mod snapshot;
+mod terms;
+mod writer;
+
+pub use directory::Location;
+pub use model::{
+    Attribute, Cursor, Facet, Hit, MAX_FACET_VALUES, MAX_FACETS, MAX_FILTERS, Mode, PriceRange,
+    Query, Results, SearchError, Sort, Variant,
+};
+pub use snapshot::Snapshot;
+pub use terms::{Analyzer, Language};
+pub use writer::Writer;

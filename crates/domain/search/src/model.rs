@@ -1,0 +1,231 @@
+//! Documents, queries and results.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::Uuid;
+
+/// Largest number of attributes that a query filters by.
+pub const MAX_FILTERS: usize = 8;
+/// Largest number of facets of a query.
+pub const MAX_FACETS: usize = 16;
+/// Largest number of values of a facet, not counting selected ones.
+pub const MAX_FACET_VALUES: usize = 100;
+
+/// A product with one SKU, as the index needs it.
+#[derive(Clone, Debug, Default)]
+pub struct Variant {
+    /// Id. Of two equal matches, the one with the higher id comes first.
+    pub id: Uuid,
+    /// Stock keeping unit.
+    pub sku: String,
+    /// Barcode.
+    pub barcode: Option<String>,
+    /// Name.
+    pub name: String,
+    /// Key for [`Sort::Name`].
+    pub name_key: String,
+    /// Description, as plain text or HTML.
+    pub description: String,
+    /// Names of its categories, without their ancestors.
+    pub categories: Vec<String>,
+    /// Values of its attributes. A name can occur several times.
+    pub attributes: Vec<Attribute>,
+    /// Price in minor units.
+    pub price: i64,
+    /// Currency of the price: three ASCII letters.
+    pub currency: String,
+    /// Status, which [`Query::statuses`] selects.
+    pub status: String,
+    /// Position in its group. The first of several equal variants represents the group.
+    pub position: i64,
+    /// Bytes that are returned as [`Hit::item`].
+    pub item: Vec<u8>,
+}
+
+/// One value of an attribute.
+#[derive(Clone, Debug)]
+pub struct Attribute {
+    /// Name, not empty and without a colon.
+    pub name: String,
+    /// Value as a string.
+    pub value: String,
+    /// Whether the words of the value can be searched. Numbers and booleans can only be filtered.
+    pub is_text: bool,
+}
+
+/// Kind of a search.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub enum Mode {
+    /// One hit for each group. Typos are corrected, and words are dropped if few products contain all of them.
+    #[default]
+    Storefront,
+    /// One hit for each variant that contains all words.
+    Exact,
+}
+
+/// Order of the hits.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub enum Sort {
+    /// Best match first. Without a text, it is the same as `Newest`.
+    #[default]
+    Relevance,
+    /// Highest id first.
+    Newest,
+    /// Highest popularity first.
+    Popular,
+    /// By [`Variant::name_key`].
+    Name,
+    /// By [`Variant::name_key`], descending.
+    NameDescending,
+    /// By currency and price.
+    Price,
+    /// By currency and price, both descending.
+    PriceDescending,
+}
+
+/// A search. One variant must meet all its filters.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Query {
+    /// Kind of the search.
+    pub mode: Mode,
+    /// Any text. A blank one matches all products.
+    pub text: String,
+    /// Statuses of the products that the caller may see. Other products have no effect on the results.
+    pub statuses: Vec<String>,
+    /// Exact SKU.
+    pub sku: Option<String>,
+    /// Category, including its descendants.
+    pub category: Option<String>,
+    /// Accepted values of up to [`MAX_FILTERS`] attributes.
+    pub attributes: BTreeMap<String, BTreeSet<String>>,
+    /// Currency of the price. A price range needs it if the products have several.
+    pub currency: Option<String>,
+    /// Lowest price, inclusive.
+    pub price_min: Option<i64>,
+    /// Highest price, inclusive.
+    pub price_max: Option<i64>,
+    /// Whether the availability must be above 0, or must be 0.
+    pub in_stock: Option<bool>,
+    /// Order of the hits.
+    pub sort: Sort,
+    /// Up to [`MAX_FACETS`] names of attributes. `category` counts categories, and `*` adds the most common attributes of the matches.
+    #[serde(skip)]
+    pub facets: Vec<String>,
+    /// End of the previous page.
+    #[serde(skip)]
+    pub after: Option<Cursor>,
+    /// Number of hits that are skipped.
+    #[serde(skip)]
+    pub offset: usize,
+    /// Largest number of hits.
+    #[serde(skip)]
+    pub limit: usize,
+}
+
+impl Query {
+    /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query with the same hash.
+    #[must_use]
+    pub fn fingerprint(&self) -> [u8; 16] {
+        let mut fingerprint = [0; 16];
+        let hash = blake3::hash(&serde_json::to_vec(self).unwrap_or_default());
+        fingerprint.copy_from_slice(&hash.as_bytes()[..16]);
+        fingerprint
+    }
+}
+
+/// The end of a page. It contains nothing that depends on the layout of an index, so it is valid on every server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cursor {
+    pub(crate) plan: Plan,
+    pub(crate) last: Key<String>,
+}
+
+/// The decisions about a text that depend on the catalog. Later pages repeat them, even if the catalog has changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Plan {
+    pub(crate) corrected: BTreeMap<String, String>,
+    pub(crate) dropped: Vec<String>,
+    /// Number of words that a product must contain.
+    pub(crate) required: usize,
+}
+
+/// Place of a hit in a sort order. The fields that the order does not use are empty.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Key<Name> {
+    pub(crate) currency: u32,
+    pub(crate) number: i64,
+    pub(crate) name: Name,
+    pub(crate) id: u128,
+}
+
+/// A page of a search.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Results {
+    /// Hits in order.
+    pub hits: Vec<Hit>,
+    /// Number of hits on all pages.
+    pub total: usize,
+    /// Requested facets, in order.
+    pub facets: Vec<Facet>,
+    /// Prices of all matches without the price filter; `None` without a match, or if they have several currencies.
+    pub prices: Option<PriceRange>,
+    /// Words of the text with their corrections.
+    pub corrected: BTreeMap<String, String>,
+    /// Words of the text that the best match lacks.
+    pub dropped: Vec<String>,
+    /// [`Query::after`] of the next page; `None` on the last page.
+    pub next: Option<Cursor>,
+}
+
+/// The best matching variant of a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hit {
+    /// Id of the variant.
+    pub id: Uuid,
+    /// [`Variant::item`].
+    pub item: Vec<u8>,
+    /// Prices of the matching variants of the group that have the currency of this one.
+    pub prices: PriceRange,
+    /// Highest availability among the matching variants of the group.
+    pub availability: u8,
+}
+
+/// Lowest and highest price, in minor units.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct PriceRange {
+    /// Lowest price.
+    pub min: i64,
+    /// Highest price.
+    pub max: i64,
+    /// Currency of both.
+    pub currency: String,
+}
+
+/// The values of an attribute among the matches. Its own filter is ignored, so that a shopper can select further values.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Facet {
+    /// Name of the attribute, or `category`.
+    pub name: String,
+    /// Values with the total that results from selecting only them, most common first.
+    pub values: Vec<(String, usize)>,
+    /// Whether there are more than [`MAX_FACET_VALUES`] values.
+    pub is_truncated: bool,
+}
+
+/// Error of a search or of a change of the index.
+#[derive(Debug, thiserror::Error)]
+pub enum SearchError {
+    /// The query is invalid for this reason.
+    #[error("{0}")]
+    InvalidQuery(String),
+    /// The index cannot be read or written, and must be built again.
+    #[error(transparent)]
+    Index(#[from] tantivy::TantivyError),
+}
+
+impl From<std::io::Error> for SearchError {
+    fn from(error: std::io::Error) -> Self {
+        Self::Index(error.into())
+    }
+}

@@ -1,0 +1,274 @@
+//! A search: text, filters, the best variant of each group, and a page of them.
+
+use std::cmp::Ordering;
+
+use stanchion_kernel::Uuid;
+
+use crate::facets::facets;
+use crate::matching::Matches;
+use crate::model::{
+    Cursor, Hit, Key, MAX_FACETS, MAX_FILTERS, Mode, PriceRange, Query, Results, SearchError, Sort,
+};
+use crate::schema::{FIELDS, Tag, pack_currency, unpack_currency};
+use crate::snapshot::{Doc, Docs, Snapshot};
+
+/// Number of candidates beyond the page from which the worse ones are discarded.
+const SPARE: usize = 1_024;
+
+/// A filter that a part of the results ignores.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Filter<'a> {
+    /// An attribute, or the category if the name is empty.
+    Attribute(&'a str),
+    Price,
+}
+
+/// The documents that a query selects.
+pub(crate) struct Selection<'a> {
+    pub(crate) visible: Docs,
+    /// Documents that meet all conditions.
+    pub(crate) docs: Docs,
+    /// Documents that meet all conditions other than `filters`.
+    unfiltered: Docs,
+    filters: Vec<(Filter<'a>, Docs)>,
+}
+
+impl Selection<'_> {
+    /// Returns the documents that meet all other conditions; `None` if the query does not have this filter.
+    pub(crate) fn without(&self, ignored: Filter<'_>) -> Option<Docs> {
+        self.filters.iter().find(|(filter, _)| *filter == ignored)?;
+        let others = self.filters.iter().filter(|(filter, _)| *filter != ignored);
+        Some(others.fold(self.unfiltered.clone(), |all, (_, docs)| &all & docs))
+    }
+}
+
+impl Snapshot {
+    /// Searches. It blocks for about a millisecond for each 100,000 variants.
+    ///
+    /// # Errors
+    /// [`SearchError::InvalidQuery`] for too many filters or facets, an unknown facet, or a price range without the currency that it
+    /// needs. No text is invalid. [`SearchError::Index`] if a file is damaged, which can also cause a panic.
+    pub fn search(&self, query: &Query) -> Result<Results, SearchError> {
+        let visible = self.with_statuses(&query.statuses);
+        self.check(query, &visible)?;
+        let matches = Matches::find(self, query, &visible)?;
+        let selection = self.select(query, visible, matches.docs.clone())?;
+        let (total, mut page) = self.page(query, &selection.docs, &matches);
+        let has_more = page.len() > query.limit;
+        page.truncate(query.limit);
+        let next = page.last().filter(|_| has_more).map(|(key, _)| Cursor {
+            plan: matches.plan.clone(),
+            last: key.with_name(key.name.to_owned()),
+        });
+        let hits = page.iter().map(|(_, doc)| self.hit(*doc, &selection.docs));
+        let any_price = selection.without(Filter::Price);
+        Ok(Results {
+            hits: hits.collect::<Result<_, _>>()?,
+            total,
+            facets: facets(self, query, &selection, total)?,
+            prices: prices(self.docs(any_price.as_ref().unwrap_or(&selection.docs))),
+            corrected: matches.plan.corrected,
+            dropped: matches.plan.dropped,
+            next,
+        })
+    }
+
+    fn check(&self, query: &Query, visible: &Docs) -> Result<(), SearchError> {
+        let has_range = query.price_min.or(query.price_max).is_some();
+        let reason = if query.attributes.len() > MAX_FILTERS {
+            format!("at most {MAX_FILTERS} attribute filters are allowed")
+        } else if query.facets.len() > MAX_FACETS {
+            format!("at most {MAX_FACETS} facets are allowed")
+        } else if has_range
+            && query.currency.is_none()
+            && !visible.is_clear()
+            && prices(self.docs(visible)).is_none()
+        {
+            "a price range needs `currency`, because the catalog has several currencies".to_owned()
+        } else {
+            return Ok(());
+        };
+        Err(SearchError::InvalidQuery(reason))
+    }
+
+    fn select<'a>(
+        &self,
+        query: &'a Query,
+        visible: Docs,
+        mut unfiltered: Docs,
+    ) -> Result<Selection<'a>, SearchError> {
+        if let Some(sku) = &query.sku {
+            unfiltered.intersect_with(&self.with_any(FIELDS.tags, &[Tag::Sku.text(sku)])?);
+        }
+        if let Some(currency) = query.currency.as_deref().map(pack_currency) {
+            unfiltered = self.filter(&unfiltered, |doc| doc.row.currency == currency);
+        }
+        if let Some(in_stock) = query.in_stock {
+            unfiltered = self.filter(&unfiltered, |doc| (self.availability(doc) > 0) == in_stock);
+        }
+        let mut filters = Vec::new();
+        if let Some(category) = &query.category {
+            filters.push((Filter::Attribute(""), self.in_category(category)?));
+        }
+        for (name, values) in &query.attributes {
+            let terms: Vec<_> = values
+                .iter()
+                .map(|value| format!("{name}:{value}"))
+                .collect();
+            filters.push((
+                Filter::Attribute(name),
+                self.with_any(FIELDS.values, &terms)?,
+            ));
+        }
+        if query.price_min.or(query.price_max).is_some() {
+            let range = query.price_min.unwrap_or(i64::MIN)..=query.price_max.unwrap_or(i64::MAX);
+            filters.push((
+                Filter::Price,
+                self.filter(&unfiltered, |doc| range.contains(&doc.row.price)),
+            ));
+        }
+        Ok(Selection {
+            visible,
+            docs: filters
+                .iter()
+                .fold(unfiltered.clone(), |all, (_, docs)| &all & docs),
+            unfiltered,
+            filters,
+        })
+    }
+
+    fn filter(&self, docs: &Docs, accepts: impl Fn(Doc<'_>) -> bool) -> Docs {
+        let mut accepted = self.none();
+        accepted.extend(
+            self.docs(docs)
+                .filter(|doc| accepts(*doc))
+                .map(|doc| doc.number),
+        );
+        accepted
+    }
+
+    /// Counts the hits, and returns those of the page and one more.
+    fn page<'a>(
+        &'a self,
+        query: &Query,
+        docs: &Docs,
+        matches: &Matches,
+    ) -> (usize, Vec<(Key<&'a str>, Doc<'a>)>) {
+        let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
+        let order = |one: &Key<&str>, other: &Key<&str>| match is_ascending {
+            true => one.cmp(other),
+            false => other.cmp(one),
+        };
+        let after = query
+            .after
+            .as_ref()
+            .map(|it| it.last.with_name(it.last.name.as_str()));
+        let wanted = query.offset + query.limit + 1;
+        let (mut total, mut page, mut worst) = (0, Vec::new(), None);
+        let mut docs = self
+            .docs(docs)
+            .map(|doc| (self.key(query.sort, doc, matches), doc))
+            .peekable();
+        while let Some(mut best) = docs.next() {
+            let group = Some(best.1.group()).filter(|_| query.mode == Mode::Storefront);
+            while let Some(other) = docs.next_if(|(_, doc)| Some(doc.group()) == group) {
+                let by_value = order(
+                    &Key {
+                        id: best.0.id,
+                        ..other.0
+                    },
+                    &best.0,
+                );
+                let place = |doc: Doc<'_>| (doc.row.position, doc.row.id);
+                if by_value.then_with(|| place(other.1).cmp(&place(best.1))) == Ordering::Less {
+                    best = other;
+                }
+            }
+            total += 1;
+            let is_after = after.is_none_or(|after| order(&after, &best.0).is_lt());
+            if is_after && worst.is_none_or(|worst| order(&best.0, &worst).is_lt()) {
+                page.push(best);
+            }
+            if page.len() == wanted + SPARE {
+                worst = Some(
+                    page.select_nth_unstable_by(wanted, |a, b| order(&a.0, &b.0))
+                        .1
+                        .0,
+                );
+                page.truncate(wanted);
+            }
+        }
+        if page.len() > wanted {
+            page.select_nth_unstable_by(wanted, |a, b| order(&a.0, &b.0));
+            page.truncate(wanted);
+        }
+        page.sort_unstable_by(|a, b| order(&a.0, &b.0));
+        (total, page.split_off(query.offset.min(page.len())))
+    }
+
+    fn key<'a>(&self, sort: Sort, doc: Doc<'a>, matches: &Matches) -> Key<&'a str> {
+        let row = doc.row;
+        let (currency, number, name) = match sort {
+            Sort::Relevance => (0, matches.relevance(doc), ""),
+            Sort::Newest => (0, 0, ""),
+            Sort::Popular => (0, self.popularity.get(&row.id).copied().unwrap_or(0), ""),
+            Sort::Price | Sort::PriceDescending => (row.currency, row.price, ""),
+            Sort::Name | Sort::NameDescending => (
+                0,
+                0,
+                doc.segment.columns.name_keys[row.name_key as usize].as_str(),
+            ),
+        };
+        Key {
+            currency,
+            number,
+            name,
+            id: row.id,
+        }
+    }
+
+    fn hit(&self, best: Doc<'_>, docs: &Docs) -> Result<Hit, SearchError> {
+        let segment = best.segment;
+        let variants = || {
+            let rest = (best.group()..segment.base + segment.columns.rows.len())
+                .map(|number| segment.doc(number));
+            rest.take_while(|doc| doc.group() == best.group())
+                .filter(|doc| docs.contains(doc.number))
+        };
+        let comparable = variants().filter(|doc| doc.row.currency == best.row.currency);
+        Ok(Hit {
+            id: Uuid::from_u128(best.row.id),
+            item: self.item(best)?,
+            prices: prices(comparable).expect("the best variant is among them"),
+            availability: variants()
+                .map(|doc| self.availability(doc))
+                .max()
+                .unwrap_or(0),
+        })
+    }
+
+    fn availability(&self, doc: Doc<'_>) -> u8 {
+        self.availability.get(&doc.row.sku).copied().unwrap_or(0)
+    }
+}
+
+impl<Name> Key<Name> {
+    fn with_name<Other>(&self, name: Other) -> Key<Other> {
+        Key {
+            currency: self.currency,
+            number: self.number,
+            name,
+            id: self.id,
+        }
+    }
+}
+
+/// Returns the range of the prices; `None` if there are none, or they have several currencies.
+fn prices<'a>(mut docs: impl Iterator<Item = Doc<'a>>) -> Option<PriceRange> {
+    let first = docs.next()?.row;
+    let (min, max) = docs.try_fold((first.price, first.price), |(min, max), Doc { row, .. }| {
+        (row.currency == first.currency).then(|| (min.min(row.price), max.max(row.price)))
+    })?;
+    let currency = unpack_currency(first.currency);
+    Some(PriceRange { min, max, currency })
+}

@@ -1,0 +1,404 @@
+//! An immutable state of the index. Its documents are numbered across all segments, so that one bit set describes a result.
+
+use std::collections::BTreeMap;
+use std::iter::successors;
+use std::sync::Arc;
+
+use fixedbitset::FixedBitSet;
+use foldhash::HashMap;
+use tantivy::columnar::StrColumn;
+use tantivy::postings::TermInfo;
+use tantivy::schema::{Field, IndexRecordOption, Value as _};
+use tantivy::{DocAddress, InvertedIndexReader, Searcher, SegmentReader, TantivyDocument};
+
+use crate::model::SearchError;
+use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES};
+use crate::terms::Analyzer;
+
+/// Largest number of ancestors of a category. It ends the walk through a damaged tree.
+const MAX_DEPTH: usize = 64;
+
+/// A set of documents of a snapshot.
+pub(crate) type Docs = FixedBitSet;
+
+/// A state of the index that can be [searched](Snapshot::search) by any number of threads. Cheap to clone.
+#[derive(Clone)]
+pub struct Snapshot {
+    pub(crate) analyzer: Analyzer,
+    /// Availability by the hash of the SKU. It is kept beside the documents, like the popularity, because it changes often.
+    pub(crate) availability: Arc<HashMap<u64, u8>>,
+    pub(crate) popularity: Arc<HashMap<u128, i64>>,
+    pub(crate) segments: Arc<[Segment]>,
+    parents: Arc<BTreeMap<String, String>>,
+    /// Documents that are not deleted, by their status.
+    statuses: Arc<BTreeMap<String, Docs>>,
+    searcher: Option<Searcher>,
+}
+
+pub(crate) struct Segment {
+    /// Number of its first document.
+    pub(crate) base: usize,
+    pub(crate) columns: Arc<Columns>,
+    reader: SegmentReader,
+}
+
+/// The fast fields of a segment, unpacked. They never change, so that snapshots share them.
+pub(crate) struct Columns {
+    pub(crate) rows: Vec<Row>,
+    pub(crate) name_keys: Vec<String>,
+    /// Each `name:value` of an attribute, and each `:name` of a category or of an ancestor.
+    pub(crate) values: Vec<String>,
+    /// Indexes into `values`, for one row after another.
+    row_values: Vec<u32>,
+}
+
+pub(crate) struct Row {
+    pub(crate) id: u128,
+    pub(crate) sku: u64,
+    pub(crate) price: i64,
+    pub(crate) position: i64,
+    /// First row of its group. The rows of a group are adjacent.
+    pub(crate) group: u32,
+    pub(crate) currency: u32,
+    pub(crate) name_length: u32,
+    pub(crate) name_key: u32,
+    /// Range of `row_values`.
+    values: (u32, u32),
+}
+
+/// A document with its columns.
+#[derive(Clone, Copy)]
+pub(crate) struct Doc<'a> {
+    pub(crate) number: usize,
+    pub(crate) row: &'a Row,
+    pub(crate) segment: &'a Segment,
+}
+
+impl<'a> Doc<'a> {
+    /// Returns the number of the first document of its group.
+    pub(crate) fn group(&self) -> usize {
+        self.segment.base + self.row.group as usize
+    }
+
+    /// Returns its indexes into [`Columns::values`].
+    pub(crate) fn values(&self) -> &'a [u32] {
+        let (start, end) = self.row.values;
+        &self.segment.columns.row_values[start as usize..end as usize]
+    }
+}
+
+impl std::fmt::Debug for Snapshot {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "index of {} variants", self.variants())
+    }
+}
+
+impl Snapshot {
+    pub(crate) fn empty(analyzer: Analyzer) -> Self {
+        Self {
+            analyzer,
+            availability: Arc::default(),
+            popularity: Arc::default(),
+            segments: Arc::default(),
+            parents: Arc::default(),
+            statuses: Arc::default(),
+            searcher: None,
+        }
+    }
+
+    /// Returns the number of variants with any status.
+    #[must_use]
+    pub fn variants(&self) -> u64 {
+        self.searcher.as_ref().map_or(0, Searcher::num_docs)
+    }
+
+    /// Moves to another commit, and unpacks the columns of its new segments.
+    pub(crate) fn load(&mut self, searcher: Searcher) -> Result<(), SearchError> {
+        let (mut segments, mut base) = (Vec::new(), 0);
+        for reader in searcher.segment_readers() {
+            let mut known = self.segments.iter();
+            let columns = match known.find(|it| it.reader.segment_id() == reader.segment_id()) {
+                Some(segment) => Arc::clone(&segment.columns),
+                None => Arc::new(Columns::read(reader, &self.parents)?),
+            };
+            let reader = reader.clone();
+            let end = base + columns.rows.len();
+            segments.push(Segment {
+                base,
+                columns,
+                reader,
+            });
+            base = end;
+        }
+        (self.segments, self.searcher) = (segments.into(), Some(searcher));
+        let mut deleted = self.none();
+        for Segment { base, reader, .. } in
+            self.segments.iter().filter(|it| it.reader.has_deletes())
+        {
+            let docs = (0..reader.max_doc()).filter(|doc| reader.is_deleted(*doc));
+            deleted.extend(docs.map(|doc| base + doc as usize));
+        }
+        let mut statuses = BTreeMap::new();
+        self.walk(FIELDS.tags, &Tag::Status.text(""), |term, postings| {
+            let status = String::from_utf8_lossy(&term[1..]).into_owned();
+            postings.add_to(statuses.entry(status).or_insert_with(|| self.none()))
+        })?;
+        statuses
+            .values_mut()
+            .for_each(|docs| docs.difference_with(&deleted));
+        self.statuses = Arc::new(statuses);
+        Ok(())
+    }
+
+    pub(crate) fn set_parents(
+        &mut self,
+        parents: BTreeMap<String, String>,
+    ) -> Result<(), SearchError> {
+        if *self.parents == parents {
+            return Ok(());
+        }
+        // The columns contain the ancestors of each category.
+        (self.parents, self.segments) = (Arc::new(parents), Arc::default());
+        self.searcher
+            .take()
+            .map_or(Ok(()), |searcher| self.load(searcher))
+    }
+
+    /// Returns an empty set.
+    pub(crate) fn none(&self) -> Docs {
+        let last = self.segments.last();
+        Docs::with_capacity(last.map_or(0, |last| last.base + last.columns.rows.len()))
+    }
+
+    pub(crate) fn with_statuses(&self, statuses: &[String]) -> Docs {
+        let mut docs = self.none();
+        for found in statuses.iter().filter_map(|name| self.statuses.get(name)) {
+            docs.union_with(found);
+        }
+        docs
+    }
+
+    /// Finds the documents in a category or below it, including deleted ones.
+    pub(crate) fn in_category(&self, category: &str) -> Result<Docs, SearchError> {
+        let is_below = |name: &&String| ancestors(&self.parents, name).any(|it| it == category);
+        let below = self.parents.keys().filter(is_below).map(String::as_str);
+        let names = below.chain([category]).map(|name| format!(":{name}"));
+        self.with_any(FIELDS.values, &names.collect::<Vec<_>>())
+    }
+
+    /// Finds the documents with one of the terms, including deleted ones.
+    pub(crate) fn with_any(&self, field: Field, terms: &[String]) -> Result<Docs, SearchError> {
+        let mut docs = self.none();
+        for Segment { base, reader, .. } in self.segments.iter() {
+            let (index, base) = (&*reader.inverted_index(field)?, *base);
+            for term in terms {
+                if let Some(info) = &index.terms().get(term)? {
+                    Postings { index, info, base }.add_to(&mut docs)?;
+                }
+            }
+        }
+        Ok(docs)
+    }
+
+    /// Finds the documents with a term that starts with `prefix`, including deleted ones.
+    pub(crate) fn with_prefix(&self, field: Field, prefix: &str) -> Result<Docs, SearchError> {
+        let mut docs = self.none();
+        self.walk(field, prefix, |_, postings| postings.add_to(&mut docs))?;
+        Ok(docs)
+    }
+
+    /// Visits the terms that start with `prefix` in each segment.
+    fn walk(
+        &self,
+        field: Field,
+        prefix: &str,
+        mut visit: impl FnMut(&[u8], Postings<'_>) -> Result<(), SearchError>,
+    ) -> Result<(), SearchError> {
+        for Segment { base, reader, .. } in self.segments.iter() {
+            let (index, base) = (&*reader.inverted_index(field)?, *base);
+            let mut terms = index.terms().range().ge(prefix).into_stream()?;
+            while terms.advance() && terms.key().starts_with(prefix.as_bytes()) {
+                let info = terms.value();
+                visit(terms.key(), Postings { index, info, base })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists the terms of names and bodies within `edits` of a word, with repetitions. Swapping two letters is one edit.
+    pub(crate) fn similar_terms(&self, word: &str, edits: u8) -> Result<Vec<String>, SearchError> {
+        let term = tantivy::Term::from_field_text(FIELDS.name, word);
+        let automaton = tantivy::query::FuzzyTermQuery::new(term, edits, true).automaton()?;
+        let mut found = Vec::new();
+        for segment in self.segments.iter() {
+            for field in [FIELDS.name, FIELDS.body] {
+                let index = segment.reader.inverted_index(field)?;
+                let mut terms = index.terms().search(&automaton).into_stream()?;
+                while terms.advance() {
+                    found.push(String::from_utf8_lossy(terms.key()).into_owned());
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Iterates over a set in order, so that the variants of a group follow each other.
+    pub(crate) fn docs<'a>(&'a self, docs: &Docs) -> impl Iterator<Item = Doc<'a>> {
+        let mut rest = &self.segments[..];
+        docs.ones().map(move |number| {
+            while number >= rest[0].base + rest[0].columns.rows.len() {
+                rest = &rest[1..];
+            }
+            rest[0].doc(number)
+        })
+    }
+
+    /// Counts the groups that have a variant in a set, up to `limit`.
+    pub(crate) fn groups(&self, docs: &Docs, limit: usize) -> usize {
+        let mut last = None;
+        let groups = self.docs(docs).map(|doc| doc.group());
+        let first = groups.filter(|group| last.replace(*group) != Some(*group));
+        first.take(limit).count()
+    }
+
+    pub(crate) fn item(&self, doc: Doc<'_>) -> Result<Vec<u8>, SearchError> {
+        let segment = self.segments.partition_point(|it| it.base <= doc.number) - 1;
+        let address = DocAddress::new(segment as u32, (doc.number - doc.segment.base) as u32);
+        let stored = self
+            .searcher
+            .as_ref()
+            .map(|it| it.doc::<TantivyDocument>(address));
+        let stored = stored.transpose()?.unwrap_or_default();
+        let item = stored
+            .get_first(FIELDS.item)
+            .and_then(|item| item.as_bytes());
+        Ok(item.unwrap_or_default().to_vec())
+    }
+}
+
+impl Segment {
+    pub(crate) fn doc(&self, number: usize) -> Doc<'_> {
+        let row = &self.columns.rows[number - self.base];
+        Doc {
+            number,
+            row,
+            segment: self,
+        }
+    }
+}
+
+/// The documents of a segment that have a term.
+struct Postings<'a> {
+    index: &'a InvertedIndexReader,
+    info: &'a TermInfo,
+    base: usize,
+}
+
+impl Postings<'_> {
+    fn add_to(&self, docs: &mut Docs) -> Result<(), SearchError> {
+        let mut blocks = self
+            .index
+            .read_block_postings_from_terminfo(self.info, IndexRecordOption::Basic)?;
+        while !blocks.docs().is_empty() {
+            for doc in blocks.docs() {
+                docs.insert(self.base + *doc as usize);
+            }
+            blocks.advance();
+        }
+        Ok(())
+    }
+}
+
+fn ancestors<'a>(
+    parents: &'a BTreeMap<String, String>,
+    name: &str,
+) -> impl Iterator<Item = &'a String> {
+    successors(parents.get(name), |name| parents.get(*name)).take(MAX_DEPTH)
+}
+
+impl Columns {
+    fn read(
+        reader: &SegmentReader,
+        parents: &BTreeMap<String, String>,
+    ) -> Result<Self, SearchError> {
+        let fields = reader.fast_fields();
+        let numbers = NUMBERS.iter().map(|name| fields.u64(name));
+        let numbers = numbers.collect::<Result<Vec<_>, _>>()?;
+        let strings = |name| fields.str(name);
+        let (name_keys, values) = (strings(NAME_KEY)?, strings(VALUES)?);
+        let mut columns = Self {
+            rows: Vec::with_capacity(reader.max_doc() as usize),
+            name_keys: dictionary(name_keys.as_ref())?,
+            values: dictionary(values.as_ref())?,
+            row_values: Vec::new(),
+        };
+        let implied = columns.add_ancestors(parents);
+        let (mut first, mut last_group) = (0, None);
+        for doc in 0..reader.max_doc() {
+            let [
+                id_high,
+                id_low,
+                group,
+                sku,
+                price,
+                currency,
+                position,
+                name_length,
+            ] = std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
+            if last_group.replace(group) != Some(group) {
+                first = doc;
+            }
+            let start = columns.row_values.len() as u32;
+            for value in values.iter().flat_map(|column| column.term_ords(doc)) {
+                columns.row_values.push(value as u32);
+                columns
+                    .row_values
+                    .extend(implied.get(&value).into_iter().flatten());
+            }
+            let name_key = name_keys.as_ref().and_then(|it| it.ords().first(doc));
+            columns.rows.push(Row {
+                id: u128::from(id_high) << 64 | u128::from(id_low),
+                sku,
+                price: price.cast_signed(),
+                position: position.cast_signed(),
+                group: first,
+                currency: currency as u32,
+                name_length: name_length as u32,
+                name_key: name_key.unwrap_or_default() as u32,
+                values: (start, columns.row_values.len() as u32),
+            });
+        }
+        Ok(columns)
+    }
+
+    /// Adds the ancestors of all categories to `values`. Returns their indexes by the index of each category.
+    fn add_ancestors(&mut self, parents: &BTreeMap<String, String>) -> HashMap<u64, Vec<u32>> {
+        let values = self.values.iter().zip(0..);
+        let categories =
+            values.filter_map(|(value, at)| Some((value.strip_prefix(':')?.to_owned(), at)));
+        let mut indexes: HashMap<String, u32> = categories.collect();
+        let mut implied = HashMap::<u64, Vec<u32>>::default();
+        for (category, at) in indexes.clone() {
+            for ancestor in ancestors(parents, &category) {
+                let index = indexes.entry(ancestor.clone()).or_insert_with(|| {
+                    self.values.push(format!(":{ancestor}"));
+                    self.values.len() as u32 - 1
+                });
+                implied.entry(at.into()).or_default().push(*index);
+            }
+        }
+        implied
+    }
+}
+
+/// Reads the different strings of a column, in the order of their numbers.
+fn dictionary(column: Option<&StrColumn>) -> Result<Vec<String>, SearchError> {
+    let mut strings = Vec::new();
+    if let Some(column) = column {
+        let mut stream = column.dictionary().stream()?;
+        while stream.advance() {
+            strings.push(String::from_utf8_lossy(stream.key()).into_owned());
+        }
+    }
+    Ok(strings)
+}

@@ -1,0 +1,180 @@
+//! The terms of a product, and those that a search looks for.
+//!
+//! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
+
+mod html;
+mod language;
+mod text;
+mod units;
+mod words;
+
+use std::sync::Arc;
+
+pub use language::Language;
+pub(crate) use text::{Text, Wanted};
+use words::{Gap, Word, join, split};
+
+/// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.
+const DERIVED: &str = "·";
+
+/// The rules that turn text into terms. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Analyzer {
+    language: Language,
+    /// Sets of phrases with the same meaning, each as its words.
+    synonyms: Arc<[Vec<Vec<String>>]>,
+}
+
+impl Analyzer {
+    /// Creates an analyzer. Each synonym lists words or phrases with the same meaning, as in `hoodie = hooded sweatshirt`. Synonyms apply
+    /// to queries, so that a change needs no new index.
+    ///
+    /// # Errors
+    /// The first synonym that does not have at least two phrases.
+    pub fn new(language: Language, synonyms: &[String]) -> Result<Self, String> {
+        let words = |phrase| split(phrase).into_iter().map(|word| word.text).collect();
+        let mut sets = Vec::new();
+        for synonym in synonyms {
+            let phrases: Vec<Vec<String>> = synonym.split('=').map(words).collect();
+            if phrases.len() < 2 || phrases.iter().any(Vec::is_empty) {
+                return Err(synonym.clone());
+            }
+            sets.push(phrases);
+        }
+        Ok(Self {
+            language,
+            synonyms: sets.into(),
+        })
+    }
+
+    pub(crate) fn language(&self) -> Language {
+        self.language
+    }
+
+    /// Returns the terms of a name, and of a SKU and a barcode, separated by spaces.
+    pub(crate) fn name_terms<'a>(
+        &self,
+        name: &str,
+        codes: impl Iterator<Item = &'a String>,
+    ) -> String {
+        let mut collector = self.collector(true);
+        collector.add_text(&split(name));
+        codes.for_each(|code| collector.add_code(&split(code)));
+        collector.terms
+    }
+
+    /// Returns the terms of plain text or HTML, separated by spaces.
+    pub(crate) fn body_terms(&self, text: &str) -> String {
+        let mut collector = self.collector(false);
+        collector.add_text(&split(&html::without_markup(text)));
+        collector.terms
+    }
+
+    fn collector(&self, is_name: bool) -> Collector {
+        Collector {
+            terms: String::new(),
+            language: self.language,
+            is_name,
+        }
+    }
+}
+
+/// Terms of the name or of the body.
+struct Collector {
+    terms: String,
+    language: Language,
+    is_name: bool,
+}
+
+impl Collector {
+    fn add(&mut self, term: &str) {
+        self.terms.extend([term, " "]);
+    }
+
+    fn add_derived(&mut self, form: &str) {
+        self.terms.extend([DERIVED, form, " "]);
+    }
+
+    fn add_stems(&mut self, word: &str) {
+        for stem in self.language.stems(word) {
+            self.add_derived(&stem);
+        }
+    }
+
+    /// Adds a SKU or a barcode. The parts of its words would match unrelated numbers.
+    fn add_code(&mut self, words: &[Word]) {
+        self.add_derived(&join(words));
+        for pair in words.windows(2).filter(|pair| are_characters(pair)) {
+            self.add(&join(pair));
+        }
+        words.iter().for_each(|word| self.add(&word.text));
+    }
+
+    fn add_text(&mut self, words: &[Word]) {
+        for (at, word) in words.iter().enumerate() {
+            let parts = word.parts();
+            let spellings = [word.text.as_str()]
+                .into_iter()
+                .chain(word.transliterated.as_deref());
+            spellings
+                .chain(parts.iter().copied())
+                .for_each(|text| self.add_word(text));
+            if let Some(pair) = words.get(at..at + 2) {
+                self.add_pair(pair);
+            }
+            let names = word.symbol.map_or(&[][..], units::names_of_symbol);
+            names.iter().for_each(|name| self.add_derived(name));
+            let next = words.get(at + 1).map(|next| next.text.as_str());
+            for (number, unit) in units::quantities(word, &parts, next) {
+                self.add_derived(&units::term("", unit));
+                self.add_derived(&units::term(number, unit));
+            }
+        }
+        let compounds = words.chunk_by(|word, next| next.gap < Gap::Space && word.can_join(next));
+        for compound in compounds.filter(|words| words.len() > 2) {
+            self.add_word(&join(compound));
+        }
+    }
+
+    fn add_word(&mut self, word: &str) {
+        self.add_stems(word);
+        self.add(word);
+    }
+
+    /// Adds the joined form of two neighbors. All pairs of the body would double the size of the index.
+    fn add_pair(&mut self, pair: &[Word]) {
+        let (word, next) = (&pair[0], &pair[1]);
+        if are_characters(pair) {
+            self.add(&join(pair));
+        } else if word.can_join(next) && next.gap < Gap::Space {
+            self.add_word(&join(pair));
+        } else if word.can_join(next) && (self.is_name || word.digits_towards(next) == 1) {
+            let joined = join(pair);
+            self.add_stems(&joined);
+            self.add_derived(&joined);
+        }
+    }
+}
+
+fn are_characters(words: &[Word]) -> bool {
+    words.iter().all(|word| word.script.is_some())
+}
+
+/// Returns a form of a text that is the same for all its spellings. Only separators between numbers count.
+pub(crate) fn whole(text: &str) -> String {
+    whole_of(text, &split(text))
+}
+
+fn whole_of(text: &str, words: &[Word]) -> String {
+    let mut whole = words
+        .first()
+        .map_or(text.trim(), |first| &first.text)
+        .to_owned();
+    for pair in words.windows(2) {
+        if pair[0].digits_towards(&pair[1]) == 2 {
+            whole.push(' ');
+        }
+        whole.push_str(&pair[1].text);
+    }
+    whole
+}

@@ -1,0 +1,206 @@
+//! The terms that each word of a search text can match.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::words::{Gap, Word, join, split};
+use super::{Analyzer, DERIVED, Language, units, whole_of};
+
+/// Number of characters of a search text that are read.
+const MAX_TEXT: usize = 1_000;
+/// Largest number of words that are looked up.
+const MAX_WORDS: usize = 16;
+
+/// An analyzed search text.
+pub(crate) struct Text {
+    /// The text as a [whole](super::whole).
+    pub(crate) whole: String,
+    pub(crate) words: Vec<Wanted>,
+}
+
+/// The alternatives for a word of a search text.
+#[derive(Default)]
+pub(crate) struct Wanted {
+    /// The folded word.
+    pub(crate) text: String,
+    /// The word, or the pairs that a character forms with its neighbors. Not empty.
+    pub(crate) exact: Vec<String>,
+    /// Stems, joined forms, units and other spellings.
+    pub(crate) forms: Vec<String>,
+    /// Synonyms, and the parts of a word like `iphone15pro`. A phrase matches if one term of each of its lists occurs.
+    pub(crate) phrases: Vec<Vec<Vec<String>>>,
+    pub(crate) prefix: Option<String>,
+    /// The word and its stems, unless it is a part of a number or a code.
+    pub(crate) correctable: Vec<String>,
+    pub(crate) is_stop_word: bool,
+}
+
+impl Analyzer {
+    /// Analyzes any text, with some of its folded words replaced. Keeps the most selective words of a long one.
+    pub(crate) fn parse(&self, text: &str, corrected: &BTreeMap<String, String>) -> Text {
+        let text: String = text.chars().take(MAX_TEXT).collect();
+        let mut all = split(&text);
+        for word in &mut all {
+            if let Some(correction) = corrected.get(&word.text) {
+                word.text.clone_from(correction);
+            }
+        }
+        let mut places: Vec<usize> = (0..all.len()).filter(|at| !is_clitic(&all, *at)).collect();
+        // The frequencies of words would select better, but can change between two pages.
+        places.sort_by_key(|at| Reverse(selectivity(&all[*at])));
+        let mut words: Vec<(usize, Wanted)> = Vec::new();
+        for at in places {
+            let pairs = all[at.saturating_sub(1)..all.len().min(at + 2)].windows(2);
+            let mut wanted = match all[at].script {
+                Some(_) => Wanted::character(&all[at], pairs),
+                None => Wanted::word(&all[at], pairs, self.language),
+            };
+            if words.iter().any(|(_, known)| known.exact == wanted.exact) {
+                continue;
+            }
+            if is_in_code(&all, at) {
+                wanted.correctable.clear();
+            }
+            wanted.phrases.extend(self.synonyms_at(&all, at));
+            words.push((at, wanted));
+            if words.len() == MAX_WORDS {
+                break;
+            }
+        }
+        words.sort_by_key(|(at, _)| *at);
+        Text {
+            whole: whole_of(&text, &all),
+            words: words.into_iter().map(|(_, wanted)| wanted).collect(),
+        }
+    }
+
+    /// Returns the synonyms of each phrase of the text that includes the word `at`.
+    fn synonyms_at(&self, words: &[Word], at: usize) -> Vec<Vec<Vec<String>>> {
+        let near = at.saturating_sub(MAX_WORDS)..words.len().min(at + MAX_WORDS);
+        let stems = |word: &Word| self.language.forms(&word.text);
+        let forms: Vec<_> = match self.synonyms.is_empty() {
+            true => return Vec::new(),
+            false => words[near.clone()].iter().map(stems).collect(),
+        };
+        let at = at - near.start;
+        let occurs = |phrase: &Vec<String>| {
+            let around =
+                &forms[(at + 1).saturating_sub(phrase.len())..forms.len().min(at + phrase.len())];
+            let is_phrase = |text: &[Vec<String>]| {
+                text.iter()
+                    .zip(phrase)
+                    .all(|(forms, word)| forms.contains(word))
+            };
+            around.windows(phrase.len()).any(is_phrase)
+        };
+        let phrases = self
+            .synonyms
+            .iter()
+            .filter(|set| set.iter().any(occurs))
+            .flatten();
+        let terms = |word: &String| with_derived(self.language.forms(word));
+        phrases
+            .map(|phrase| phrase.iter().map(terms).collect())
+            .collect()
+    }
+}
+
+/// Adds the derived term of each form.
+fn with_derived(forms: Vec<String>) -> Vec<String> {
+    forms
+        .into_iter()
+        .flat_map(|form| [[DERIVED, &form].concat(), form])
+        .collect()
+}
+
+/// Whether a word is a single letter that an apostrophe attaches to a longer word, as in `women's` and `l'huile`.
+fn is_clitic(words: &[Word], at: usize) -> bool {
+    let mut pairs = words[at.saturating_sub(1)..words.len().min(at + 2)].windows(2);
+    matches!(words[at].text.as_bytes(), [b'a'..=b'z'])
+        && pairs.any(|pair| pair[1].gap == Gap::Apostrophe && join(pair).len() > 2)
+}
+
+/// Whether the text between the spaces around a word has a digit, as in `MH01-XS-Black`.
+fn is_in_code(words: &[Word], at: usize) -> bool {
+    let start = words[..=at].iter().rposition(|word| word.gap == Gap::Space);
+    let mut chunks = words[start.unwrap_or(0)..].chunk_by(|_, next| next.gap < Gap::Space);
+    chunks.next().is_some_and(|chunk| {
+        chunk
+            .iter()
+            .any(|word| word.text.contains(char::is_numeric))
+    })
+}
+
+/// Estimates how few products contain a word. Numbers and long words are rare.
+fn selectivity(word: &Word) -> (bool, usize) {
+    /// Length of a word that is about as rare as a pair of characters.
+    const PAIR: usize = 5;
+    let length = word.script.map_or(word.text.chars().count(), |_| PAIR);
+    (word.text.contains(char::is_numeric), length)
+}
+
+impl Wanted {
+    /// A character must occur with one of its neighbors. The other neighbor can belong to the next word.
+    fn character<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>) -> Self {
+        let pairs =
+            pairs.filter(|pair| pair[1].gap == Gap::None && pair[0].script == pair[1].script);
+        let mut exact: Vec<String> = pairs.map(join).collect();
+        if exact.is_empty() {
+            exact.push(word.text.clone());
+        }
+        Self {
+            text: word.text.clone(),
+            exact,
+            ..Self::default()
+        }
+    }
+
+    fn word<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>, language: Language) -> Self {
+        let (text, parts) = (&word.text, word.parts());
+        let joined = pairs.filter(|pair| pair[0].can_join(&pair[1])).map(join);
+        let spellings = joined
+            .chain(word.transliterated.clone())
+            .chain([text.clone()]);
+        let mut forms: Vec<String> = spellings
+            .flat_map(|spelling| language.forms(&spelling))
+            .collect();
+        match parts[..] {
+            [number, unit] => forms.extend(units::unit(unit).map(|unit| units::term(number, unit))),
+            // One letter is too often a size or an article.
+            _ if text.len() > 1 => {
+                forms.extend(units::unit(text).map(|unit| units::term("", unit)))
+            }
+            _ => {}
+        }
+        // The index contains two parts as a joined form, so that `a4` does not match each text with `a` and `4`.
+        let parts = Some(parts).filter(|parts| parts.len() > 2);
+        let terms = |part: &str| with_derived(vec![part.to_owned()]);
+        Self {
+            text: text.clone(),
+            exact: vec![text.clone()],
+            forms: with_derived(forms),
+            phrases: parts
+                .into_iter()
+                .map(|parts| parts.into_iter().map(terms).collect())
+                .collect(),
+            prefix: text.chars().nth(1).map(|_| text.clone()),
+            correctable: language.forms(text),
+            is_stop_word: language.stop_words().contains(&text.as_str()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_search_keeps_its_numbers_and_longest_words() {
+        let text: String = ('a'..='z').map(|c| format!("{c}x {c}x ")).collect();
+        let text = Analyzer::default().parse(&(text + "waterproof 42"), &BTreeMap::new());
+        let words: Vec<&str> = text.words.iter().map(|word| &*word.text).collect();
+        assert_eq!(words.len(), MAX_WORDS);
+        assert_eq!(words[..2], ["ax", "bx"]);
+        assert_eq!(words[MAX_WORDS - 2..], ["waterproof", "42"]);
+    }
+}

@@ -1,0 +1,178 @@
+//! Changes of an index.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use stanchion_kernel::Uuid;
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, UserOperation};
+use tantivy::{
+    Directory as _, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError,
+};
+
+use crate::directory::Location;
+use crate::model::{SearchError, Variant};
+use crate::schema::{FIELDS, FORMAT, Tag, documents, hash, id_text};
+use crate::snapshot::Snapshot;
+use crate::terms::Analyzer;
+
+/// Memory for documents, in bytes. When it is used up, they are written as a segment.
+const BUFFER_BYTES: usize = 32 << 20;
+/// Size of a block of items, in bytes. Reading one item copies its whole block.
+const BLOCK_BYTES: usize = 2_048;
+
+/// The only writer of an index. Its methods block, and [`Writer::commit`] takes some milliseconds.
+///
+/// After an error it must be dropped, and the index must be built again.
+pub struct Writer {
+    writer: IndexWriter,
+    reader: IndexReader,
+    snapshot: Snapshot,
+}
+
+impl std::fmt::Debug for Writer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.snapshot.fmt(f)
+    }
+}
+
+impl Writer {
+    /// Creates an empty index that replaces the one at `location`. Snapshots of the old index stay usable.
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub fn create(location: &Location, analyzer: Analyzer) -> Result<Self, SearchError> {
+        let settings = IndexSettings {
+            docstore_blocksize: BLOCK_BYTES,
+            docstore_compress_dedicated_thread: false,
+            ..IndexSettings::default()
+        };
+        let index = Index::create(location.create()?, FIELDS.schema.clone(), settings)?;
+        Self::new(&index, analyzer)
+    }
+
+    /// Opens the index at `location`, and returns it with the note of its last commit. Returns `None` if there is no commit with the
+    /// format of this release and the language of `analyzer`.
+    ///
+    /// # Errors
+    /// If a file is missing or damaged. All checksums are validated, because tantivy can panic on a damaged file.
+    pub fn open(
+        location: &Location,
+        analyzer: Analyzer,
+    ) -> Result<Option<(Self, String)>, SearchError> {
+        let Some(directory) = location.newest()? else {
+            return Ok(None);
+        };
+        let index = Index::open(directory)?;
+        let metas = index.load_metas()?;
+        let payload = metas.payload.as_deref().unwrap_or_default();
+        let Some(note) = payload.strip_prefix(&format(&analyzer)) else {
+            return Ok(None);
+        };
+        // tantivy validates only the files that it has listed as its own.
+        let (files, listed) = (
+            metas.list_segment_files(),
+            index.directory().list_managed_files(),
+        );
+        let is_unlisted = |file: &PathBuf| {
+            !listed.contains(file) && index.directory().exists(file).unwrap_or(true)
+        };
+        if files.iter().any(is_unlisted) || !index.validate_checksum()?.is_empty() {
+            return Err(TantivyError::InternalError("a checksum is wrong".to_owned()).into());
+        }
+        let mut writer = Self::new(&index, analyzer)?;
+        writer.reload()?;
+        // A crash can have left files with the names that the next commit uses.
+        writer.writer.garbage_collect_files().wait()?;
+        Ok(Some((writer, note.to_owned())))
+    }
+
+    fn new(index: &Index, analyzer: Analyzer) -> Result<Self, SearchError> {
+        // One thread keeps the documents of a batch together, and merges do not reorder them.
+        let options = IndexWriterOptions::builder()
+            .memory_budget_per_thread(BUFFER_BYTES)
+            .num_worker_threads(1)
+            .num_merge_threads(1);
+        let writer = index.writer_with_options(options.build())?;
+        // Commits are small and frequent. By default, they would be merged into a segment of 10,000 documents again and again.
+        let mut policy = LogMergePolicy::default();
+        policy.set_min_layer_size(200);
+        policy.set_level_log_size(2.0);
+        policy.set_min_num_segments(4);
+        policy.set_del_docs_ratio_before_merge(0.3);
+        writer.set_merge_policy(Box::new(policy));
+        let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual);
+        Ok(Self {
+            writer,
+            reader: reader.doc_store_cache_num_blocks(0).try_into()?,
+            snapshot: Snapshot::empty(analyzer),
+        })
+    }
+
+    /// Adds all variants of a slug, or one product without a slug. Remove their earlier documents first.
+    ///
+    /// # Errors
+    /// If an earlier write has failed.
+    pub fn add(&mut self, slug: Option<&str>, variants: &[Variant]) -> Result<(), SearchError> {
+        let documents = documents(&self.snapshot.analyzer, slug, variants);
+        self.writer
+            .run(documents.into_iter().map(UserOperation::Add))?;
+        Ok(())
+    }
+
+    /// Removes a variant. The others of its group stay.
+    pub fn remove(&mut self, id: Uuid) {
+        self.writer.delete_term(Tag::Id.term(&id_text(id)));
+    }
+
+    /// Removes all variants of a slug.
+    pub fn remove_group(&mut self, slug: &str) {
+        self.writer.delete_term(Tag::Slug.term(slug));
+    }
+
+    /// Makes the changes visible to new snapshots. [`Writer::open`] returns `note`, for example a position in a change feed.
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub fn commit(&mut self, note: &str) -> Result<(), SearchError> {
+        let payload = format(&self.snapshot.analyzer) + note;
+        let mut commit = self.writer.prepare_commit()?;
+        commit.set_payload(&payload);
+        commit.commit()?;
+        self.reload()
+    }
+
+    /// Sets the availability of a SKU, where 0 means sold out. It is 0 after the index is opened, and needs no commit.
+    pub fn set_availability(&mut self, sku: &str, availability: u8) {
+        Arc::make_mut(&mut self.snapshot.availability).insert(hash(sku), availability);
+    }
+
+    /// Replaces the popularity of all products. It is 0 after the index is opened, and needs no commit.
+    pub fn set_popularity(&mut self, products: &[(Uuid, i64)]) {
+        let products = products.iter().map(|(id, views)| (id.as_u128(), *views));
+        self.snapshot.popularity = Arc::new(products.collect());
+    }
+
+    /// Replaces the parent of each category. There are none after the index is opened, and they need no commit.
+    ///
+    /// # Errors
+    /// If the index cannot be read.
+    pub fn set_parents(&mut self, parents: BTreeMap<String, String>) -> Result<(), SearchError> {
+        self.snapshot.set_parents(parents)
+    }
+
+    /// Returns the state of the last commit, with the present availability, popularity and categories.
+    #[must_use]
+    pub fn snapshot(&self) -> Snapshot {
+        self.snapshot.clone()
+    }
+
+    fn reload(&mut self) -> Result<(), SearchError> {
+        self.reader.reload()?;
+        self.snapshot.load(self.reader.searcher())
+    }
+}
+
+fn format(analyzer: &Analyzer) -> String {
+    format!("{FORMAT} {} ", analyzer.language() as u8)
+}

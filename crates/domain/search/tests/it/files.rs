@@ -1,0 +1,70 @@
+//! An index on disk.
+
+use std::fs;
+use std::path::Path;
+
+use stanchion_search::{Analyzer, Language, Location, SearchError, Writer};
+
+use crate::index::{found, variant};
+
+fn build(location: &Location, name: &str) -> Writer {
+    let mut writer = Writer::create(location, Analyzer::default()).unwrap();
+    writer.add(None, &[variant(1, "A", name, "")]).unwrap();
+    writer.commit("note").unwrap();
+    writer
+}
+
+fn open(path: &Path) -> Result<Option<(Writer, String)>, SearchError> {
+    Writer::open(&Location::directory(path).unwrap(), Analyzer::default())
+}
+
+#[test]
+fn an_index_is_opened_with_its_last_commit_by_one_process() {
+    let directory = tempfile::tempdir().unwrap();
+    let location = Location::directory(directory.path()).unwrap();
+    assert!(Location::directory(directory.path()).is_err());
+    let old = build(&location, "Kettle").snapshot();
+    let mut writer = build(&location, "Teapot");
+    assert_eq!(found(&old, "kettle"), ["A"]);
+    assert!(!directory.path().join("index-1").exists());
+    writer.add(None, &[variant(2, "B", "Teapot", "")]).unwrap();
+    drop(writer);
+
+    let french = Analyzer::new(Language::French, &[]).unwrap();
+    assert!(Writer::open(&location, french).unwrap().is_none());
+    let (writer, note) = Writer::open(&location, Analyzer::default())
+        .unwrap()
+        .unwrap();
+    assert_eq!(
+        (found(&writer.snapshot(), "teapot"), &*note),
+        (vec!["A".to_owned()], "note")
+    );
+}
+
+#[test]
+fn no_damaged_or_missing_file_is_used() {
+    let directory = tempfile::tempdir().unwrap();
+    drop(build(
+        &Location::directory(directory.path()).unwrap(),
+        "Kettle",
+    ));
+    let files = fs::read_dir(directory.path().join("index-1")).unwrap();
+    let files: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
+    assert!(files.len() > 5);
+    for path in files
+        .iter()
+        .filter(|path| path.extension().unwrap() != "lock")
+    {
+        let bytes = fs::read(path).unwrap();
+        let mut flipped = bytes.clone();
+        flipped[0] ^= 1;
+        for damaged in [&flipped[..], &bytes[..bytes.len() / 2], &[]] {
+            fs::write(path, damaged).unwrap();
+            assert!(open(directory.path()).is_err(), "{path:?}");
+        }
+        fs::remove_file(path).unwrap();
+        assert!(open(directory.path()).is_err(), "{path:?}");
+        fs::write(path, bytes).unwrap();
+    }
+    assert!(open(directory.path()).unwrap().is_some());
+}

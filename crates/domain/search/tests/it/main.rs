@@ -1,0 +1,7 @@
+//! Tests of the search index.
+
+mod files;
+mod index;
+mod model;
+mod relevance;
+mod words;

@@ -1,0 +1,268 @@
+//! Filters, groups, facets and pages, compared with a naive model while the index changes and merges its segments.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proptest::prelude::*;
+use proptest::sample::{select, subsequence};
+use stanchion_search::{
+    Analyzer, Attribute, Location, MAX_FACET_VALUES, Mode, Query, SearchError, Snapshot, Sort,
+    Variant, Writer,
+};
+use stanchion_testkit::assert_matches;
+
+use crate::index::{all_items, index_with, items, query, variant};
+
+const COLORS: &[&str] = &["red", "blue", "green"];
+const SIZES: &[&str] = &["S", "M"];
+const CATEGORIES: &[&str] = &["men", "men/tops", "men/tops/tees", "sale"];
+/// A price from which variants are sold out.
+const SOLD_OUT: i64 = 7;
+
+/// Variants by the number of their group.
+type Catalog = BTreeMap<usize, Vec<Variant>>;
+
+fn attribute(name: &str, value: &str) -> Attribute {
+    Attribute {
+        name: name.to_owned(),
+        value: value.to_owned(),
+        is_text: false,
+    }
+}
+
+fn any_variant() -> impl Strategy<Value = Variant> {
+    let status = select(&["active", "active", "active", "draft"][..]);
+    let values = (
+        subsequence(COLORS, 0..3),
+        select(SIZES),
+        subsequence(CATEGORIES, 1..3),
+    );
+    (values, 0..10_i64, status).prop_map(|((colors, size, categories), price, status)| {
+        let colors = colors.into_iter().map(|color| attribute("color", color));
+        Variant {
+            attributes: colors.chain([attribute("size", size)]).collect(),
+            categories: categories.into_iter().map(str::to_owned).collect(),
+            price,
+            status: status.to_owned(),
+            ..variant(0, "", "Shirt", "")
+        }
+    })
+}
+
+fn any_query() -> impl Strategy<Value = Query> {
+    use proptest::option::of;
+    let attributes = (subsequence(COLORS, 0..3), subsequence(SIZES, 0..2));
+    let filters = (of(select(CATEGORIES)), of(0..5_i64), of(any::<bool>()));
+    (attributes, filters, 1..5_usize).prop_map(
+        |((colors, sizes), (category, price_min, in_stock), limit)| {
+            let attributes = [("color", colors), ("size", sizes)]
+                .into_iter()
+                .filter(|(_, values)| !values.is_empty());
+            let owned = |(name, values): (&str, Vec<&str>)| {
+                (
+                    name.to_owned(),
+                    values.into_iter().map(str::to_owned).collect(),
+                )
+            };
+            Query {
+                attributes: attributes.map(owned).collect(),
+                category: category.map(str::to_owned),
+                price_min,
+                in_stock,
+                sort: Sort::Price,
+                limit,
+                ..query(Mode::Storefront, "")
+            }
+        },
+    )
+}
+
+/// Returns the cheapest matching variant of each group, cheapest first.
+fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
+    let is_match = |it: &&Variant| {
+        let has = |(name, values): (&String, &BTreeSet<String>)| {
+            it.attributes
+                .iter()
+                .any(|own| own.name == *name && values.contains(&own.value))
+        };
+        it.status == "active"
+            && query.attributes.iter().all(has)
+            && query
+                .category
+                .iter()
+                .all(|wanted| it.categories.iter().any(|own| own.starts_with(wanted)))
+            && query.price_min.is_none_or(|min| it.price >= min)
+            && query
+                .in_stock
+                .is_none_or(|wanted| wanted == (it.price < SOLD_OUT))
+    };
+    let best = catalog.values().filter_map(|group| {
+        group
+            .iter()
+            .filter(is_match)
+            .min_by_key(|it| (it.price, it.position))
+    });
+    let mut best: Vec<&Variant> = best.collect();
+    best.sort_by_key(|it| (it.price, it.id));
+    best.into_iter().map(|it| it.sku.clone()).collect()
+}
+
+/// Replaces a group, or removes only its second variant if there are no new ones.
+fn change(writer: &mut Writer, catalog: &mut Catalog, group: usize, mut variants: Vec<Variant>) {
+    let (slug, old) = (group.to_string(), catalog.entry(group).or_default());
+    if variants.is_empty() && old.len() > 1 {
+        return writer.remove(old.remove(1).id);
+    }
+    for (position, it) in variants.iter_mut().enumerate() {
+        let named = variant(
+            group * 10 + position,
+            &format!("{group}-{position}"),
+            "",
+            "",
+        );
+        (it.id, it.sku, it.item, it.position) = (named.id, named.sku, named.item, position as i64);
+        writer.set_availability(&it.sku, u8::from(it.price < SOLD_OUT));
+    }
+    writer.remove_group(&slug);
+    writer.add(Some(&slug), &variants).unwrap();
+    *old = variants;
+}
+
+fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
+    let all = expected(catalog, query);
+    assert_eq!(all_items(index, query.clone()), all);
+    let facets = ["category", "*"].map(str::to_owned).into();
+    let results = index
+        .search(&Query {
+            facets,
+            offset: 1,
+            ..query.clone()
+        })
+        .unwrap();
+    assert_eq!(results.total, all.len());
+    assert!(
+        items(&results)
+            .iter()
+            .eq(all.iter().skip(1).take(query.limit))
+    );
+    for (name, values) in [("category", CATEGORIES), ("color", COLORS), ("size", SIZES)] {
+        let total = |value: &&str| {
+            let mut query = query.clone();
+            match name {
+                "category" => query.category = Some((*value).to_owned()),
+                _ => drop(
+                    query
+                        .attributes
+                        .insert(name.to_owned(), [(*value).to_owned()].into()),
+                ),
+            }
+            Some(((*value).to_owned(), expected(catalog, &query).len()))
+                .filter(|(_, total)| *total > 0)
+        };
+        let facets = results.facets.iter().filter(|facet| facet.name == name);
+        let counted: BTreeMap<_, _> = facets.flat_map(|facet| facet.values.clone()).collect();
+        assert_eq!(counted, values.iter().filter_map(total).collect(), "{name}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(8))]
+
+    /// Twelve commits cause several merges, after which the variants of a group must still be adjacent.
+    #[test]
+    fn hits_and_facets_agree_with_a_naive_model(
+        commits in prop::collection::vec(prop::collection::vec((0..12_usize, prop::collection::vec(any_variant(), 0..5)), 1..5), 12),
+        queries in prop::collection::vec(any_query(), 20),
+    ) {
+        let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+        let parents = CATEGORIES.iter().filter_map(|name| Some(((*name).to_owned(), name.rsplit_once('/')?.0.to_owned())));
+        writer.set_parents(parents.collect()).unwrap();
+        let mut catalog = Catalog::new();
+        for changes in commits {
+            for (group, variants) in changes {
+                change(&mut writer, &mut catalog, group, variants);
+            }
+            writer.commit("").unwrap();
+            queries.iter().for_each(|query| check(&writer.snapshot(), &catalog, query));
+        }
+    }
+}
+
+#[test]
+fn many_values_are_cut_and_many_hits_are_paged() {
+    let numbered = |id: usize| Variant {
+        attributes: vec![attribute("serial", &format!("{id:04}"))],
+        ..variant(
+            id * 7_919 % 3_000,
+            &(id * 7_919 % 3_000).to_string(),
+            "Nail",
+            "",
+        )
+    };
+    let index = index_with(
+        Analyzer::default(),
+        &(0..3_000).map(numbered).collect::<Vec<_>>(),
+    );
+    let all = Query {
+        limit: 200,
+        ..query(Mode::Storefront, "")
+    };
+    assert!(
+        all_items(&index, all.clone())
+            .into_iter()
+            .eq((0..3_000).rev().map(|id| id.to_string()))
+    );
+    let query = Query {
+        facets: vec!["serial".to_owned()],
+        attributes: [("serial".to_owned(), ["2999".to_owned()].into())].into(),
+        ..all
+    };
+    let facet = index.search(&query).unwrap().facets.remove(0);
+    assert_eq!(
+        (facet.values.len(), facet.is_truncated),
+        (MAX_FACET_VALUES + 1, true)
+    );
+    assert_eq!(facet.values[MAX_FACET_VALUES], ("2999".to_owned(), 1));
+}
+
+#[test]
+fn unknown_facets_and_prices_in_several_currencies_are_rejected() {
+    let priced = |id, currency: &str, status: &str| Variant {
+        currency: currency.to_owned(),
+        status: status.to_owned(),
+        attributes: vec![attribute(status, "yes")],
+        ..variant(id, currency, "Mug", "")
+    };
+    let index = index_with(
+        Analyzer::default(),
+        &[priced(1, "EUR", "active"), priced(2, "USD", "draft")],
+    );
+    let search = |facet: &str, statuses: &[&str], currency: Option<&str>| {
+        index.search(&Query {
+            facets: vec![facet.to_owned()],
+            statuses: statuses.iter().map(|status| (*status).to_owned()).collect(),
+            currency: currency.map(str::to_owned),
+            price_max: Some(5),
+            ..query(Mode::Storefront, "")
+        })
+    };
+    assert_eq!(
+        search("active", &["active"], None)
+            .unwrap()
+            .prices
+            .unwrap()
+            .currency,
+        "EUR"
+    );
+    assert_eq!(
+        items(&search("active", &["active", "draft"], Some("USD")).unwrap()),
+        ["USD"]
+    );
+    assert_matches!(
+        search("draft", &["active"], None),
+        Err(SearchError::InvalidQuery(_))
+    );
+    assert_matches!(
+        search("active", &["active", "draft"], None),
+        Err(SearchError::InvalidQuery(_))
+    );
+}

@@ -1,0 +1,90 @@
+//! The relevance set of the project, and real products.
+
+use std::convert::Infallible;
+
+use serde_json::Value;
+use stanchion_search::{Analyzer, Mode, Variant};
+use stanchion_testkit::data::retail_products;
+use stanchion_testkit::relevance;
+
+use crate::index::{found, index_with, items, query, variant};
+
+/// Successful queries of each shop at rank 1 and up to rank 10, if all words are required, and for a storefront. Raise the numbers when
+/// the search improves.
+const REACHED: [(Mode, [(usize, usize); 5]); 2] = [
+    (
+        Mode::Exact,
+        [(18, 19), (18, 18), (18, 18), (19, 19), (19, 20)],
+    ),
+    (
+        Mode::Storefront,
+        [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)],
+    ),
+];
+
+/// Converts the lines of an import. The item of each product is its name.
+fn variants(products: &[Value]) -> Vec<Variant> {
+    let convert = |(id, product): (usize, &Value)| {
+        let text = |field: &str| product[field].as_str().unwrap();
+        Variant {
+            categories: vec![text("category").to_owned()],
+            item: text("name").into(),
+            ..variant(id, text("sku"), text("name"), text("description"))
+        }
+    };
+    products.iter().enumerate().map(convert).collect()
+}
+
+#[tokio::test]
+async fn relevance_does_not_fall() {
+    for (mode, reached) in REACHED {
+        for (shop, (at_1, at_10)) in relevance::own_shops().into_iter().zip(reached) {
+            assert_eq!((shop.products.len(), shop.queries.len()), (40, 20));
+            let language = serde_json::from_value(shop.language.into()).unwrap();
+            let index = index_with(
+                Analyzer::new(language, &[]).unwrap(),
+                &variants(&shop.products),
+            );
+            let search = async |text: &str| {
+                Ok::<_, Infallible>(items(&index.search(&query(mode, text)).unwrap()))
+            };
+            let Ok(success) = shop.measure(search).await;
+            assert!(
+                success.at_1 >= at_1 && success.at_10 >= at_10,
+                "{mode:?}, {}: {success:?}",
+                shop.name
+            );
+        }
+    }
+}
+
+#[test]
+fn searches_of_real_products_agree_with_a_plain_scan() {
+    let (_source, bytes) = retail_products();
+    let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
+    let products = variants(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let index = index_with(Analyzer::default(), &products);
+    // The second one is the start of a word that occurs in nearly all products.
+    for word in [
+        &products[0].name.rsplit(' ').next().unwrap().to_lowercase(),
+        "an",
+    ] {
+        let has_word = |product: &&Variant| {
+            let text = [
+                &*product.sku,
+                &product.name,
+                &product.description,
+                &product.categories[0],
+            ]
+            .join(" ");
+            let text = text.to_lowercase();
+            text.split(|c: char| !c.is_alphanumeric())
+                .any(|other| other.starts_with(word))
+        };
+        assert_eq!(
+            found(&index, word).len(),
+            products.iter().filter(has_word).count(),
+            "{word}"
+        );
+    }
+}
