@@ -7,27 +7,87 @@ mod vocabulary;
 
 use stanchion_kernel::Entropy;
 
-pub use product::{Attribute, Attributes, Price, Product, Status};
+pub use product::{Attribute, Attributes, Price, Product, Status, Variant};
 use vocabulary::{Category, Extra, Noun, VOCABULARY};
 
 /// Number of demo products.
 pub const PRODUCTS: usize = 2_400;
 /// Seed of the demo products.
 pub const SEED: u64 = 20_261_124;
+/// Collection of the products with a reduced price.
+const SALE: &str = "sale";
+/// Number of sizes of a product with variants. Each comes in two colors.
+const SIZES: usize = 3;
+const VARIANTS: usize = 2 * SIZES;
 
 /// Generates `count` products, evenly distributed over the categories.
 pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
     let dice = Dice(Entropy::seeded(seed));
     let categories = VOCABULARY.categories.as_slice();
+    let mut groups: Vec<Option<Product>> = vec![None; categories.len()];
     (0..count).map(move |index| {
-        let serial = index / categories.len() + 1;
-        compose(&dice, &categories[index % categories.len()], serial)
+        let (at, number) = (index % categories.len(), index / categories.len());
+        let mut product = compose(&dice, &categories[at], number + 1);
+        if number.is_multiple_of(7) {
+            product.compare_at_amount = Some((product.price.amount / 80 + 1) * 100);
+            product.collections.push(SALE);
+        }
+        if !categories[at].has_variants {
+            return product;
+        }
+        if number.is_multiple_of(VARIANTS) {
+            groups[at] = None;
+        }
+        let first = groups[at].get_or_insert_with(|| product.clone());
+        Product {
+            sku: product.sku,
+            status: product.status,
+            ..variant(first, &categories[at], number)
+        }
     })
 }
 
-/// Names of the categories.
+/// Derives the product with this number in its category from the first one of its group.
+fn variant(first: &Product, words: &'static Category<'static>, number: usize) -> Product {
+    let (group, position) = (number / VARIANTS, number % VARIANTS);
+    let color = words.colors[(group + position / SIZES) % words.colors.len()];
+    let size = words.sizes[group % (words.sizes.len() - SIZES + 1) + position % SIZES];
+    let mut product = first.clone();
+    for (name, value) in &mut product.attributes.0 {
+        match *name {
+            "color" => *value = Attribute::Text(color),
+            "size" => *value = Attribute::Text(size),
+            _ => {}
+        }
+    }
+    let text = format!("{} {}", first.name, first.sku).to_lowercase();
+    product.variant = Some(Variant {
+        slug: text.replace("& ", "").replace(' ', "-"),
+        options: ["color", "size"],
+        position,
+    });
+    product
+}
+
+/// Names of the categories of products.
 pub fn categories() -> impl Iterator<Item = &'static str> {
     VOCABULARY.categories.iter().map(|words| words.name)
+}
+
+/// Names of all categories with their parents, in the order of a menu: first the top level, then the one below it.
+#[must_use]
+pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
+    let categories = VOCABULARY.categories.iter();
+    let mut top = Vec::new();
+    for name in categories.clone().map(|words| words.parent).chain([SALE]) {
+        if !top.contains(&(name, None)) {
+            top.push((name, None));
+        }
+    }
+    [
+        top,
+        categories.map(|it| (it.name, Some(it.parent))).collect(),
+    ]
 }
 
 fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Product {
@@ -40,7 +100,7 @@ fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Pro
     };
     Product {
         sku: format!("{}-{serial:06}", words.prefix),
-        name: name(dice, noun, &properties),
+        name: name(dice, words, noun, &properties),
         description: description(dice, words, noun, &properties),
         category: words.name,
         price: Price {
@@ -49,6 +109,9 @@ fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Pro
         },
         attributes: attributes(dice, words, noun, &properties),
         status: status(dice),
+        variant: None,
+        compare_at_amount: None,
+        collections: Vec::new(),
     }
 }
 
@@ -60,7 +123,7 @@ struct Properties {
     size: &'static str,
 }
 
-fn name(dice: &Dice, noun: &Noun<'_>, properties: &Properties) -> String {
+fn name(dice: &Dice, words: &Category<'_>, noun: &Noun<'_>, properties: &Properties) -> String {
     let maker = dice.word(&VOCABULARY.makers);
     let Properties {
         quality,
@@ -70,8 +133,8 @@ fn name(dice: &Dice, noun: &Noun<'_>, properties: &Properties) -> String {
     } = properties;
     let thing = noun.name;
     match dice.below(4) {
+        form if form == 1 || words.has_variants => format!("{maker} {quality} {thing}"),
         0 => format!("{maker} {thing}, {color}, {size}"),
-        1 => format!("{maker} {quality} {thing}"),
         2 => format!("{maker} {quality} {thing}, {size}"),
         _ => format!("{maker} {quality} {thing}, {color}"),
     }
@@ -96,6 +159,11 @@ fn description(
     };
     let article = if is_plural(noun.name) { "Our" } else { article };
     let (thing, purpose) = (noun.name, dice.word(&words.uses));
+    let color = if words.has_variants {
+        "two colors"
+    } else {
+        color
+    };
     let mut text = format!("{article} {quality} {thing} of {material}, in {color}, {purpose}.");
     if dice.chance(70) {
         text.push(' ');

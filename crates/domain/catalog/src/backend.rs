@@ -14,8 +14,8 @@ use stanchion_store::{StoreError, Tx};
 
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
-    AddedImage, Category, Image, ImageState, NewImage, NewProduct, Product, Rendition, Revision,
-    Status,
+    AddedImage, Category, CategoryEdit, Image, ImageEdit, ImageState, NewImage, NewProduct,
+    Product, Rendition, Revision, SavedCategory, Status,
 };
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
@@ -26,6 +26,8 @@ use crate::{CatalogError, GroupSummary};
 pub const TOPIC: &str = "product";
 /// Topic of images in the change feed. The version of an image is that of its product after the change.
 pub const IMAGE_TOPIC: &str = "image";
+/// Topic of changed and deleted categories in the change feed. The key is the name; categories have no version.
+pub const CATEGORY_TOPIC: &str = "category";
 
 /// Condition on a product that is to be changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +109,9 @@ pub struct Listed {
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
-pub trait CatalogStore: GroupStore + ImageRecords + ViewStore + Send + Sync + fmt::Debug {
+pub trait CatalogStore:
+    CategoryStore + GroupStore + ImageRecords + ViewStore + Send + Sync + fmt::Debug
+{
     /// Reads products by id, in any order, without those that are missing or deleted.
     async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError>;
 
@@ -133,9 +137,6 @@ pub trait CatalogStore: GroupStore + ImageRecords + ViewStore + Send + Sync + fm
         query: &CheckedQuery,
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError>;
-
-    /// Lists the categories by name, at most 10,000.
-    async fn categories(&self) -> Result<Vec<Category>, CatalogError>;
 
     /// Lists up to `limit` products with one of `statuses`, by SKU, after the SKU `after`. Large products make the list
     /// shorter. Only the list after the last product is empty.
@@ -221,6 +222,35 @@ pub trait GroupStore {
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError>;
 }
 
+/// The category tree in a database. Writes of products add their missing categories, without an entry in the change feed.
+///
+/// All methods return [`CatalogError::Store`] if the database fails.
+#[async_trait]
+pub trait CategoryStore {
+    /// Lists all categories by name, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES).
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError>;
+
+    /// Lists the names of the categories and collections of active products, in any order and without their ancestors.
+    async fn active_categories(&self) -> Result<Vec<String>, CatalogError>;
+
+    /// Creates or changes a category. An edit without effect writes nothing.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`], also for a cycle; [`CatalogError::InvalidPatch`], [`CatalogError::TooManyCategories`], or
+    /// [`CatalogError::NotFound`] for a patch.
+    async fn put_category(
+        &self,
+        name: &str,
+        edit: CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError>;
+
+    /// Deletes a category without products and subcategories.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] or [`CatalogError::CategoryInUse`].
+    async fn delete_category(&self, name: &str) -> Result<(), CatalogError>;
+}
+
 /// Records of images in a database. Each belongs to a product, and a change of it increases the product's version.
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
@@ -271,6 +301,17 @@ pub trait ImageRecords {
         id: Uuid,
         state: ImageState,
         renditions: Vec<Rendition>,
+    ) -> Result<Product, CatalogError>;
+
+    /// Changes the alternative text or the position of an image. An edit without effect keeps the version of the product.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] if the image is missing or its product is deleted.
+    async fn edit_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        edit: ImageEdit,
     ) -> Result<Product, CatalogError>;
 
     /// Removes an image from its product.
@@ -342,6 +383,7 @@ fn written(id: Uuid, version: i64) -> Change {
 enum ImageChange {
     Added,
     Settled(ImageState),
+    Edited,
     Removed,
 }
 
@@ -350,6 +392,7 @@ fn image_written(product: Uuid, version: i64, (image, how): (Uuid, ImageChange))
     let (kind, state) = match how {
         ImageChange::Added => (Kind::Created, Some(ImageState::Pending)),
         ImageChange::Settled(state) => (Kind::Updated, Some(state)),
+        ImageChange::Edited => (Kind::Updated, None),
         ImageChange::Removed => (Kind::Deleted, None),
     };
     let of_image = Change {
@@ -367,10 +410,14 @@ fn deleted(product: &Product, version: i64) -> Vec<Change> {
     [product].into_iter().chain(images).collect()
 }
 
-fn change(topic: &'static str, id: Uuid, version: i64, kind: Kind) -> Change {
+fn category_change(name: &str, kind: Kind) -> Change {
+    change(CATEGORY_TOPIC, name, 0, kind)
+}
+
+fn change(topic: &'static str, key: impl fmt::Display, version: i64, kind: Kind) -> Change {
     Change {
         topic: topic.into(),
-        key: id.to_string(),
+        key: key.to_string(),
         version,
         kind,
         state: None,

@@ -31,6 +31,8 @@ pub struct Catalog {
     ids: Ids,
     cursors: Cursors,
     import_skus: Arc<Semaphore>,
+    /// Text in front of the stored URLs of renditions.
+    pub(crate) public_url: Arc<str>,
     /// Permits for upserts. All imports share them, so that other writes do not queue behind a batch of each import.
     pub(crate) upserts: Arc<Semaphore>,
 }
@@ -75,6 +77,7 @@ impl Catalog {
             clock,
             backend,
             ids,
+            public_url: Arc::default(),
             cursors: Cursors::new(cursor_key),
             import_skus: Arc::new(Semaphore::new(MAX_SKUS)),
         }
@@ -91,7 +94,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::Store`] if the database fails.
     pub async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
-        self.reads.product(id).await
+        Ok(self.reads.product(id).await?.map(|it| self.published(it)))
     }
 
     /// Lists a page of products. It ends early after [`MAX_PAGE_BYTES`].
@@ -121,7 +124,10 @@ impl Catalog {
         let last = found.last().filter(|_| more);
         Ok(Page {
             next_cursor: last.map(|last| self.cursors.write(&fingerprint, &last.position)),
-            items: found.into_iter().map(|listed| listed.product).collect(),
+            items: found
+                .into_iter()
+                .map(|listed| self.published(listed.product))
+                .collect(),
         })
     }
 

@@ -1,5 +1,6 @@
 //! The conformance suite of the catalog: one case for each promise that every backend must keep.
 
+mod categories;
 mod fields;
 mod groups;
 mod images;
@@ -79,10 +80,17 @@ macro_rules! conformance_cases {
             imports::an_import_keeps_concurrent_edits,
             imports::export_import_export_is_byte_identical,
             images::images_are_part_of_their_product,
+            images::a_moved_image_displaces_the_others,
             images::a_product_has_each_image_once,
             images::pending_images_are_listed_until_they_are_ready,
             images::images_of_a_deleted_product_are_listed_until_they_are_removed,
             images::every_change_of_an_image_appears_once_in_the_feed,
+            categories::concurrent_products_create_the_ancestors_of_their_categories,
+            categories::a_category_lists_its_descendants_and_collections,
+            categories::only_categories_with_active_products_are_visible,
+            categories::only_an_empty_category_can_be_deleted,
+            categories::concurrent_moves_form_no_cycle,
+            categories::depth_and_number_of_categories_are_bounded,
             views::the_most_viewed_products_come_first,
             views::concurrent_views_sum_up,
             views::views_are_counted_for_visible_products_only,

@@ -34,6 +34,15 @@ pub enum CatalogError {
     /// The slug has [`MAX_VARIANTS`](crate::MAX_VARIANTS) variants.
     #[error("a slug can have at most {} variants", crate::MAX_VARIANTS)]
     TooManyVariants,
+    /// The category has products or subcategories.
+    #[error("the category has products or subcategories; move or delete them first")]
+    CategoryInUse,
+    /// The catalog has [`MAX_CATEGORIES`](crate::MAX_CATEGORIES) categories.
+    #[error(
+        "a catalog can have at most {} categories; delete unused ones first",
+        crate::MAX_CATEGORIES
+    )]
+    TooManyCategories,
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]
     Invalid(Vec<FieldError>),

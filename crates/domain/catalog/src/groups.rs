@@ -59,6 +59,9 @@ impl Catalog {
                 Ok(Some((products, (backend, rest, last))))
             },
         );
-        ungrouped.chain(grouped)
+        let catalog = self.clone();
+        ungrouped
+            .chain(grouped)
+            .map(move |chunk| chunk.map(|products| catalog.all_published(products)))
     }
 }

@@ -13,9 +13,11 @@ mod migrations;
 mod model;
 mod patch;
 mod popularity;
+mod public_url;
 mod query;
 mod read_batcher;
 mod row;
+mod tree;
 mod upsert;
 
 pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
@@ -28,8 +30,9 @@ pub use import::{
 };
 pub use migrations::MIGRATIONS;
 pub use model::{
-    AddedImage, AttributeValue, Attributes, AttributesJson, Category, FieldError, Image,
-    ImageState, NewImage, NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput,
-    Rendition, Revision, Scalar, Status,
+    AddedImage, AttributeValue, Attributes, AttributesJson, Category, CategoryEdit, CategoryInput,
+    FieldError, Image, ImageEdit, ImagePatch, ImageState, NewImage, NewProduct, Price, PriceInput,
+    PrivateAttributes, Product, ProductInput, Rendition, Revision, SavedCategory, Scalar, Status,
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
+pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH};

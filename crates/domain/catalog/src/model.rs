@@ -10,8 +10,8 @@ mod input;
 mod product;
 
 pub use attributes::{AttributeValue, Attributes, AttributesJson, PrivateAttributes, Scalar};
-pub use category::Category;
-pub use image::{AddedImage, Image, ImageState, NewImage, Rendition};
-pub(crate) use input::check_sku;
+pub use category::{Category, CategoryEdit, CategoryInput, SavedCategory};
+pub use image::{AddedImage, Image, ImageEdit, ImagePatch, ImageState, NewImage, Rendition};
 pub use input::{FieldError, NewProduct, PriceInput, ProductInput};
+pub(crate) use input::{MAX_CATEGORY, MAX_DESCRIPTION, check_line, check_sku, check_text, reject};
 pub use product::{Price, Product, Revision, Status};

@@ -74,7 +74,7 @@ impl Sort {
 pub struct ListQuery {
     /// Exact SKU of the product.
     pub sku: Option<String>,
-    /// Category of the products.
+    /// Name of a category. It includes its descendants, and products that have one of them among their collections.
     pub category: Option<String>,
     /// Accepted statuses; empty for all.
     pub statuses: Vec<Status>,
@@ -136,7 +136,7 @@ impl SizeLimit {
 pub struct CheckedQuery {
     /// Exact SKU of the product.
     pub sku: Option<String>,
-    /// Category of the products.
+    /// Name of a category. It includes its descendants, and products that have one of them among their collections.
     pub category: Option<String>,
     /// Accepted statuses, at least one, without duplicates.
     pub statuses: Vec<Status>,

@@ -11,7 +11,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::CatalogError;
 use crate::error::corrupt;
-use crate::model::{AttributesJson, NewProduct, Price, PrivateAttributes, Product};
+use crate::model::{AttributesJson, Category, NewProduct, Price, PrivateAttributes, Product};
 use crate::query::sort_key;
 
 /// A product that is ready to be written. Everything that needs no database has been computed.
@@ -67,7 +67,7 @@ pub(crate) const COLUMNS: &[Column] = &[
     }),
 ];
 
-/// A row of a query for products. Columns are read by name.
+/// A row of a query for products or categories. Columns are read by name.
 pub(crate) trait ProductRow {
     /// A value whose type is the same in both databases.
     fn value<T>(&self, column: &str) -> Result<T, CatalogError>
@@ -107,6 +107,19 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
         version: row.value("version")?,
         created_at: row.time("created_at")?,
         updated_at: row.time("updated_at")?,
+    })
+}
+
+/// Reads a category from a row of either database.
+pub(crate) fn read_category(row: &impl ProductRow) -> Result<Category, CatalogError> {
+    Ok(Category {
+        name: row.value("name")?,
+        label: row.value("label")?,
+        slug: row.value("slug")?,
+        parent: row.value("parent")?,
+        position: row.value("position")?,
+        description: row.value("description")?,
+        created_at: row.time("created_at")?,
     })
 }
 

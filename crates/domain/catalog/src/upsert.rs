@@ -59,7 +59,7 @@ impl Catalog {
     async fn update_locked(&self, read: &Product, edit: Edit) -> Result<Option<i64>, CatalogError> {
         let same_sku = Precondition::HasSku(read.sku.clone());
         match self.update(None, read.id, &same_sku, edit).await {
-            Err(error) if error.is_group_conflict() || matches!(error, CatalogError::Store(_)) => {
+            Err(error) if is_rejection(&error) || matches!(error, CatalogError::Store(_)) => {
                 Err(error)
             }
             result => Ok(result.ok().map(|product| product.version)),
@@ -81,6 +81,11 @@ impl Catalog {
             }
         }
     }
+}
+
+/// Whether the database has rejected a single product, so that the others of its batch can be written.
+fn is_rejection(error: &CatalogError) -> bool {
+    error.is_group_conflict() || matches!(error, CatalogError::TooManyCategories)
 }
 
 /// Explains the error of a patch for a missing product.
@@ -177,12 +182,12 @@ impl<F: Fn(usize) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
             }
         };
         let versions = match (versions, &written[..]) {
-            (Err(error), [at]) if error.is_group_conflict() => {
+            (Err(error), [at]) if is_rejection(&error) => {
                 finished.push((*at, Err(error)));
                 Vec::new()
             }
             // The next attempts take fewer products, in the same order, until the rejected one is alone.
-            (Err(error), _) if error.is_group_conflict() => return Ok(()),
+            (Err(error), _) if is_rejection(&error) => return Ok(()),
             (versions, _) => versions?,
         };
         self.most = 2 * stored.len();

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
 use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Follower, Need, Redis, Source};
-use stanchion_catalog::backend::TOPIC;
+use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
 use stanchion_catalog::{
     Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort, Status,
 };
@@ -127,8 +127,11 @@ pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
 pub enum ListKey {
     /// A page of products.
     Products(ListQuery),
-    /// All categories.
-    Categories,
+    /// The categories.
+    Categories {
+        /// Whether the list contains those without active products.
+        all: bool,
+    },
 }
 
 type Products = Cache<Uuid, Option<Arc<CachedProduct>>, Problem>;
@@ -258,6 +261,9 @@ impl CatalogCache {
                     Ok(id) => forget(id, *transaction),
                     Err(_) => self.products.forget_all_after(*transaction),
                 }
+            }
+            Changes::One(entry) if entry.change.topic == CATEGORY_TOPIC => {
+                self.lists.forget_all_after(entry.transaction);
             }
             Changes::One(_) => {}
         };

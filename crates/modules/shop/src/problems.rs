@@ -37,6 +37,8 @@ problem_kinds! {
     STOCK_CONTENDED = "stock-contended", CONFLICT, "Stock changed concurrently";
     /// The product has the maximum number of images.
     TOO_MANY_IMAGES = "too-many-images", CONFLICT, "Too many images";
+    /// The category has products or subcategories.
+    CATEGORY_IN_USE = "category-in-use", CONFLICT, "Category not empty";
     /// The change feed no longer has all changes since the cursor.
     CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
     /// The image is damaged, too large, or in an unsupported format.
@@ -91,8 +93,17 @@ problem_sets! {
     /// Problems of uploading an image.
     ImageProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ShopProblem::BAD_IMAGE,
+        ShopProblem::BAD_IMAGE, ProblemKind::VALIDATION,
     ];
+    /// Problems of changing an image or a category.
+    EditProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
+    /// Problems of getting a category.
+    CategoryProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of deleting a category.
+    DeleteCategoryProblems = [ProblemKind::NOT_FOUND, ShopProblem::CATEGORY_IN_USE];
     /// Problems of getting or deleting an image.
     ImageNameProblems = [ProblemKind::NOT_FOUND];
     /// Problems of downloading a rendition.
@@ -197,6 +208,10 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
             Problem::new(ProblemKind::VALIDATION).errors(errors.iter().map(named))
         }
         CatalogError::InvalidPatch(why) => Problem::invalid("", why),
+        CatalogError::TooManyCategories => Problem::invalid("", error),
+        CatalogError::CategoryInUse => {
+            Problem::new(ShopProblem::CATEGORY_IN_USE).detail(error.to_string())
+        }
         CatalogError::InvalidCursor => Problem::new(ProblemKind::INVALID_CURSOR),
         CatalogError::InvalidQuery(why) => {
             Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone())

@@ -1,5 +1,7 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
+mod categories;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,14 +56,14 @@ impl Products {
     /// Opens the catalog and the stock. All reads use the database until [`CatalogCache::follow`] runs.
     ///
     /// # Errors
-    /// If an address in `cache.redis_urls` is invalid.
+    /// If an address in `cache.redis_urls` or `media.public_url` is invalid.
     pub fn new(host: &Host, settings: &ShopSettings) -> anyhow::Result<Self> {
         let store = &host.store;
-        let catalog = Catalog::new(store, host.ids.clone());
-        let redis = settings
-            .cache
-            .redis_config(&settings.format)
-            .map(Redis::new);
+        let base_url = settings.media.base_url()?;
+        let catalog = Catalog::new(store, host.ids.clone()).with_public_url(base_url);
+        // Cached values contain the URL.
+        let format = format!("{}{base_url}", settings.format);
+        let redis = settings.cache.redis_config(&format).map(Redis::new);
         let redis = redis.transpose().context("cannot use `cache.redis_urls`")?;
         // A seeded generator avoids system calls. Its numbers are not secret.
         let entropy = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));

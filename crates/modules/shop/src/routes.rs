@@ -29,7 +29,7 @@ const EDIT: Access = Key(CatalogWrite);
 const SELL: Access = Key(StockWrite);
 
 pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
-    [of_products(), of_images(), of_stock()].concat()
+    [of_products(), of_categories(), of_images(), of_stock()].concat()
 }
 
 fn of_products() -> Vec<Route<Arc<Shop>>> {
@@ -61,11 +61,21 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
     ]
 }
 
+fn of_categories() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(categories::get_category), READ, Lists),
+        Route::new(routes!(categories::replace_category), EDIT, Writes),
+        Route::new(routes!(categories::update_category), EDIT, Writes),
+        Route::new(routes!(categories::delete_category), EDIT, Writes),
+    ]
+}
+
 fn of_images() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(images::get::get_image), READ, Reads),
         Route::new(routes!(media::get_rendition), READ, Reads).kind(RouteKind::Download),
         Route::new(routes!(images::add::create_image), EDIT, Writes).kind(RouteKind::Upload),
+        Route::new(routes!(images::patch::update_image), EDIT, Writes),
         Route::new(routes!(images::delete::delete_image), EDIT, Writes),
     ]
 }

@@ -3,8 +3,10 @@
 use std::collections::HashSet;
 
 use anyhow::{Context as _, ensure};
+use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _};
-use stanchion_catalog::{Catalog, ProductInput, Status, View};
+use serde_json::json;
+use stanchion_catalog::{Catalog, CategoryEdit, ProductInput, Status, View};
 use stanchion_kernel::Entropy;
 use stanchion_stock::{Adjust, Refusal, Stock, StockError};
 use stanchion_web::auth::{ApiKey, Scope};
@@ -39,6 +41,9 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
                 .map_err(|errors| anyhow::anyhow!("invalid demo product: {errors:?}"))
         })
         .collect::<anyhow::Result<_>>()?;
+    add_categories(catalog)
+        .await
+        .context("cannot add the demo categories")?;
     for batch in products.chunks(BATCH) {
         catalog
             .upsert(batch.to_vec())
@@ -53,6 +58,22 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
     let viewed: Vec<&str> = skus.into_iter().step_by(VIEWED).collect();
     view(catalog, &viewed).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
+    Ok(())
+}
+
+/// Creates the category tree. The categories of a level are written concurrently, so that they share a commit.
+async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
+    for level in demo::tree() {
+        let puts = level
+            .into_iter()
+            .enumerate()
+            .map(|(position, (name, parent))| {
+                let label = name[..1].to_uppercase() + &name[1..];
+                let fields = json!({"label": label, "parent": parent, "position": position});
+                catalog.put_category(name, CategoryEdit::Replace(fields))
+            });
+        try_join_all(puts).await?;
+    }
     Ok(())
 }
 

@@ -18,6 +18,26 @@ pub struct Product {
     pub attributes: Attributes,
     /// Sale status.
     pub status: Status,
+    /// Place in a group of variants.
+    #[serde(flatten)]
+    pub variant: Option<Variant>,
+    /// Price before a reduction, in minor units.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compare_at_amount: Option<i64>,
+    /// Further categories.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub collections: Vec<&'static str>,
+}
+
+/// Fields that make a product a variant of others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Variant {
+    /// URL name of the group.
+    pub slug: String,
+    /// Attributes that distinguish the variants.
+    pub options: [&'static str; 2],
+    /// Order in the group, from 0.
+    pub position: usize,
 }
 
 /// An amount of money.

@@ -20,6 +20,11 @@ pub(super) struct Vocabulary<'a> {
 #[serde(deny_unknown_fields)]
 pub(super) struct Category<'a> {
     pub(super) name: &'a str,
+    /// Name of the category at the top level.
+    pub(super) parent: &'a str,
+    /// Whether products come in several colors and sizes.
+    #[serde(default)]
+    pub(super) has_variants: bool,
     /// Prefix of the SKUs.
     pub(super) prefix: &'a str,
     pub(super) nouns: Vec<Noun<'a>>,

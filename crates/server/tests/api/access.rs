@@ -22,9 +22,10 @@ const OPEN: [&str; 8] = [
     "GET /readyz",
 ];
 /// Routes that can be public, depending on the configuration.
-const ANONYMOUS: [&str; 6] = [
+const ANONYMOUS: [&str; 7] = [
     "GET /media/{key}",
     "GET /v1/categories",
+    "GET /v1/categories/{name}",
     "GET /v1/images/{id}",
     "GET /v1/products",
     "GET /v1/products/{id}",
@@ -119,7 +120,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
         checked += 1;
     }
     assert_eq!(
-        checked, 56,
+        checked, 61,
         "a route was added or removed: check its access"
     );
 }

@@ -1,7 +1,9 @@
-use serde_json::Value;
+use reqwest::{Method, RequestBuilder, StatusCode};
+use serde_json::{Value, json};
+use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World};
+use crate::world::{Fetch as _, Pending as _, SOON, World, header, problem};
 
 #[tokio::test]
 async fn the_first_product_creates_its_category() {
@@ -15,4 +17,51 @@ async fn the_first_product_creates_its_category() {
     assert_eq!(list().await, Value::Array(Vec::new()));
     world.product(&writer, "A", "active").await;
     assert_eq!(list().await[0]["name"], "lamps");
+}
+
+on_both_databases! { a_change_of_the_tree_reaches_cached_lists }
+
+async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let send = |method, name: &str, body: Value| {
+        let request = world.request(method, &format!("/v1/categories/{name}"));
+        request.bearer_auth(&writer).json(&body).fetch()
+    };
+    let count = async |request: RequestBuilder| {
+        let list = request.read_json().await;
+        list["items"].as_array().unwrap().len()
+    };
+    let in_home = || count(world.get_as(&writer, "/v1/products?category=Home"));
+    let is_cached = || async {
+        let response = world.get_as(&writer, "/v1/categories").fetch().await;
+        header(&response, "cache-status") == "stanchion; hit"
+    };
+    world.product(&writer, "A", "active").await;
+    let created = send(Method::PUT, "Home%2FLight", json!({"position": 2}));
+    let created = created.expect_json(StatusCode::CREATED).await;
+    assert_eq!(created["parent"], "Home");
+    let sent_back = send(Method::PUT, "Home%2FLight", created.clone());
+    assert_eq!(sent_back.ok().await, created);
+    eventually("the list is cached", SOON, is_cached).await;
+    assert_eq!(count(world.get("/v1/categories")).await, 1);
+    let light = || world.get("/v1/categories/Home%2FLight").status();
+    assert_eq!(light().await, StatusCode::NOT_FOUND);
+    assert_eq!(in_home().await, 0);
+
+    let moved = send(Method::PATCH, "lamps", json!({"parent": "Home/Light"}));
+    moved.ok().await;
+    assert_eq!(in_home().await, 1);
+    assert_eq!(light().await, StatusCode::OK);
+
+    let wrong = json!({"name": "House", "slug": "lamps", "position": -1, "parent": "lamps"});
+    let rejected = problem(send(Method::PATCH, "Home", wrong).await, "validation").await;
+    assert_eq!(rejected["errors"].as_array().unwrap().len(), 4);
+    problem(send(Method::PATCH, "none", json!({})).await, "not-found").await;
+    let used = send(Method::DELETE, "Home", json!({})).await;
+    problem(used, "category-in-use").await;
+    let to_top = send(Method::PATCH, "lamps", json!({"parent": null}));
+    to_top.ok().await;
+    let deleted = send(Method::DELETE, "Home%2FLight", json!({})).await;
+    assert_eq!(deleted.status(), StatusCode::NO_CONTENT);
+    assert_eq!(count(world.get_as(&writer, "/v1/categories")).await, 2);
 }

@@ -105,10 +105,13 @@ async fn fill(server: &Server) -> Vec<String> {
     let product = json!({
         "sku": "TENT", "name": "Tent für zwei", "category": "camping", "status": "active",
         "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "people": 2, "weight": 2.35},
-        "barcode": "4006381333931",
+        "barcode": "4006381333931", "collections": ["Sale/Summer"],
     });
     let tent = server.post("/v1/products", product).await;
     let tent = format!("/v1/products/{}", id_of(&tent));
+    // The child comes before its parent, by name and by age.
+    server.put("/v1/categories/outdoors", json!({"label": "Outdoors"})).await;
+    server.put("/v1/categories/camping", json!({"parent": "outdoors"})).await;
     server.product("LAMP").await;
     let gone = server.product("GONE").await;
     server.delete(&format!("/v1/products/{gone}")).await;
@@ -118,6 +121,9 @@ async fn fill(server: &Server) -> Vec<String> {
     let image = format!("/v1/images/{image}");
     let is_rendered = |image: &Value| image["renditions"].as_array().map(Vec::len) == Some(6);
     server.until(&image, is_rendered).await;
+    server
+        .ok(Method::PATCH, &image, json!({"alt": "Zelt"}))
+        .await;
     let view = server.anonymous(Method::POST, &format!("{tent}/views"));
     assert_eq!(status(view).await, 204);
 
@@ -134,6 +140,7 @@ async fn fill(server: &Server) -> Vec<String> {
         "/v1/products?q=zwei".to_owned(),
         "/v1/products?category=tests".to_owned(),
         "/v1/products?attr.color=moss".to_owned(),
+        "/v1/products?category=Sale".to_owned(),
         "/v1/stock/TENT".to_owned(),
         format!("/v1/reservations/{}", id_of(&reserved)),
         format!("/v1/jobs/{}", id_of(&job)),

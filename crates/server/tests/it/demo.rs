@@ -119,6 +119,8 @@ fn a_product_serializes_to_an_import_line() {
         "price",
         "attributes",
         "status",
+        "compare_at_amount",
+        "collections",
     ];
     expected.sort_unstable();
     assert_eq!(keys, expected);

@@ -29,7 +29,10 @@ async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
     );
     let categories = server.json("/v1/categories").await;
     let categories = categories["items"].as_array().expect("a list").len();
-    assert_eq!(categories, demo::categories().count());
+    assert_eq!(categories, demo::tree().concat().len());
+    let variants = server.json("/v1/products?category=fashion&sort=name").await;
+    let mut variants = variants["items"].as_array().expect("a list").iter();
+    assert!(variants.any(|it| it["options"][1] == "size" && it["position"] == 5));
     let found = server
         .json("/v1/products?q=saucep&category=kitchen&sort=price&limit=5")
         .await;

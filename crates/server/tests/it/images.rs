@@ -145,3 +145,39 @@ async fn renditions_are_upright_for_every_orientation() {
         assert_eq!(width > height, is_wide, "{number}: {ready}");
     }
 }
+
+#[tokio::test]
+async fn images_have_an_alternative_text_a_position_and_the_current_public_url() {
+    let cdn = "https://cdn.example.com/shop/";
+    let mut client = ImagesClient::with_setting("STANCHION_MEDIA__PUBLIC_URL", cdn).await;
+    let id = client.product("A-1").await;
+    let product = format!("/v1/products/{id}");
+    client.upload(&id, lamp(1)).await;
+    let upload = client.request(
+        Method::POST,
+        &format!("{product}/images?alt=Front&position=0"),
+    );
+    let taken = upload.body(lamp(2)).fetch().await.json().await;
+    let taken = taken.expect("JSON");
+    let ready = client.rendered(image_id(&taken), 6).await;
+    assert_eq!(ready["alt"], "Front");
+    assert_eq!(client.get(&product).await["images"][0], ready);
+
+    let image = format!("/v1/images/{}", image_id(&taken));
+    let patch = async |path: &str, body| client.call(Method::PATCH, path, &body).await;
+    assert_eq!(patch(&image, json!({"position": -1})).await.0, 422);
+    let (_, moved) = patch(&image, json!({"position": 1})).await;
+    assert_eq!(moved["renditions"], ready["renditions"]);
+    let (_, renamed) = patch(&product, json!({"name": "Lamp"})).await;
+    assert_eq!(renamed["images"][1], moved);
+    let listed = client.get("/v1/products").await;
+    assert_eq!(listed["items"][0]["images"][1], moved);
+
+    // The first rendition was read and written again when the others were added.
+    let url = moved["renditions"][0]["url"].as_str().expect("a URL");
+    let relative = url.strip_prefix("https://cdn.example.com/shop");
+    assert_eq!(client.status(relative.expect("absolute")).await, 200);
+    client.restart().await;
+    let without_setting = client.get(&image).await;
+    assert_eq!(without_setting["renditions"][0]["url"].as_str(), relative);
+}

@@ -1,7 +1,15 @@
+-- One transaction at a time changes the tree, and checks parents and slugs. A foreign key for the parent would make a restore depend on the
+-- order of rows, and a unique index for the slug would make each change wait for the writers of products.
 CREATE TABLE stanchion_catalog.categories (
-    name text PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
-    created_at timestamptz NOT NULL DEFAULT now()
+    name text PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 200),
+    label text NOT NULL,
+    slug text NOT NULL,
+    parent text,
+    position bigint NOT NULL,
+    description text NOT NULL,
+    created_at timestamptz NOT NULL
 );
+CREATE INDEX categories_by_parent ON stanchion_catalog.categories (parent);
 
 CREATE TABLE stanchion_catalog.products (
     id uuid PRIMARY KEY,
@@ -9,7 +17,8 @@ CREATE TABLE stanchion_catalog.products (
     name text NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
     name_key text COLLATE "C" NOT NULL,
     description text NOT NULL CHECK (length(description) <= 10000),
-    category text NOT NULL REFERENCES stanchion_catalog.categories (name),
+    -- No foreign key, because the row of a deleted product must not keep its category.
+    category text NOT NULL,
     price_amount bigint NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
     price_currency text COLLATE "C" NOT NULL CHECK (length(price_currency) = 3),
     -- Not `jsonb`, because responses contain this text as it is, and no statement looks into it.
@@ -52,6 +61,34 @@ CREATE UNIQUE INDEX products_by_options
     ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
 CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
 
+-- Index of the column `collections` of undeleted products. Products without collections never run the function.
+CREATE TABLE stanchion_catalog.collections (
+    category text NOT NULL,
+    status text NOT NULL,
+    product_id uuid NOT NULL,
+    PRIMARY KEY (category, status, product_id)
+);
+
+CREATE FUNCTION stanchion_catalog.index_collections() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    IF TG_OP = 'UPDATE' THEN
+        DELETE FROM stanchion_catalog.collections
+        WHERE category = ANY (ARRAY(SELECT jsonb_array_elements_text(old.collections))) AND status = old.status AND product_id = old.id;
+    END IF;
+    INSERT INTO stanchion_catalog.collections
+    SELECT jsonb_array_elements_text(new.collections), new.status, new.id WHERE new.deleted_at IS NULL;
+    RETURN NULL;
+END
+$$;
+
+CREATE TRIGGER collections_added AFTER INSERT ON stanchion_catalog.products
+    FOR EACH ROW WHEN (new.collections IS NOT NULL) EXECUTE FUNCTION stanchion_catalog.index_collections();
+CREATE TRIGGER collections_changed AFTER UPDATE OF collections, status, deleted_at ON stanchion_catalog.products
+    FOR EACH ROW WHEN (
+        coalesce(old.collections, new.collections) IS NOT NULL
+        AND (old.collections, old.status, old.deleted_at) IS DISTINCT FROM (new.collections, new.status, new.deleted_at))
+    EXECUTE FUNCTION stanchion_catalog.index_collections();
+
 CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,
     product_id uuid NOT NULL REFERENCES stanchion_catalog.products (id),
@@ -64,7 +101,7 @@ CREATE TABLE stanchion_catalog.images (
     height bigint NOT NULL CHECK (height > 0),
     renditions jsonb NOT NULL CHECK (jsonb_typeof(renditions) = 'array'),
     created_at timestamptz NOT NULL DEFAULT now(),
-    UNIQUE (product_id, position),
+    alt text,
     UNIQUE (product_id, content_hash)
 );
 -- Few images wait, and few are left over.

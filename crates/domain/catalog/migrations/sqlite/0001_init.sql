@@ -1,7 +1,14 @@
+-- The server checks parents and slugs. A foreign key for the parent would make a restore depend on the order of rows.
 CREATE TABLE stanchion_catalog_categories (
-    name TEXT PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 64),
+    name TEXT PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 200),
+    label TEXT NOT NULL,
+    slug TEXT NOT NULL,
+    parent TEXT,
+    position INTEGER NOT NULL,
+    description TEXT NOT NULL,
     created_at_us INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_catalog_categories_by_parent ON stanchion_catalog_categories (parent);
 
 CREATE TABLE stanchion_catalog_products (
     -- The order in which products were committed: SQLite writes one transaction after another.
@@ -11,7 +18,8 @@ CREATE TABLE stanchion_catalog_products (
     name TEXT NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
     name_key TEXT NOT NULL,
     description TEXT NOT NULL CHECK (length(description) <= 10000),
-    category TEXT NOT NULL REFERENCES stanchion_catalog_categories (name),
+    -- No foreign key, because the row of a deleted product must not keep its category.
+    category TEXT NOT NULL,
     price_amount INTEGER NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
     price_currency TEXT NOT NULL CHECK (length(price_currency) = 3),
     attributes TEXT NOT NULL CHECK (json_type(attributes) = 'object'),
@@ -57,6 +65,15 @@ CREATE UNIQUE INDEX stanchion_catalog_products_by_options
 CREATE INDEX stanchion_catalog_products_ungrouped
     ON stanchion_catalog_products (id) WHERE deleted_at_us IS NULL AND slug IS NULL;
 
+-- Index of the column `collections` of undeleted products. The server writes it, because a trigger slows down every insert.
+CREATE TABLE stanchion_catalog_collections (
+    category TEXT NOT NULL,
+    status TEXT NOT NULL,
+    product_id BLOB NOT NULL CHECK (length(product_id) = 16),
+    PRIMARY KEY (category, status, product_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_catalog_collections_by_product ON stanchion_catalog_collections (product_id);
+
 CREATE TABLE stanchion_catalog_images (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),
     product INTEGER NOT NULL REFERENCES stanchion_catalog_products (number),
@@ -69,7 +86,7 @@ CREATE TABLE stanchion_catalog_images (
     height INTEGER NOT NULL CHECK (height > 0),
     renditions TEXT NOT NULL CHECK (json_type(renditions) = 'array'),
     created_at_us INTEGER NOT NULL,
-    UNIQUE (product, position),
+    alt TEXT,
     UNIQUE (product, content_hash)
 ) STRICT, WITHOUT ROWID;
 -- Few images wait, and few are left over.

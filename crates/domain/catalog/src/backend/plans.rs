@@ -36,6 +36,7 @@ fn product(n: usize) -> crate::NewProduct {
         "name": format!("Thing {} of {}", n * 7_919 % PRODUCTS, n % 97),
         "description": format!("word{} word{}", n % 50, n % 1_000),
         "category": format!("category {}", n % 40),
+        "collections": if n.is_multiple_of(3) { vec![format!("collection {}", n % 100)] } else { Vec::new() },
         "price": {"amount": n * 31 % 10_000, "currency": "EUR"},
         "attributes": {"color": format!("color {}", n % 500)},
         "slug": n.is_multiple_of(2).then(|| format!("thing-{}", n / 10)),

@@ -1,3 +1,4 @@
+mod categories;
 mod groups;
 mod images;
 mod lists;

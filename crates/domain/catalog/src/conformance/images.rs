@@ -1,10 +1,11 @@
+use serde_json::json;
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::Kind;
 
 use super::Subject;
 use crate::CatalogError;
 use crate::backend::IMAGE_TOPIC;
-use crate::model::{AddedImage, ImageState, NewImage, Rendition};
+use crate::model::{AddedImage, ImageEdit, ImageState, NewImage, Rendition};
 
 fn image(n: u8, product_id: Uuid) -> NewImage {
     NewImage {
@@ -174,4 +175,30 @@ pub(super) async fn every_change_of_an_image_appears_once_in_the_feed(subject: S
             change(2, 6, Kind::Deleted),
         ]
     );
+}
+
+pub(super) async fn a_moved_image_displaces_the_others(subject: Subject) {
+    let made = subject.add("A-1", "Thing").await;
+    for n in [1, 2, 3] {
+        add(&subject, n, made.id).await;
+    }
+    let edit = async |n, fields| {
+        let edit = ImageEdit::from_json(&fields).expect("an edit");
+        let edited = subject.catalog.edit_image(None, Uuid::from_u128(n), edit);
+        edited.await.expect("edited")
+    };
+    for (n, position, expected) in [
+        (3, 0, [(3, 0), (1, 1), (2, 2)]),
+        (3, 1, [(1, 0), (3, 1), (2, 2)]),
+        (1, 9, [(3, 1), (2, 2), (1, 9)]),
+    ] {
+        let images = edit(n, json!({"position": position})).await.images;
+        let order = images.iter().map(|it| (it.id.as_u128(), it.position));
+        assert_eq!(order.collect::<Vec<_>>(), expected);
+    }
+    let described = edit(3, json!({"alt": "Front"})).await;
+    assert_eq!(described.images[0].alt.as_deref(), Some("Front"));
+    assert_eq!(described.version, 8);
+    assert_eq!(edit(3, json!({"position": 1})).await, described);
+    assert_eq!(edit(3, json!({"alt": null})).await.images[0].alt, None);
 }

@@ -2,12 +2,59 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-/// A category. The first product of a category creates it.
+/// A node of the category tree. The first product of a category creates it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Category {
-    /// Name of the category.
+    /// Name by which products and filters refer to the category. It never changes.
+    #[schema(example = "Men/Tops")]
     pub name: String,
+    /// Text for menus and headings.
+    #[schema(example = "Tops")]
+    pub label: String,
+    /// Unique name for URLs.
+    #[schema(example = "men-tops")]
+    pub slug: String,
+    /// Name of the parent; `null` at the top level.
+    pub parent: Option<String>,
+    /// Order among the categories with the same parent, lowest first.
+    pub position: i64,
+    /// Description.
+    pub description: String,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
+}
+
+/// Fields of a category that clients set.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct CategoryInput {
+    /// Text for menus, 1 to 200 characters. The default is the last part of the name.
+    pub label: Option<String>,
+    /// Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the name.
+    pub slug: Option<String>,
+    /// Name of the parent, or `null` for the top level. The default is the name without its last part.
+    pub parent: Option<String>,
+    /// Order among the categories with the same parent, 0 (the default) to 1,000,000.
+    pub position: Option<i64>,
+    /// Description: at most 10,000 characters.
+    pub description: Option<String>,
+}
+
+/// A change of a category, as JSON with the fields of [`CategoryInput`].
+#[derive(Clone, Debug)]
+pub enum CategoryEdit {
+    /// Creates or replaces the category. Missing fields get their defaults.
+    Replace(serde_json::Value),
+    /// Applies a JSON Merge Patch (RFC 7396) to an existing category.
+    Patch(serde_json::Value),
+}
+
+/// Result of a [`CategoryEdit`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SavedCategory {
+    /// The category after the edit.
+    pub category: Category,
+    /// Whether the edit has created it.
+    pub is_new: bool,
 }

@@ -1,8 +1,13 @@
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Uuid, json};
 use utoipa::ToSchema;
 
-use super::Product;
+use super::{Product, check_text, reject};
+use crate::CatalogError;
+
+/// Largest length of an alternative text, in characters.
+const MAX_ALT: usize = 1_000;
+const MAX_POSITION: i64 = 1_000_000;
 
 /// An image of a product. The image files are in the object store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -11,8 +16,11 @@ pub struct Image {
     pub id: Uuid,
     /// State of the renditions.
     pub state: ImageState,
-    /// Position among the images of the product, from 0.
+    /// Position among the images of the product, from 0. Positions can have gaps.
     pub position: i64,
+    /// Alternative text for screen readers and search engines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alt: Option<String>,
     /// Media type of the original.
     pub media_type: String,
     /// Width of the upright original in pixels.
@@ -37,7 +45,7 @@ pub struct Rendition {
     pub format: String,
     /// Size in bytes.
     pub bytes: i64,
-    /// URL of the file.
+    /// URL of the file. It is relative to the server unless `media.public_url` is set.
     pub url: String,
 }
 
@@ -89,4 +97,78 @@ pub struct NewImage {
     pub width: i64,
     /// Height of the upright original in pixels, more than 0.
     pub height: i64,
+}
+
+/// A valid change of an image. The default changes nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ImageEdit {
+    has_alt: bool,
+    fields: ImagePatch,
+}
+
+/// Fields of an image that clients set. Missing fields keep their values.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ImagePatch {
+    /// Alternative text, at most 1,000 characters; `null` removes it.
+    #[schema(max_length = 1_000)]
+    pub alt: Option<String>,
+    /// Position, 0 to 1,000,000. If another image has it, the images between the old and the new position move by one.
+    #[schema(minimum = 0, maximum = 1_000_000)]
+    pub position: Option<i64>,
+}
+
+impl ImageEdit {
+    /// Checks an edit that sets the given fields and removes none.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`].
+    pub fn new(fields: ImagePatch) -> Result<Self, CatalogError> {
+        let mut errors = Vec::new();
+        if let Some(alt) = &fields.alt {
+            check_text(&mut errors, "/alt", alt, MAX_ALT);
+        }
+        if !(0..=MAX_POSITION).contains(&fields.position.unwrap_or_default()) {
+            reject(&mut errors, "/position", "must be from 0 to 1,000,000");
+        }
+        if !errors.is_empty() {
+            return Err(CatalogError::Invalid(errors));
+        }
+        let has_alt = fields.alt.is_some();
+        Ok(Self { has_alt, fields })
+    }
+
+    /// Reads and checks a JSON Merge Patch with the fields of [`ImagePatch`].
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`], or [`CatalogError::InvalidPatch`] if the patch is not an object.
+    pub fn from_json(patch: &serde_json::Value) -> Result<Self, CatalogError> {
+        Ok(Self {
+            has_alt: patch.get("alt").is_some(),
+            ..Self::new(json::from_value(patch)?)?
+        })
+    }
+
+    /// Applies the edit to the image `id` among those of its product. Returns the images that change.
+    ///
+    /// A free position moves no other image, so that imports give the same order whichever of them finishes first.
+    pub(crate) fn apply(&self, images: &[Image], id: Uuid) -> Result<Vec<Image>, CatalogError> {
+        let edited = images.iter().find(|image| image.id == id);
+        let from = edited.ok_or(CatalogError::NotFound)?.position;
+        let to = self.fields.position.unwrap_or(from);
+        let is_taken = images.iter().any(|image| image.position == to);
+        let changed = images.iter().filter_map(|old| {
+            let mut new = old.clone();
+            if old.id == id {
+                new.position = to;
+                if self.has_alt {
+                    new.alt.clone_from(&self.fields.alt);
+                }
+            } else if is_taken && (from.min(to)..=from.max(to)).contains(&old.position) {
+                new.position += (from - to).signum();
+            }
+            (new != *old).then_some(new)
+        });
+        Ok(changed.collect())
+    }
 }

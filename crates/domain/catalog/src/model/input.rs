@@ -11,9 +11,9 @@ const MAX_SKU: usize = 64;
 /// Largest length of a name, in characters.
 const MAX_NAME: usize = 200;
 /// Largest length of a description, in characters.
-const MAX_DESCRIPTION: usize = 10_000;
+pub(crate) const MAX_DESCRIPTION: usize = 10_000;
 /// Largest length of a category name, in characters.
-const MAX_CATEGORY: usize = 64;
+pub(crate) const MAX_CATEGORY: usize = 200;
 /// Largest price in minor units. The sum of a few thousand prices still fits into 64 bits.
 const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// Largest weight in grams: 1,000 tonnes.
@@ -52,8 +52,8 @@ pub struct ProductInput<A = Attributes> {
     #[serde(default)]
     #[schema(max_length = 10_000)]
     pub description: String,
-    /// Name of the category: 1 to 64 characters. A missing category is created.
-    #[schema(min_length = 1, max_length = 64, example = "camping")]
+    /// Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
+    #[schema(min_length = 1, max_length = 200, example = "camping")]
     pub category: String,
     /// Price.
     pub price: PriceInput,
@@ -273,7 +273,7 @@ pub(crate) fn check_sku(sku: &str) -> Result<(), Vec<FieldError>> {
     }
 }
 
-fn reject(errors: &mut Vec<FieldError>, pointer: &str, message: &str) {
+pub(crate) fn reject(errors: &mut Vec<FieldError>, pointer: &str, message: &str) {
     errors.push(FieldError {
         pointer: pointer.to_owned(),
         message: message.to_owned(),
@@ -281,7 +281,7 @@ fn reject(errors: &mut Vec<FieldError>, pointer: &str, message: &str) {
 }
 
 /// Checks a single-line string: not empty, no spaces at the ends, no control characters.
-fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
+pub(crate) fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
     if text.is_empty() {
         reject(errors, pointer, "must not be empty");
     } else if longer_than(text, most) {
@@ -298,7 +298,7 @@ fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usi
 }
 
 /// Checks a string that can have several lines.
-fn check_text(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
+pub(crate) fn check_text(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
     if longer_than(text, most) {
         reject(
             errors,

@@ -6,13 +6,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use async_trait::async_trait;
 use futures_util::FutureExt as _;
 use stanchion_catalog::backend::{
-    CatalogStore, CheckedQuery, GroupStore, ImageRecords, Listed, Position, Prepared, RowKey, View,
-    ViewStore,
+    CatalogStore, CategoryStore, CheckedQuery, GroupStore, ImageRecords, Listed, Position,
+    Prepared, RowKey, View, ViewStore,
 };
 use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::{
-    AddedImage, Catalog, CatalogError, Category, Edit, GroupSummary, Image, ImageState,
-    ImportOptions, NewImage, Precondition, Product, Rendition, Revision, RowState, Status,
+    AddedImage, Catalog, CatalogError, Category, CategoryEdit, Edit, GroupSummary, Image,
+    ImageEdit, ImageState, ImportOptions, NewImage, Precondition, Product, Rendition, Revision,
+    RowState, SavedCategory, Status,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{StoreError, Tx};
@@ -35,6 +36,7 @@ enum Fault {
     ConflictsAreIgnored,
     ExportSkipsALine,
     SkuTakenIsIgnored,
+    EmptyCategoriesAreVisible,
     ImagesAreForgotten,
     ImagesAreAddedTwice,
     PendingImagesStay,
@@ -141,10 +143,6 @@ impl CatalogStore for Faulty {
         self.inner.list(&query, after.as_ref()).await
     }
 
-    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
-        self.inner.categories().await
-    }
-
     async fn export(
         &self,
         after: Option<String>,
@@ -229,6 +227,37 @@ impl CatalogStore for Faulty {
 }
 
 #[async_trait]
+impl CategoryStore for Faulty {
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
+        self.inner.categories().await
+    }
+
+    async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
+        if self.is(Fault::EmptyCategoriesAreVisible) {
+            return Ok(self
+                .categories()
+                .await?
+                .into_iter()
+                .map(|it| it.name)
+                .collect());
+        }
+        self.inner.active_categories().await
+    }
+
+    async fn put_category(
+        &self,
+        name: &str,
+        edit: CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        self.inner.put_category(name, edit).await
+    }
+
+    async fn delete_category(&self, name: &str) -> Result<(), CatalogError> {
+        self.inner.delete_category(name).await
+    }
+}
+
+#[async_trait]
 impl ImageRecords for Faulty {
     async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         self.inner.product_of_image(id).await
@@ -285,6 +314,15 @@ impl ImageRecords for Faulty {
         self.inner
             .settle_image(self.tx(tx), id, state, renditions)
             .await
+    }
+
+    async fn edit_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        edit: ImageEdit,
+    ) -> Result<Product, CatalogError> {
+        self.inner.edit_image(self.tx(tx), id, edit).await
     }
 
     async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
@@ -403,6 +441,7 @@ rejected! {
     ConflictsAreIgnored by an_upsert_skips_products_that_have_changed_since_they_were_read,
     ExportSkipsALine by export_import_export_is_byte_identical,
     SkuTakenIsIgnored by a_sku_belongs_to_one_live_product,
+    EmptyCategoriesAreVisible by only_categories_with_active_products_are_visible,
     ImagesAreForgotten by images_are_part_of_their_product,
     ImagesAreAddedTwice by a_product_has_each_image_once,
     PendingImagesStay by pending_images_are_listed_until_they_are_ready,

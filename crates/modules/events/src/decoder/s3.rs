@@ -113,6 +113,7 @@ impl Inbox {
             args: ImportArgs {
                 sku: sku.to_owned(),
                 key: key.to_owned(),
+                ..ImportArgs::default()
             },
         }))
     }

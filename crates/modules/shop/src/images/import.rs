@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CatalogError, ListQuery, Status};
+use stanchion_catalog::{CatalogError, ImageEdit, ImagePatch, ListQuery, Status};
 use stanchion_jobs::{Backoff, Context, Failure, Jitter, Job, Policy, Weight};
 use stanchion_store::objects::ObjectsError;
 
@@ -19,13 +19,19 @@ pub const IMPORT_QUEUE: &str = "images";
 pub struct ImportImage;
 
 /// Arguments of [`ImportImage`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ImportArgs {
     /// SKU of the product.
     pub sku: String,
     /// Key of the file, relative to the inbox.
     pub key: String,
+    /// Alternative text of the image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alt: Option<String>,
+    /// Position of the image; by default it follows the others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<i64>,
 }
 
 impl Job for ImportImage {
@@ -60,7 +66,15 @@ impl Job for ImportImage {
 
 impl Images {
     pub(super) async fn import(&self, args: ImportArgs, context: &Context) -> Result<(), Failure> {
-        let ImportArgs { sku, key } = args;
+        let ImportArgs {
+            sku,
+            key,
+            alt,
+            position,
+        } = args;
+        let edit = ImageEdit::new(ImagePatch { alt, position }).map_err(|_| {
+            Failure::permanent("`alt` must have at most 1,000 printable characters, and `position` must be from 0 to 1,000,000")
+        })?;
         let Some(inbox) = &self.settings.inbox else {
             return Err(Failure::Error(
                 "this worker has no `media.inbox`: set it".into(),
@@ -89,7 +103,12 @@ impl Images {
             file => file?.map_err(ShopError::from).boxed(),
         };
         let trace = context.traceparent().cloned();
-        match self.upload(product.id, file, trace).await {
+        let add = async {
+            let mut upload = self.receive(product.id, file).await?;
+            upload.edit = edit;
+            self.add(product.id, &[upload], trace).await
+        };
+        match add.await {
             Ok(_) => Ok(()),
             Err(
                 error @ (ShopError::Media(_)

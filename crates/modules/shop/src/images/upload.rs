@@ -3,7 +3,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use stanchion_catalog::{ImageState, NewImage};
+use stanchion_catalog::{CatalogError, Image, ImageEdit, ImageState, NewImage};
 use stanchion_jobs::{JobId, Traceparent};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Extent, Hasher, ImageInfo, Key, MediaError, PREFIX_BYTES};
@@ -20,6 +20,8 @@ use crate::ShopError;
 /// A checked image in the working directory. It is deleted on drop.
 #[derive(Debug)]
 pub struct Upload {
+    /// Alternative text and position, which also apply if the product has the image already.
+    pub edit: ImageEdit,
     directory: TempDir,
     hash: ContentHash,
     bytes: u64,
@@ -83,6 +85,7 @@ impl Images {
         let hash = hasher.finish();
         let probed = self.check(directory.path(), hash, length).await?;
         Ok(Upload {
+            edit: ImageEdit::default(),
             directory,
             hash,
             bytes: length,
@@ -184,6 +187,12 @@ impl Images {
             height: size.height.into(),
         };
         let added = self.catalog.add_image(Some(&mut *tx), image).await?;
+        if upload.edit != ImageEdit::default() {
+            let edit = upload.edit.clone();
+            self.catalog
+                .edit_image(Some(&mut *tx), added.id, edit)
+                .await?;
+        }
         let images = &added.product.images;
         if added.id != id {
             let is_ready = images
@@ -201,6 +210,18 @@ impl Images {
         let job = self.first_job(id, upload.hash, trace)?;
         self.jobs.enqueue_all(Some(tx), vec![job]).await?;
         Ok((id, false))
+    }
+
+    /// Changes the alternative text or the position of an image.
+    ///
+    /// # Errors
+    /// `NotFound`, [`ShopError::SwitchedOff`], errors of the database.
+    pub async fn edit(&self, image: Uuid, edit: ImageEdit) -> Result<Image, ShopError> {
+        let edit = async { Ok(self.catalog.edit_image(None, image, edit).await?) };
+        let product = self.products.write(edit, |it| Some(it.id)).await?;
+        let mut images = self.catalog.published(product).images.into_iter();
+        let edited = images.find(|it| it.id == image);
+        Ok(edited.ok_or(CatalogError::NotFound)?)
     }
 
     /// Deletes an image and returns the id of its product. Its renditions can be read until they are collected.

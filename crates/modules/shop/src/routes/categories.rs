@@ -1,15 +1,21 @@
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::Category;
+use stanchion_catalog::{Catalog, CatalogError, Category, CategoryEdit, CategoryInput};
 use stanchion_web::auth::Caller;
-use stanchion_web::problem::Problem;
+use stanchion_web::extract::{MergePatch, Strict};
+use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
+use super::extract::CategoryName;
 use super::cached_list::cached_list;
 use super::caching::CacheHeaders;
+use super::visibility::sees_everything;
+use crate::problems::{CategoryProblems, DeleteCategoryProblems, EditProblems, to_problem};
 use crate::{ListKey, Shop, json};
 
 /// List of categories.
@@ -19,7 +25,16 @@ pub(crate) struct CategoryList {
     items: Vec<Category>,
 }
 
-/// List all categories, sorted by name
+async fn read(catalog: &Catalog, all: bool) -> Result<Vec<Category>, CatalogError> {
+    match all {
+        true => catalog.categories().await,
+        false => catalog.visible_categories().await,
+    }
+}
+
+/// List categories, sorted by name
+///
+/// Callers without `catalog:write` see only categories with an active product, in them or in a descendant.
 #[utoipa::path(get, path = "/v1/categories", tag = "catalog", responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
@@ -32,12 +47,84 @@ pub(crate) async fn list_categories(
     caller: Caller,
     request: CacheHeaders,
 ) -> Result<Response, Problem> {
+    let all = sees_everything(&caller);
     let load = || {
         let catalog = shop.products.catalog().clone();
         async move {
-            let items = catalog.categories().await?;
+            let items = read(&catalog, all).await?;
             json(&CategoryList { items })
         }
     };
-    cached_list(&shop, &caller, &request, &ListKey::Categories, load).await
+    let key = ListKey::Categories { all };
+    cached_list(&shop, &caller, &request, &key, load).await
+}
+
+/// Get a category
+///
+/// The response is not cached, so a storefront should use the list.
+#[utoipa::path(get, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+    responses((status = 200, description = "The category", body = Category), CategoryProblems))]
+pub(crate) async fn get_category(
+    State(shop): State<Arc<Shop>>,
+    CategoryName(name): CategoryName,
+    caller: Caller,
+) -> Result<Json<Category>, Problem> {
+    let categories = read(shop.products.catalog(), sees_everything(&caller)).await;
+    let mut categories = categories.map_err(to_problem)?.into_iter();
+    let category = categories.find(|category| category.name == name);
+    Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))
+}
+
+/// Create or replace a category
+///
+/// Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
+#[utoipa::path(put, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+    request_body(content = CategoryInput, description = "The category"),
+    responses(
+        (status = 200, description = "Replaced category", body = Category),
+        (status = 201, description = "New category", body = Category),
+        EditProblems,
+    ))]
+pub(crate) async fn replace_category(
+    State(shop): State<Arc<Shop>>,
+    CategoryName(name): CategoryName,
+    body: Strict<serde_json::Value>,
+) -> Result<(StatusCode, Json<Category>), Problem> {
+    let edit = CategoryEdit::Replace(body.value);
+    let saved = shop.products.put_category(&name, edit).await?;
+    let status = match saved.is_new {
+        true => StatusCode::CREATED,
+        false => StatusCode::OK,
+    };
+    Ok((status, Json(saved.category)))
+}
+
+/// Update some fields of a category
+///
+/// The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
+#[utoipa::path(patch, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+    request_body(content((CategoryInput = "application/merge-patch+json"), (CategoryInput = "application/json")),
+        description = "Fields to change"),
+    responses((status = 200, description = "Updated category", body = Category), EditProblems))]
+pub(crate) async fn update_category(
+    State(shop): State<Arc<Shop>>,
+    CategoryName(name): CategoryName,
+    MergePatch(patch): MergePatch,
+) -> Result<Json<Category>, Problem> {
+    let edit = CategoryEdit::Patch(patch);
+    let saved = shop.products.put_category(&name, edit).await?;
+    Ok(Json(saved.category))
+}
+
+/// Delete an empty category
+///
+/// It must have no subcategory, and no product may have it as its `category` or in its `collections`.
+#[utoipa::path(delete, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+    responses((status = 204, description = "Deleted"), DeleteCategoryProblems))]
+pub(crate) async fn delete_category(
+    State(shop): State<Arc<Shop>>,
+    CategoryName(name): CategoryName,
+) -> Result<StatusCode, Problem> {
+    shop.products.delete_category(&name).await?;
+    Ok(StatusCode::NO_CONTENT)
 }

@@ -36,3 +36,20 @@ impl<S: Send + Sync> FromRequestParts<S> for RenditionName {
         name.await.map(Self)
     }
 }
+
+/// Name of a category in a path.
+#[derive(utoipa::IntoParams)]
+#[into_params(names("name"), parameter_in = Path)]
+pub(crate) struct CategoryName(
+    /// Name of the category, with `%2F` for a slash
+    pub(crate) String,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for CategoryName {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let name = named(parts, state, |name| (!name.contains('\0')).then_some(name));
+        name.await.map(Self)
+    }
+}

@@ -3,3 +3,4 @@
 pub(crate) mod add;
 pub(crate) mod delete;
 pub(crate) mod get;
+pub(crate) mod patch;

@@ -14,6 +14,9 @@ section! {
         /// Location of the images: a directory, an S3 bucket or an Azure container. The credentials of a cloud come from its
         /// usual environment variables, `AWS_…` or `AZURE_…`.
         store: ServerUrl = ServerUrl::new("file:stanchion-data/media"), Url(&["file:", "s3://", "az://"]);
+        /// Public base URL of the server, or of a CDN in front of it, for example `https://cdn.example.com`. It makes the URLs of all
+        /// renditions absolute, so that they work on other origins; unset: they begin with `/media/`.
+        public_url: Option<ServerUrl> = None, Url(&["https://", "http://"]);
         /// Directory, bucket or container from which `image.import` reads. Its files are never changed. Servers and workers need it.
         inbox: Option<ServerUrl> = None, Url(&["file:", "s3://", "az://"]);
         /// Timeout for a request to `store`, with its retries: the start of a read, or a write of up to 5 MiB.
@@ -59,6 +62,19 @@ impl MediaSection {
         let objects = Objects::open(store, self.store.reveal(), &variables());
         let objects = objects.with_context(|| format!("cannot open {}", self.store))?;
         Ok(objects.with_timeout(Duration::from_millis(self.store_timeout_ms)))
+    }
+
+    /// Returns the text in front of `/media/` in the URLs of renditions; it is empty without `public_url`.
+    ///
+    /// # Errors
+    /// If `public_url` has a part that must not be published, or that a path cannot follow.
+    pub fn base_url(&self) -> anyhow::Result<&str> {
+        let url = self.public_url.as_ref().map_or("", ServerUrl::reveal);
+        anyhow::ensure!(
+            !url.contains(['@', '?', '#', ' ']),
+            "`media.public_url` must not contain credentials, a query, a fragment or spaces"
+        );
+        Ok(url)
     }
 
     /// Returns the directory for temporary files.

@@ -1,1 +1,1 @@
-SELECT name, created_at FROM stanchion_catalog.categories ORDER BY name COLLATE "C" LIMIT 10000
+SELECT name, label, slug, parent, position, description, created_at FROM stanchion_catalog.categories ORDER BY name COLLATE "C"

@@ -10,7 +10,7 @@ use crate::CatalogError;
 use crate::backend::{
     CatalogStore as _, ImageChange, ImageRecords, image_of, image_written, renditions_json,
 };
-use crate::model::{AddedImage, Image, ImageState, NewImage, Product, Rendition};
+use crate::model::{AddedImage, Image, ImageEdit, ImageState, NewImage, Product, Rendition};
 
 const PENDING: &str = include_str!("pending_images.sql");
 const ORPHANED: &str = include_str!("orphaned_images.sql");
@@ -18,6 +18,7 @@ const OF_CONTENT: &str = include_str!("image_of_content.sql");
 const ADD: &str = include_str!("add_image.sql");
 const PRODUCT_OF: &str = include_str!("product_of_image.sql");
 const SETTLE: &str = include_str!("settle_image.sql");
+const EDIT: &str = include_str!("edit_images.sql");
 const REMOVE: &str = include_str!("remove_image.sql");
 const FORGET: &str = include_str!("forget_image.sql");
 const ORPHAN: &str = include_str!("orphan_images.sql");
@@ -123,6 +124,34 @@ impl ImageRecords for PostgresCatalog {
         settle.await
     }
 
+    async fn edit_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        edit: ImageEdit,
+    ) -> Result<Product, CatalogError> {
+        let edit = self.write(tx, "image_edit", (id, edit), |connection, (id, edit)| {
+            Box::pin(async move {
+                let owner = lock_owner(connection, *id).await?;
+                let current = product(connection, owner).await?;
+                let changed = edit.apply(&current.images, *id)?;
+                if changed.is_empty() {
+                    return Ok(current);
+                }
+                let rows = changed.into_iter().map(|it| (it.id, it.position, it.alt));
+                let (ids, positions, alts): (Vec<_>, Vec<_>, Vec<_>) = rows.collect();
+                let write = sqlx::query(EDIT)
+                    .bind(owner)
+                    .bind(ids)
+                    .bind(positions)
+                    .bind(alts);
+                write.execute(&mut *connection).await?;
+                touch(connection, owner, (*id, ImageChange::Edited)).await
+            })
+        });
+        edit.await
+    }
+
     async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {
         let remove = self.write(tx, "image_remove", id, |connection, id| {
             Box::pin(async move {
@@ -207,9 +236,10 @@ mod tests {
             (PENDING, "images_unsettled"),
             (ORPHANED, "images_unsettled"),
             (OF_CONTENT, "images_product_id_content_hash_key"),
-            (ADD, "images_product_id_position_key"),
+            (ADD, "images_product_id_content_hash_key"),
             (PRODUCT_OF, "images_pkey"),
             (SETTLE, "images_pkey"),
+            (EDIT, "images_p"),
             (REMOVE, "images_pkey"),
             (FORGET, "images_unsettled"),
             (TOUCH, "products_pkey"),

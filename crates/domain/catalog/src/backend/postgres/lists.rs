@@ -9,8 +9,25 @@ use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{Product, Status};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES};
 
-static LIST: LazyLock<Statement> =
-    LazyLock::new(|| statement("product_list", include_str!("list.sql")));
+static LIST: LazyLock<Statement> = LazyLock::new(|| sorted(include_str!("list.sql")));
+static IN_CATEGORY: LazyLock<Statement> =
+    LazyLock::new(|| sorted(include_str!("list_in_category.sql")));
+
+/// A list in which the placeholders for the filter and the order are filled.
+fn sorted(template: &str) -> Statement {
+    let text = template
+        .replace("{filter}", include_str!("list_filter.sql"))
+        .replace("{keys}", include_str!("list_keys.sql"))
+        .replace("{order}", include_str!("list_order.sql"));
+    statement("product_list", &text)
+}
+
+fn statement_of(query: &CheckedQuery) -> &'static Statement {
+    match query.category {
+        Some(_) => &IN_CATEGORY,
+        None => &LIST,
+    }
+}
 
 impl PostgresCatalog {
     /// Lists products in order. The indexes begin with the status, so that each status is read on its own.
@@ -26,7 +43,7 @@ impl PostgresCatalog {
                 status: *status,
                 after,
             };
-            let statement = LIST.postgres(&parameters.features());
+            let statement = statement_of(query).postgres(&parameters.features());
             let products = self
                 .page(statement.name, parameters.bind_all(statement))
                 .await?
@@ -62,7 +79,6 @@ impl Parameters<'_> {
     /// Conditions for the optional lines of the statements.
     fn features(&self) -> Vec<&'static str> {
         let mut features = vec![self.query.sort.feature()];
-        features.extend(self.query.category.as_ref().map(|_| "category"));
         features.extend(self.query.sku.as_ref().map(|_| "sku"));
         features.extend(self.after.map(|_| "after"));
         features
@@ -94,9 +110,8 @@ impl Parameters<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Sort;
     use crate::backend::plans;
-    use crate::backend::postgres::{groups, views};
+    use crate::backend::postgres::{categories, groups, views};
     use sqlx::Row as _;
     use stanchion_kernel::Uuid;
     use stanchion_store::{Backend, Postgres};
@@ -108,7 +123,7 @@ mod tests {
             status: Status::Active,
             after: None,
         };
-        let statement = LIST.postgres(&parameters.features());
+        let statement = statement_of(query).postgres(&parameters.features());
         let explain = Rendered {
             sql: format!("EXPLAIN {}", statement.sql).leak(),
             ..statement
@@ -166,15 +181,20 @@ mod tests {
         for (query, index) in plans::ordered() {
             let plan = plan(postgres, &query).await;
             // The primary key gives the newest products without a sort, too.
-            let by_id = query.sort == Sort::Newest && plan.contains("Backward using products_pkey");
+            let by_id = index == "products_newest" && plan.contains("Backward using products_pkey");
             assert!(
                 by_id || plan.contains(&format!("using {index} ")),
                 "{query:?}\n{plan}"
             );
-            assert!(
-                !plan.contains("Sort") && !plan.contains("Seq Scan on products"),
-                "{plan}"
-            );
+            assert!(!plan.contains("Seq Scan on products"), "{plan}");
+            // A category sorts the first pages of its descendants, which come from the index in order.
+            let mut steps = plan.lines().zip(plan.lines().skip(1));
+            let is_limited =
+                steps.any(|(step, next)| step.contains("Limit") && next.contains(index));
+            match query.category {
+                Some(_) => assert!(is_limited && plan.contains("collections_pkey"), "{plan}"),
+                None => assert!(!plan.contains("Sort"), "{plan}"),
+            }
         }
         for (mut query, _) in plans::ordered() {
             query.sku = Some("S-5".to_owned());
@@ -182,6 +202,10 @@ mod tests {
             assert!(plan.contains("products_by_sku"), "{query:?}\n{plan}");
         }
         check_groups(&database).await;
+        let uses = [categories::ACTIVE, categories::IN_USE].map(|sql| (sql, "_in_category"));
+        database
+            .assert_indexed(&uses, &["products", "collections"])
+            .await;
         let known = statement("product_known", include_str!("known.sql")).postgres(&[]);
         let explain: &str = format!("EXPLAIN {}", known.sql).leak();
         let skus: Vec<String> = (0..50).map(|n| format!("S-{n}")).collect();

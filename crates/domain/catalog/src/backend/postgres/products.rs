@@ -7,6 +7,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
 use stanchion_store::{Reserved, Statement, StoreError, Tx};
 
+use super::categories::add_categories;
 use super::{PostgresCatalog, groups, images, statement};
 use crate::CatalogError;
 use crate::backend::{
@@ -14,7 +15,7 @@ use crate::backend::{
 };
 use crate::cursor::Position;
 use crate::error::corrupt;
-use crate::model::{Category, Product, Revision, Status};
+use crate::model::{Product, Revision, Status};
 use crate::query::CheckedQuery;
 use crate::row::{COLUMNS, Column, Prepared, read_product};
 
@@ -31,9 +32,7 @@ const BY_SKU: &str = include_str!("by_sku.sql");
 const BY_OPTIONS: &str = include_str!("by_options.sql");
 const LOCK_SKU: &str = include_str!("lock_sku.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
-const CATEGORIES: &str = include_str!("categories.sql");
-const ADD_CATEGORIES: &str = include_str!("add_categories.sql");
-const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
+pub(super) const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");
 
@@ -92,18 +91,6 @@ impl CatalogStore for PostgresCatalog {
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError> {
         self.list_products(query, after).await
-    }
-
-    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
-        let find = sqlx::query(CATEGORIES).fetch_all(self.postgres.pool());
-        let rows = self.postgres.timed("category_list", find).await?;
-        let category = |row: &sqlx::postgres::PgRow| {
-            Ok(Category {
-                name: row.try_get(0)?,
-                created_at: Timestamp::from_datetime(row.try_get(1)?),
-            })
-        };
-        rows.iter().map(category).collect()
     }
 
     async fn export(
@@ -215,17 +202,11 @@ impl CatalogStore for PostgresCatalog {
     }
 
     async fn upsert(&self, batch: Vec<Prepared>) -> Result<Vec<Option<i64>>, CatalogError> {
-        // Committed first, because all writers of a new category wait for the transaction that inserts it.
-        let add = self.write(None, "category_add", &batch, |connection, batch| {
-            Box::pin(async move {
-                shorten_lock_timeout(connection, batch).await?;
-                add_categories(connection, batch).await
-            })
-        });
-        add.await?;
+        self.commit_categories(&batch).await?;
         let upsert = self.write(None, "product_upsert", &batch, |connection, batch| {
             Box::pin(async move {
                 shorten_lock_timeout(connection, batch).await?;
+                add_categories(connection, batch).await?;
                 let written = write(connection, "upsert", batch).await?;
                 let version = |new: &Prepared| written.get(&new.product.sku).copied();
                 Ok(batch.iter().map(version).collect())
@@ -316,16 +297,6 @@ async fn shorten_lock_timeout(tx: &mut PgConnection, batch: &[Prepared]) -> sqlx
     if batch.len() > 1 {
         sqlx::query(SHORT_LOCK_TIMEOUT).execute(tx).await?;
     }
-    Ok(())
-}
-
-/// Creates the missing categories of products.
-async fn add_categories(tx: &mut PgConnection, batch: &[Prepared]) -> Result<(), CatalogError> {
-    let names: Vec<&str> = batch
-        .iter()
-        .flat_map(|new| new.product.categories())
-        .collect();
-    sqlx::query(ADD_CATEGORIES).bind(names).execute(tx).await?;
     Ok(())
 }
 

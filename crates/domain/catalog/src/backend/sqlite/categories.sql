@@ -1,1 +1,1 @@
-SELECT name, created_at_us FROM stanchion_catalog_categories ORDER BY name LIMIT 10000
+SELECT name, label, slug, parent, position, description, created_at_us AS created_at FROM stanchion_catalog_categories ORDER BY name

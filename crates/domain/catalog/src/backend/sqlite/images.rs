@@ -8,7 +8,7 @@ use super::products::{existing, product};
 use super::{SqliteCatalog, one};
 use crate::CatalogError;
 use crate::backend::{ImageChange, ImageRecords, image_of, image_written, renditions_json};
-use crate::model::{AddedImage, Image, ImageState, NewImage, Product, Rendition};
+use crate::model::{AddedImage, Image, ImageEdit, ImageState, NewImage, Product, Rendition};
 
 const PENDING: &str = include_str!("pending_images.sql");
 const ORPHANED: &str = include_str!("orphaned_images.sql");
@@ -16,6 +16,7 @@ const OF_CONTENT: &str = include_str!("image_of_content.sql");
 const ADD: &str = include_str!("add_image.sql");
 const PRODUCT_OF: &str = include_str!("product_of_image.sql");
 const SETTLE: &str = include_str!("settle_image.sql");
+const EDIT: &str = include_str!("edit_image.sql");
 const REMOVE: &str = include_str!("remove_image.sql");
 const FORGET: &str = include_str!("forget_image.sql");
 const ORPHAN: &str = include_str!("orphan_images.sql");
@@ -114,6 +115,28 @@ impl ImageRecords for SqliteCatalog {
             touch(connection, now, owner, (id, ImageChange::Settled(state)))
         });
         settle.await
+    }
+
+    async fn edit_image(
+        &self,
+        tx: Option<&mut Tx>,
+        id: Uuid,
+        edit: ImageEdit,
+    ) -> Result<Product, CatalogError> {
+        let edit = self.write(tx, "image_edit", move |connection, now| {
+            let owner = owner(connection, id)?.ok_or(CatalogError::NotFound)?;
+            let current = existing(connection, owner)?;
+            let changed = edit.apply(&current.images, id)?;
+            if changed.is_empty() {
+                return Ok(current);
+            }
+            for image in changed {
+                let row = (image.id.as_bytes(), image.position, image.alt);
+                connection.prepare_cached(EDIT)?.execute(row)?;
+            }
+            touch(connection, now, owner, (id, ImageChange::Edited))
+        });
+        edit.await
     }
 
     async fn remove_image(&self, tx: Option<&mut Tx>, id: Uuid) -> Result<Product, CatalogError> {

@@ -11,8 +11,24 @@ use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::read_product;
 use crate::{CatalogError, Status};
 
-static LIST: LazyLock<Statement> =
-    LazyLock::new(|| statement("product_list", include_str!("list.sql")));
+static LIST: LazyLock<Statement> = LazyLock::new(|| sorted(include_str!("list.sql")));
+static IN_CATEGORY: LazyLock<Statement> =
+    LazyLock::new(|| sorted(include_str!("list_in_category.sql")));
+
+/// A list in which the placeholders for the filter and the order are filled.
+fn sorted(template: &str) -> Statement {
+    let text = template
+        .replace("{filter}", include_str!("list_filter.sql"))
+        .replace("{order}", include_str!("list_order.sql"));
+    statement("product_list", &text)
+}
+
+fn statement_of(query: &CheckedQuery) -> &'static Statement {
+    match query.category {
+        Some(_) => &IN_CATEGORY,
+        None => &LIST,
+    }
+}
 
 impl SqliteCatalog {
     /// Lists products in order. The indexes begin with the status, so that each status is read on its own.
@@ -43,7 +59,6 @@ fn list_status(
     let mut features = vec![query.sort.feature()];
     features.extend(after.map(|_| "after"));
     features.extend(query.sku.as_ref().map(|_| "sku"));
-    features.extend(query.category.as_ref().map(|_| "category"));
     let mut values = after.map(position_values).unwrap_or_default();
     values.extend(query.sku.clone().map(|sku| (":sku", Value::from(sku))));
     values.extend(
@@ -58,7 +73,7 @@ fn list_status(
         .iter()
         .map(|(name, value)| (*name, value as &dyn ToSql))
         .collect();
-    let mut prepared = connection.prepare_cached(LIST.sqlite(&features).sql)?;
+    let mut prepared = connection.prepare_cached(statement_of(query).sqlite(&features).sql)?;
     let rows = prepared.query_and_then(parameters.as_slice(), |row| {
         let number = RowKey::Number(row.get("number")?);
         Ok(listed(query, read_product(row)?, number))
@@ -88,7 +103,7 @@ mod tests {
     use super::*;
     use crate::Sort;
     use crate::backend::plans;
-    use crate::backend::sqlite::{groups, products, views};
+    use crate::backend::sqlite::{categories, groups, products, views};
     use stanchion_testkit::SqliteFile;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -99,14 +114,15 @@ mod tests {
             for after in [&[][..], &["after"]] {
                 let mut features = vec![query.sort.feature()];
                 features.extend(after);
-                features.extend(query.category.as_ref().map(|_| "category"));
-                let plan = file.plan(LIST.sqlite(&features).sql);
+                let plan = file.plan(statement_of(&query).sqlite(&features).sql);
                 let used = format!("SEARCH p USING INDEX stanchion_catalog_{index} (");
                 assert!(plan.contains(&used), "{query:?}\n{plan}");
                 assert!(
-                    !plan.contains("FOR ORDER BY\n") && !plan.contains("SCAN p"),
+                    !plan.contains("SCAN p") && !plan.contains("SCAN stanchion"),
                     "{plan}"
                 );
+                let is_sorted = plan.contains("FOR ORDER BY\n");
+                assert!(!is_sorted || query.category.is_some(), "{plan}");
             }
         }
         let known = statement("product_known", include_str!("known.sql"));
@@ -114,8 +130,15 @@ mod tests {
         let used = "SEARCH p USING INDEX stanchion_catalog_products_by_sku";
         assert!(by_sku.contains(used), "{by_sku}");
         for (_, sort) in Sort::ALL {
-            let plan = file.plan(LIST.sqlite(&[sort.feature(), "sku", "category"]).sql);
-            assert!(plan.contains(used), "{plan}");
+            for list in [&LIST, &IN_CATEGORY] {
+                let plan = file.plan(list.sqlite(&[sort.feature(), "sku"]).sql);
+                assert!(plan.contains(used), "{plan}");
+            }
+        }
+        for sql in [categories::ACTIVE, categories::IN_USE, categories::LEAVE] {
+            let plan = file.plan(sql);
+            let scans = ["SCAN p", "SCAN m", "SCAN stanchion", "(status=?)"];
+            assert!(!scans.iter().any(|scan| plan.contains(scan)), "{plan}");
         }
         for sql in [
             groups::VARIANTS.sqlite(&[]).sql,

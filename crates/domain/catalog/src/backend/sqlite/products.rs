@@ -1,4 +1,3 @@
-use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -9,13 +8,14 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::append_sqlite;
 use stanchion_store::{Reserved, Statement, StoreError, Tx};
 
+use super::categories::{add_categories, index_collections, leave_collections};
 use super::{SqliteCatalog, images, one, statement};
 use crate::backend::{
     CatalogStore, Edit, Listed, Precondition, RowState, deleted, edited, written,
 };
 use crate::cursor::Position;
 use crate::error::corrupt;
-use crate::model::{Category, Product, Revision, Status};
+use crate::model::{Product, Revision, Status};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::{COLUMNS, Column, Prepared, read_product};
 use crate::{CatalogError, MAX_VARIANTS};
@@ -30,12 +30,10 @@ static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 const STATUS: &str = include_str!("status.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
-const CATEGORIES: &str = include_str!("categories.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
 pub(super) const BY_OPTIONS: &str = include_str!("by_options.sql");
 pub(super) const GROUP_SIZE: &str = include_str!("group_size.sql");
 const DELETE: &str = include_str!("delete.sql");
-const ADD_CATEGORY: &str = include_str!("add_category.sql");
 
 /// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.
 const UPSERT_TIME: Duration = Duration::from_millis(50);
@@ -102,20 +100,6 @@ impl CatalogStore for SqliteCatalog {
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError> {
         self.list_products(query, after).await
-    }
-
-    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
-        let read = |connection: &Connection| {
-            let mut statement = connection.prepare_cached(CATEGORIES)?;
-            let categories = statement.query_and_then([], |row| {
-                Ok(Category {
-                    name: row.get(0)?,
-                    created_at: Timestamp::from_micros(row.get(1)?),
-                })
-            })?;
-            categories.collect()
-        };
-        self.sqlite.read("category_list", read).await
     }
 
     async fn export(
@@ -204,6 +188,7 @@ impl CatalogStore for SqliteCatalog {
             let mut delete = connection.prepare_cached(DELETE)?;
             let (revision, number) =
                 delete.query_row(row, |row| Ok((revision(row)?, row.get::<_, i64>(2)?)))?;
+            leave_collections(connection, id)?;
             images::orphan(connection, number)?;
             append_sqlite(connection, now, &deleted(&current, revision.version))?;
             Ok(revision)
@@ -303,7 +288,10 @@ fn write(connection: &Connection, now: Timestamp, new: &Prepared) -> Result<(), 
     let parameters = params_from_iter(parameters.map(ToSqlOutput::Borrowed));
     let mut write = connection.prepare_cached(WRITE.sqlite(&[]).sql)?;
     match write.execute(parameters).map_err(StoreError::from) {
-        Ok(_) => Ok(append_sqlite(connection, now, &[written(id, new.version)])?),
+        Ok(_) => {
+            index_collections(connection, new)?;
+            Ok(append_sqlite(connection, now, &[written(id, new.version)])?)
+        }
         Err(StoreError::Duplicate(_)) => Err(taken(connection, new)?),
         Err(error) => Err(error.into()),
     }
@@ -323,18 +311,4 @@ fn taken(connection: &Connection, new: &Prepared) -> Result<CatalogError, Catalo
         |row| row.get(0),
     )?;
     Ok(CatalogError::OptionsTaken { sku })
-}
-
-/// Creates the missing categories of a batch.
-fn add_categories(
-    connection: &Connection,
-    now: Timestamp,
-    batch: &[Prepared],
-) -> Result<(), CatalogError> {
-    let names = batch.iter().flat_map(|new| new.product.categories());
-    let mut statement = connection.prepare_cached(ADD_CATEGORY)?;
-    for name in names.collect::<BTreeSet<&str>>() {
-        statement.execute((name, now.as_micros()))?;
-    }
-    Ok(())
 }

@@ -11,16 +11,17 @@ use bytes::Bytes;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use metrics::counter;
 use serde::Serialize;
+use stanchion_catalog::{ImageEdit, ImagePatch};
 use stanchion_jobs::Traceparent;
 use stanchion_kernel::Uuid;
 use stanchion_web::body::{self, BodyError, Drainable};
-use stanchion_web::extract::{Id, media_type};
+use stanchion_web::extract::{Id, Parameters, media_type, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use stanchion_web::trace_context::TraceText;
 use utoipa::ToSchema;
 
 use crate::images::Upload;
-use crate::problems::{ImageProblems, ShopProblem};
+use crate::problems::{ImageProblems, ShopProblem, to_problem};
 use crate::{Shop, ShopError};
 use form::{Form, too_large};
 
@@ -65,7 +66,11 @@ pub(crate) struct AcceptedImage {
 /// A form creates all its images or none. Uploading the same bytes again returns the existing image, and starts it again if
 /// it has failed.
 #[utoipa::path(post, path = "/v1/products/{id}/images", tag = "images",
-    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the product")),
+    params(
+        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
+        ("alt" = Option<String>, Query, description = "Alternative text, for all images of a form", max_length = 1_000),
+        ("position" = Option<u32>, Query, description = "Position of the first image; by default it follows the existing ones"),
+    ),
     request_body(
         content(
             (ImageFile = "image/jpeg"), (ImageFile = "image/png"), (ImageFile = "image/webp"), (ImageFile = "image/gif"),
@@ -83,6 +88,7 @@ pub(crate) async fn create_image(
     State(shop): State<Arc<Shop>>,
     Id(product): Id,
     trace: Option<Extension<TraceText>>,
+    parameters: Parameters,
     request: Request,
 ) -> Result<Response, Problem> {
     let settings = shop.images.settings();
@@ -91,7 +97,12 @@ pub(crate) async fn create_image(
     let body = Drainable::new(body, shop.host.http.body_limits().read_timeout);
     let upload = async {
         let uploaded = async {
-            let uploads = receive(&shop, product, &parts.headers, &body).await?;
+            let ImagePatch { alt, position } = fields(parameters)?;
+            let mut uploads = receive(&shop, product, &parts.headers, &body).await?;
+            for (upload, index) in uploads.iter_mut().zip(0..) {
+                let (alt, position) = (alt.clone(), position.map(|first| first + index));
+                upload.edit = ImageEdit::new(ImagePatch { alt, position }).map_err(to_problem)?;
+            }
             Ok(shop.images.add(product, &uploads, trace).await?)
         };
         let uploaded = uploaded.await;
@@ -111,6 +122,18 @@ pub(crate) async fn create_image(
         image_ids,
     };
     Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(view)).into_response())
+}
+
+fn fields(parameters: Parameters) -> Result<ImagePatch, Problem> {
+    let mut fields = ImagePatch::default();
+    for (name, value) in parameters {
+        match name.as_str() {
+            "alt" => once(&mut fields.alt, &name, value)?,
+            "position" => once(&mut fields.position, &name, number(&name, &value)?.into())?,
+            _ => return Err(unknown(&name)),
+        }
+    }
+    Ok(fields)
 }
 
 fn count(uploaded: &Result<Vec<Uuid>, Problem>) {

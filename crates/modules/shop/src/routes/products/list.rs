@@ -56,7 +56,7 @@ impl ToSchema for SortName {}
         ("q" = Option<String>, Query, description = "Search text. All words must match, or the 16 most selective ones of a longer \
             text. An empty text lists all products"),
         ("sku" = Option<String>, Query, description = "Exact SKU; the page has one product at most"),
-        ("category" = Option<String>, Query, description = "Name of a category"),
+        ("category" = Option<String>, Query, description = "Name of a category; includes its descendants and collections"),
         ("status" = Option<Vec<Status>>, Query, description = "One or more product statuses"),
         ("attribute" = Option<Vec<String>>, Query, description = "Required attributes, each as `NAME:VALUE`; at most 8 with \
             different names. `attr.NAME=VALUE` has the same meaning"),

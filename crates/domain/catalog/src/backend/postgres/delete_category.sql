@@ -1,0 +1,1 @@
+DELETE FROM stanchion_catalog.categories WHERE name = $1

@@ -1,0 +1,134 @@
+use async_trait::async_trait;
+use rusqlite::{Connection, params};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::{Kind, append_sqlite};
+
+use super::{SqliteCatalog, one};
+use crate::CatalogError;
+use crate::backend::{CategoryStore, category_change};
+use crate::model::{Category, CategoryEdit, SavedCategory};
+use crate::row::{Prepared, read_category};
+use crate::tree::{Tree, names};
+
+const ALL: &str = include_str!("categories.sql");
+pub(super) const ACTIVE: &str = include_str!("active_categories.sql");
+pub(super) const IN_USE: &str = include_str!("category_in_use.sql");
+const KNOWN: &str = include_str!("known_category.sql");
+const WRITE: &str = include_str!("write_category.sql");
+const DELETE: &str = include_str!("delete_category.sql");
+const JOIN: &str = include_str!("add_to_collection.sql");
+pub(super) const LEAVE: &str = include_str!("leave_collections.sql");
+
+#[async_trait]
+impl CategoryStore for SqliteCatalog {
+    async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
+        self.sqlite.read("category_list", all).await
+    }
+
+    async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
+        let read = |connection: &Connection| {
+            let mut statement = connection.prepare_cached(ACTIVE)?;
+            let names = statement.query_and_then([], |row| Ok(row.get(0)?))?;
+            names.collect()
+        };
+        self.sqlite.read("category_active", read).await
+    }
+
+    async fn put_category(
+        &self,
+        name: &str,
+        edit: CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        let name = name.to_owned();
+        let put = self.write(None, "category_put", move |connection, now| {
+            let mut tree = Tree::new(all(connection)?, now);
+            let saved = tree.put(&name, &edit)?;
+            if !tree.changed.is_empty() {
+                save(connection, &tree)?;
+                append_sqlite(connection, now, &[category_change(&name, Kind::Updated)])?;
+            }
+            Ok(saved)
+        });
+        put.await
+    }
+
+    async fn delete_category(&self, name: &str) -> Result<(), CatalogError> {
+        let name = name.to_owned();
+        let delete = self.write(None, "category_delete", move |connection, now| {
+            if one(connection, IN_USE, [&name], |row| row.get(0))? == Some(true) {
+                return Err(CatalogError::CategoryInUse);
+            }
+            if connection.prepare_cached(DELETE)?.execute([&name])? == 0 {
+                return Err(CatalogError::NotFound);
+            }
+            let deleted = category_change(&name, Kind::Deleted);
+            Ok(append_sqlite(connection, now, &[deleted])?)
+        });
+        delete.await
+    }
+}
+
+/// Creates the missing categories of products.
+pub(super) fn add_categories(
+    connection: &Connection,
+    now: Timestamp,
+    products: &[Prepared],
+) -> Result<(), CatalogError> {
+    let names = names(products);
+    let mut known = connection.prepare_cached(KNOWN)?;
+    for name in &names {
+        if !known.exists([name])? {
+            let mut tree = Tree::new(all(connection)?, now);
+            names.iter().try_for_each(|name| tree.add(name))?;
+            return save(connection, &tree);
+        }
+    }
+    Ok(())
+}
+
+/// Updates the index of collections for a product that was written.
+pub(super) fn index_collections(
+    connection: &Connection,
+    new: &Prepared,
+) -> Result<(), CatalogError> {
+    if new.version > 1 {
+        leave_collections(connection, new.id)?;
+    }
+    for name in &new.product.collections {
+        let row = (name, new.product.status.as_str(), new.id.as_bytes());
+        connection.prepare_cached(JOIN)?.execute(row)?;
+    }
+    Ok(())
+}
+
+pub(super) fn leave_collections(
+    connection: &Connection,
+    product: Uuid,
+) -> Result<(), CatalogError> {
+    connection
+        .prepare_cached(LEAVE)?
+        .execute([product.as_bytes()])?;
+    Ok(())
+}
+
+fn all(connection: &Connection) -> Result<Vec<Category>, CatalogError> {
+    let mut statement = connection.prepare_cached(ALL)?;
+    let categories = statement.query_and_then([], |row| read_category(row))?;
+    categories.collect()
+}
+
+fn save(connection: &Connection, tree: &Tree) -> Result<(), CatalogError> {
+    let mut write = connection.prepare_cached(WRITE)?;
+    for new in &tree.changed {
+        write.execute(params![
+            new.name,
+            new.label,
+            new.slug,
+            new.parent,
+            new.position,
+            new.description,
+            new.created_at.as_micros(),
+        ])?;
+    }
+    Ok(())
+}

@@ -1,0 +1,1 @@
+DELETE FROM stanchion_catalog_categories WHERE name = ?1

@@ -1,0 +1,1 @@
+DELETE FROM stanchion_catalog_collections WHERE product_id = ?1

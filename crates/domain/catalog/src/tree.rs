@@ -1,0 +1,261 @@
+//! Rules of the category tree, without I/O.
+//!
+//! A backend lets one transaction at a time read all categories into a [`Tree`], change it and write the changed rows. So concurrent
+//! changes cannot form a cycle, share a slug or exceed a bound together.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use serde_json::{Value, json};
+use stanchion_kernel::{Timestamp, json};
+use unicode_normalization::char::is_combining_mark;
+
+use crate::model::{
+    Category, CategoryEdit, CategoryInput, FieldError, MAX_CATEGORY, MAX_DESCRIPTION,
+    SavedCategory, check_line, check_text, reject,
+};
+use crate::row::Prepared;
+use crate::{Catalog, CatalogError};
+
+/// Largest number of categories.
+pub const MAX_CATEGORIES: usize = 10_000;
+/// Largest number of levels of the category tree.
+pub const MAX_CATEGORY_DEPTH: usize = 8;
+const MAX_POSITION: i64 = 1_000_000;
+/// Largest length of a derived slug, which leaves room for a number.
+const MAX_DERIVED_SLUG: usize = MAX_CATEGORY - 10;
+
+/// All categories of a catalog.
+pub(crate) struct Tree {
+    categories: BTreeMap<String, Category>,
+    /// Name of the category with each slug.
+    slugs: HashMap<String, String>,
+    now: Timestamp,
+    /// New and changed categories, which the backend must write.
+    pub(crate) changed: Vec<Category>,
+}
+
+impl Tree {
+    pub(crate) fn new(all: Vec<Category>, now: Timestamp) -> Self {
+        let slugs = all.iter().map(|it| (it.slug.clone(), it.name.clone()));
+        Self {
+            slugs: slugs.collect(),
+            categories: all.into_iter().map(|it| (it.name.clone(), it)).collect(),
+            now,
+            changed: Vec::new(),
+        }
+    }
+
+    /// Adds a category of a product with its ancestors, unless it exists.
+    pub(crate) fn add(&mut self, name: &str) -> Result<(), CatalogError> {
+        if self.categories.contains_key(name) {
+            return Ok(());
+        }
+        let (mut parent, label) = split(name);
+        if let Some(wanted) = parent {
+            self.add(wanted)?;
+            // A deep name must not reject a product, so the category stays at the lowest level.
+            if self.lineage(wanted).count() >= MAX_CATEGORY_DEPTH {
+                parent = self.categories[wanted].parent.as_deref();
+            }
+        }
+        self.insert(Category {
+            name: name.to_owned(),
+            label: label.to_owned(),
+            slug: self.free_slug(name),
+            parent: parent.map(str::to_owned),
+            position: 0,
+            description: String::new(),
+            created_at: self.now,
+        })
+    }
+
+    /// Creates or changes a category.
+    pub(crate) fn put(
+        &mut self,
+        name: &str,
+        edit: &CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        let current = self.categories.get(name).cloned();
+        let (named_parent, label) = split(name);
+        let (mut document, patch) = match edit {
+            CategoryEdit::Replace(fields) => (json!({"parent": named_parent}), fields),
+            CategoryEdit::Patch(patch) => (
+                json!(current.as_ref().ok_or(CatalogError::NotFound)?),
+                patch,
+            ),
+        };
+        json_patch::merge(&mut document, patch);
+        let mut errors = Vec::new();
+        check_line(&mut errors, "/name", name, MAX_CATEGORY);
+        let sent_name = document.get("name").map(Value::as_str);
+        if sent_name.is_some_and(|sent| sent != Some(name)) {
+            reject(&mut errors, "/name", "cannot be changed; set `label`");
+        }
+        let document = json::without(document, &["name", "created_at"]);
+        let input: CategoryInput = json::from_value(&document)?;
+        if let Some(parent) = named_parent
+            && errors.is_empty()
+            && input.parent.as_deref() == named_parent
+        {
+            self.add(parent)?;
+        }
+        let category = Category {
+            name: name.to_owned(),
+            label: input.label.unwrap_or_else(|| label.to_owned()),
+            slug: input.slug.unwrap_or_else(|| self.free_slug(name)),
+            parent: input.parent,
+            position: input.position.unwrap_or_default(),
+            description: input.description.unwrap_or_default(),
+            created_at: current.as_ref().map_or(self.now, |it| it.created_at),
+        };
+        self.check(&mut errors, &category);
+        if !errors.is_empty() {
+            return Err(CatalogError::Invalid(errors));
+        }
+        if current.as_ref() != Some(&category) {
+            self.insert(category.clone())?;
+        }
+        let is_new = current.is_none();
+        Ok(SavedCategory { category, is_new })
+    }
+
+    fn check(&self, errors: &mut Vec<FieldError>, new: &Category) {
+        check_line(errors, "/label", &new.label, MAX_CATEGORY);
+        check_line(errors, "/slug", &new.slug, MAX_CATEGORY);
+        if new.slug != slugify(&new.slug) {
+            let rule =
+                "must consist of lower-case letters and digits, with single hyphens between them";
+            reject(errors, "/slug", rule);
+        } else if let Some(other) = self.slugs.get(&new.slug).filter(|it| **it != new.name) {
+            reject(errors, "/slug", &format!("belongs to `{other}`"));
+        }
+        if !(0..=MAX_POSITION).contains(&new.position) {
+            reject(errors, "/position", "must be from 0 to 1,000,000");
+        }
+        check_text(errors, "/description", &new.description, MAX_DESCRIPTION);
+        let Some(parent) = &new.parent else { return };
+        let distance = |name: &String| self.lineage(name).position(|it| it.name == new.name);
+        let levels = 1 + self
+            .categories
+            .keys()
+            .filter_map(distance)
+            .max()
+            .unwrap_or(0);
+        if *parent == new.name || distance(parent).is_some() {
+            let reason =
+                "would form a cycle, because it is this category or one of its descendants";
+            reject(errors, "/parent", reason);
+        } else if !self.categories.contains_key(parent) {
+            reject(errors, "/parent", "is not a category; create it first");
+        } else if self.lineage(parent).count() + levels > MAX_CATEGORY_DEPTH {
+            reject(errors, "/parent", "would give the tree more than 8 levels");
+        }
+    }
+
+    fn insert(&mut self, new: Category) -> Result<(), CatalogError> {
+        if self.categories.len() >= MAX_CATEGORIES && !self.categories.contains_key(&new.name) {
+            return Err(CatalogError::TooManyCategories);
+        }
+        self.slugs.insert(new.slug.clone(), new.name.clone());
+        self.categories.insert(new.name.clone(), new.clone());
+        self.changed.push(new);
+        Ok(())
+    }
+
+    /// Iterates over a category and its ancestors. It also ends in a cycle that someone has written to the database.
+    fn lineage(&self, name: &str) -> impl Iterator<Item = &Category> {
+        let parent = |child: &&Category| self.categories.get(child.parent.as_ref()?);
+        std::iter::successors(self.categories.get(name), parent).take(MAX_CATEGORY_DEPTH)
+    }
+
+    /// Derives a slug from a name, with a number if another category has it.
+    fn free_slug(&self, name: &str) -> String {
+        let start: String = slugify(name).chars().take(MAX_DERIVED_SLUG).collect();
+        let stem = match start.trim_end_matches('-') {
+            "" => "category",
+            stem => stem,
+        };
+        let (mut slug, mut number) = (stem.to_owned(), 1);
+        while self.slugs.get(&slug).is_some_and(|owner| owner != name) {
+            number += 1;
+            slug = format!("{stem}-{number}");
+        }
+        slug
+    }
+}
+
+/// Splits a name into the name of its parent and its last part. A slash is part of the text at either end, next to a space or another
+/// slash, and between digits, as in `1/2 inch`.
+fn split(name: &str) -> (Option<&str>, &str) {
+    let is_text = |c: char| c != '/' && !c.is_whitespace();
+    let is_digit = |c: char| c.is_ascii_digit();
+    let slashes = name.rmatch_indices('/');
+    let mut splits = slashes.map(|(at, _)| (&name[..at], &name[at + 1..]));
+    let split = splits.find(|(left, right)| {
+        let is_fraction = left.ends_with(is_digit) && right.starts_with(is_digit);
+        left.ends_with(is_text) && right.starts_with(is_text) && !is_fraction
+    });
+    split.map_or((None, name), |(parent, last)| (Some(parent), last))
+}
+
+fn slugify(text: &str) -> String {
+    let lower = text.to_lowercase();
+    let words = lower.split(|c: char| !c.is_alphanumeric() && !is_combining_mark(c));
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    words.join("-")
+}
+
+/// Lists the categories and collections of products, each once.
+pub(crate) fn names(products: &[Prepared]) -> Vec<&str> {
+    let names = products.iter().flat_map(|new| new.product.categories());
+    names.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+impl Catalog {
+    /// Lists the categories that have an active product, in them or in a descendant, by name.
+    ///
+    /// # Errors
+    /// [`CatalogError::Store`] if the database fails.
+    pub async fn visible_categories(&self) -> Result<Vec<Category>, CatalogError> {
+        let active = self.active_categories().await?;
+        let tree = Tree::new(self.categories().await?, self.clock.now());
+        let visible = active.iter().flat_map(|name| tree.lineage(name));
+        let visible: HashSet<&str> = visible.map(|it| it.name.as_str()).collect();
+        let all = tree.categories.values();
+        Ok(all
+            .filter(|it| visible.contains(&*it.name))
+            .cloned()
+            .collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_slash_between_words_separates_levels() {
+        for name in ["A//B", "/A", "A/", "/", "A / B", "1/2 inch", "2024/25"] {
+            assert_eq!(split(name), (None, name));
+        }
+        assert_eq!(split("Pipes/1/2 inch"), (Some("Pipes"), "1/2 inch"));
+        assert_eq!(split("服/上着/T"), (Some("服/上着"), "T"));
+    }
+
+    #[test]
+    fn any_name_gives_a_valid_category_with_its_own_slug() {
+        let mut tree = Tree::new(Vec::new(), Timestamp::from_micros(0));
+        let (long, deep) = ("İ ".repeat(99) + "x", "a/".repeat(99) + "a");
+        for name in ["C", "C++", "c 2", "+", "/", "เสื้อ", &long, &deep] {
+            tree.add(name).unwrap();
+        }
+        let slugs: Vec<&str> = tree.changed.iter().map(|it| it.slug.as_str()).collect();
+        let expected = ["c", "c-2", "c-2-2", "category", "category-2", "เสื้อ"];
+        assert_eq!(slugs[..6], expected);
+        let mut errors = Vec::new();
+        for category in &tree.changed {
+            tree.check(&mut errors, category);
+        }
+        assert_eq!(errors, []);
+    }
+}
