@@ -26,7 +26,9 @@ use stanchion_kernel::settings::{Key, ServerUrl, redact};
 use stanchion_limits_api::LimiterSection;
 use stanchion_ops::telemetry::TelemetrySection;
 use stanchion_ops::{Directory, IncidentSection};
-use stanchion_shop::{CacheSection, CatalogSection, MediaSection, ShopSettings, StockSection};
+use stanchion_shop::{
+    CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings, StockSection,
+};
 use stanchion_web::{AuthConfig, GuardSection, HostConfig, HttpConfig};
 
 pub use database::{DatabaseSection, PoolerWord};
@@ -54,8 +56,10 @@ pub struct Config {
     pub incident: IncidentSection,
     /// The change feed.
     pub feed: FeedSection,
-    /// Products and their search.
+    /// Products.
     pub catalog: CatalogSection,
+    /// The search index.
+    pub search: SearchSection,
     /// The cache of products and lists.
     pub cache: CacheSection,
     /// Stock and reservations.
@@ -97,6 +101,7 @@ impl Config {
     pub(crate) fn shop(&self) -> ShopSettings {
         ShopSettings {
             catalog: self.catalog.clone(),
+            search: self.search.clone(),
             cache: self.cache.clone(),
             stock: self.stock.clone(),
             media: self.media.clone(),
@@ -144,6 +149,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         IncidentSection::KEYS,
         FeedSection::KEYS,
         CatalogSection::KEYS,
+        SearchSection::KEYS,
         CacheSection::KEYS,
         StockSection::KEYS,
         JobsSection::KEYS,

@@ -125,7 +125,7 @@ impl Modules {
         let events = Events::open(host, &jobs, startup.events).await?;
         let queues = shop.work()?.queues;
         let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
-        let cache = shop.products.cache().clone();
+        let (cache, search) = (shop.products.cache().clone(), shop.search.clone());
         let ops = OpsConfig {
             incident: config.incident.clone(),
             service_name: config.telemetry.service_name.clone(),
@@ -137,6 +137,7 @@ impl Modules {
             switches: queues.map(Switch::Queue).chain(events.switches()).collect(),
             migrations: &MIGRATIONS,
             can_serve_from_cache: Arc::new(move || cache.can_serve()),
+            progress: Arc::new(move || search.progress()),
         };
         let auth = authenticator(host, config).await?;
         Ok(Self {

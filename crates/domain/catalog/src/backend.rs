@@ -339,6 +339,9 @@ pub trait ViewStore {
         limit: u32,
     ) -> Result<Vec<(Uuid, i64)>, StoreError>;
 
+    /// Lists the products whose popularity is above 0, with their popularity.
+    async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError>;
+
     /// Sets the popularity of products, and deletes their counts before the day `since`. Returns the number of products that had another
     /// popularity. Products that another client has locked are skipped and keep their counts.
     async fn set_popularity(&self, since: i64, products: &[(Uuid, i64)])

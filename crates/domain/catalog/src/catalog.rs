@@ -1,3 +1,4 @@
+use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -95,6 +96,22 @@ impl Catalog {
     /// [`CatalogError::Store`] if the database fails.
     pub async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         Ok(self.reads.product(id).await?.map(|it| self.published(it)))
+    }
+
+    /// Reads the products of a page in the order of `ids`; `None` for one that does not exist. Like a list, it ends early after
+    /// [`MAX_PAGE_BYTES`].
+    ///
+    /// # Errors
+    /// [`CatalogError::Store`] if the database fails.
+    pub async fn page_of(&self, ids: &[Uuid]) -> Result<Vec<Option<Product>>, CatalogError> {
+        let found = self.backend.products(ids).await?.into_iter();
+        let mut found: HashMap<Uuid, Product> =
+            found.map(|product| (product.id, product)).collect();
+        let mut size = SizeLimit::new(MAX_PAGE_BYTES);
+        let products = ids.iter().map(|id| found.remove(id));
+        Ok(products
+            .take_while(|it| it.as_ref().is_none_or(|it| !size.is_reached_before(it)))
+            .collect())
     }
 
     /// Lists a page of products. It ends early after [`MAX_PAGE_BYTES`].

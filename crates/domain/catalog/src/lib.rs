@@ -30,9 +30,10 @@ pub use import::{
 };
 pub use migrations::MIGRATIONS;
 pub use model::{
-    AddedImage, AttributeValue, Attributes, AttributesJson, Category, CategoryEdit, CategoryInput,
-    FieldError, Image, ImageEdit, ImagePatch, ImageState, NewImage, NewProduct, Price, PriceInput,
-    PrivateAttributes, Product, ProductInput, Rendition, Revision, SavedCategory, Scalar, Status,
+    ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
+    CategoryEdit, CategoryInput, FieldError, Image, ImageEdit, ImagePatch, ImageState, NewImage,
+    NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput, Rendition, Revision,
+    SavedCategory, Scalar, Status, is_attribute_name,
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH};

@@ -12,6 +12,8 @@ mod product;
 pub use attributes::{AttributeValue, Attributes, AttributesJson, PrivateAttributes, Scalar};
 pub use category::{Category, CategoryEdit, CategoryInput, SavedCategory};
 pub use image::{AddedImage, Image, ImageEdit, ImagePatch, ImageState, NewImage, Rendition};
-pub use input::{FieldError, NewProduct, PriceInput, ProductInput};
+pub use input::{
+    ATTRIBUTE_NAME_RULE, FieldError, NewProduct, PriceInput, ProductInput, is_attribute_name,
+};
 pub(crate) use input::{MAX_CATEGORY, MAX_DESCRIPTION, check_line, check_sku, check_text, reject};
 pub use product::{Price, Product, Revision, Status};

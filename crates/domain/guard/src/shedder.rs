@@ -132,6 +132,8 @@ impl Shedder {
     /// Creates a shedder. Install the metrics recorder before.
     #[must_use]
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
+        // A second search for each CPU uses the time in which a result is handed over.
+        let searches = 2 * std::thread::available_parallelism().map_or(1, usize::from);
         let queue = |class: Class| {
             // The queue must be full before the upper bound is reached, because only the queue distinguishes clients.
             let percent = if class == Class::Lists { 90 } else { 75 };
@@ -141,6 +143,7 @@ impl Shedder {
                 Class::Reads => (64, 256, max_open, 6),
                 Class::Writes => (64, 256, max_open, 4),
                 Class::Lists => (2, 20, max_open.min(config.max_lists), 1),
+                Class::Searches => (searches, searches, searches, 1),
                 Class::Control | Class::Sales | Class::Bulk => return None,
             };
             let bounds = GradientConfig { min, initial, max };
@@ -253,11 +256,12 @@ impl Shedder {
         until_us != 0 && self.clock.coarse_us() < until_us
     }
 
-    /// Whether no higher class is overloaded.
+    /// Whether no higher class is overloaded. Searches do not yield, because they must go on while the database is overloaded.
     fn may_wait(&self, class: Class) -> bool {
-        !Class::ALL[..class as usize]
-            .iter()
-            .any(|higher| self.is_overloaded(*higher))
+        class == Class::Searches
+            || !Class::ALL[..class as usize]
+                .iter()
+                .any(|higher| self.is_overloaded(*higher))
     }
 }
 

@@ -55,6 +55,8 @@ pub struct OpsConfig {
     pub migrations: &'static [Migrations],
     /// Whether the server is still useful while the database is unavailable.
     pub can_serve_from_cache: Arc<dyn Fn() -> bool + Send + Sync>,
+    /// The progress of work that must end before the server is ready; `None` after its end.
+    pub progress: Arc<dyn Fn() -> Option<String> + Send + Sync>,
 }
 
 /// Fault of a drill.

@@ -24,4 +24,13 @@ impl Availability {
             _ => Self::SoldOut,
         }
     }
+
+    /// Returns the availability for the `state` of a change of stock in the feed.
+    pub(crate) fn of_state(state: Option<&str>) -> Self {
+        match state {
+            Some("available") => Self::InStock,
+            Some("low") => Self::Low,
+            _ => Self::SoldOut,
+        }
+    }
 }

@@ -23,13 +23,14 @@ use stanchion_web::conditional::body_hash;
 use stanchion_web::{CompressOnce, Guard, Host, Problem};
 use tokio::sync::mpsc;
 
-use crate::problems::from_catalog;
+use crate::error::ShopError;
+use crate::problems::{from_catalog, to_problem};
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
 
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
-const PURGE: &str = "cache";
-const ALL: &str = "*";
+pub(crate) const PURGE: &str = "cache";
+pub(crate) const ALL: &str = "*";
 /// Share of the memory that lists get: one part of this number.
 const LIST_SHARE: u64 = 4;
 /// Maximum number of changed products that wait for their load with the policy `through`. Their next reader loads further ones.
@@ -127,6 +128,15 @@ pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
 pub enum ListKey {
     /// A page of products.
     Products(ListQuery),
+    /// A page of products that the search index selects.
+    Search {
+        /// Hash of the text, the filters and the order.
+        fingerprint: [u8; 16],
+        /// Number of products on the page.
+        limit: usize,
+        /// `next_cursor` of the previous page.
+        cursor: Option<String>,
+    },
     /// The categories.
     Categories {
         /// Whether the list contains those without active products.
@@ -342,7 +352,7 @@ impl CatalogCache {
     ///
     /// # Errors
     /// Overload and the error of `load`, unless a stale list can replace them.
-    pub async fn list<F>(
+    pub async fn list<F, E: Into<ShopError> + 'static>(
         &self,
         key: &ListKey,
         freshness: Freshness,
@@ -350,11 +360,11 @@ impl CatalogCache {
         load: impl Fn() -> F,
     ) -> Result<Cached<Arc<CachedList>>, Problem>
     where
-        F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+        F: Future<Output = Result<Bytes, E>> + Send + 'static,
     {
         let load = || {
             let json = load().map_ok(CachedList::new);
-            let json = json.map_err(|error| from_catalog(&error));
+            let json = json.map_err(to_problem);
             self.admitted(Class::Lists, caller, json)
         };
         let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);

@@ -17,6 +17,12 @@ pub enum ShopError {
     /// SKUs of products that are not active.
     #[error("the products with the SKUs {} are not active", .0.join(", "))]
     NotForSale(Vec<String>),
+    /// `search.enabled` is `false`.
+    #[error("this server has no search index, because `search.enabled` is false")]
+    SearchDisabled,
+    /// The search index is missing, behind or damaged, as this sentence says.
+    #[error("{0}")]
+    SearchUnavailable(String),
     /// An operator has stopped this kind of write, for example with `read-only`.
     #[error(transparent)]
     SwitchedOff(#[from] SwitchedOff),

@@ -10,6 +10,7 @@ mod problems;
 mod products;
 mod routes;
 mod sales;
+mod search;
 mod settings;
 mod shop;
 mod status_cache;
@@ -23,8 +24,10 @@ pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;
 pub use products::Products;
 pub use sales::{KeyLookup, Sales};
+pub use search::Search;
 pub use settings::{
-    CachePolicy, CacheSection, CatalogSection, MediaSection, ShopSettings, StockSection,
+    CachePolicy, CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings,
+    StockSection,
 };
 pub use shop::Shop;
 pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

@@ -21,7 +21,7 @@ impl Module for Shop {
 
     async fn start(&self) -> anyhow::Result<()> {
         self.start_media().await?;
-        self.start_cache().await?;
+        tokio::join!(self.start_cache(), self.search.start()).0?;
         tasks::start_maintenance(&self.products, &self.images, &self.settings);
         Ok(())
     }

@@ -47,12 +47,16 @@ problem_kinds! {
     UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
     /// The commit names more units than the reservation has; `lines` lists them.
     MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
+    /// The server has no search index.
+    SEARCH_DISABLED = "search-disabled", NOT_IMPLEMENTED, "Search disabled";
 }
 
 problem_sets! {
     pub(crate) struct;
     /// Problems of reading the next page.
     PageProblems = [ProblemKind::INVALID_CURSOR];
+    /// Problems of a search.
+    SearchProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::SEARCH_DISABLED];
     /// Problems of reading the change feed.
     ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
     /// Problems of creating a product.
@@ -127,7 +131,10 @@ impl From<ShopError> for Problem {
             ShopError::TooManyImages { max } => {
                 Self::new(ShopProblem::TOO_MANY_IMAGES).with("max_images", max)
             }
-            ShopError::OriginalDeleted => {
+            ShopError::SearchDisabled => {
+                Self::new(ShopProblem::SEARCH_DISABLED).detail(error.to_string())
+            }
+            ShopError::OriginalDeleted | ShopError::SearchUnavailable(_) => {
                 Self::new(ProblemKind::UNAVAILABLE).detail(error.to_string())
             }
             ShopError::Undecodable(reason) => Self::new(ShopProblem::BAD_IMAGE).detail(reason),

@@ -10,12 +10,13 @@ mod media;
 mod products;
 mod replay;
 mod reservations;
+mod search;
 mod stock;
 mod visibility;
 
 use std::sync::Arc;
 
-use stanchion_guard::Class::{Bulk, Lists, Reads, Sales, Writes};
+use stanchion_guard::Class::{Bulk, Lists, Reads, Sales, Searches, Writes};
 use stanchion_web::auth::Access::{self, AnonymousRead, Key};
 use stanchion_web::auth::Scope::{CatalogRead, CatalogWrite, ChangesRead, StockRead, StockWrite};
 use stanchion_web::{Route, RouteKind};
@@ -39,6 +40,9 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
             .kind(RouteKind::Light)
             .compressed(),
         Route::new(routes!(categories::list_categories), READ, Lists)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(search::search_products), READ, Searches)
             .kind(RouteKind::Light)
             .compressed(),
         Route::new(routes!(products::view::count_product_view), READ, Lists).kind(RouteKind::Light),

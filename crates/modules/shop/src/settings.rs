@@ -3,11 +3,13 @@
 mod cache;
 mod catalog;
 mod media;
+mod search;
 mod stock;
 
 pub use cache::{CachePolicy, CacheSection};
 pub use catalog::CatalogSection;
 pub use media::MediaSection;
+pub use search::SearchSection;
 pub use stock::StockSection;
 
 /// All settings of the shop.
@@ -15,6 +17,8 @@ pub use stock::StockSection;
 pub struct ShopSettings {
     /// `[catalog]`.
     pub catalog: CatalogSection,
+    /// `[search]`.
+    pub search: SearchSection,
     /// `[cache]`.
     pub cache: CacheSection,
     /// `[stock]`.

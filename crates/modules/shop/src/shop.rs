@@ -13,6 +13,7 @@ use crate::error::ShopError;
 use crate::images::{IMPORT_QUEUE, ImageSettings, Images, QUEUE};
 use crate::products::Products;
 use crate::sales::Sales;
+use crate::search::Search;
 use crate::settings::ShopSettings;
 use crate::tasks;
 
@@ -27,6 +28,8 @@ pub struct Shop {
     pub products: Products,
     /// Changes of stock and reservations.
     pub sales: Sales,
+    /// The search index.
+    pub search: Search,
     /// Images of products.
     pub images: Images,
     pub(crate) host: Host,
@@ -52,6 +55,7 @@ impl Shop {
         Ok(Self {
             images: Images::new(&products, jobs.jobs.clone(), objects, images),
             sales: Sales::new(products.clone()),
+            search: Search::new(&products, &settings)?,
             products,
             host: host.clone(),
             settings,

@@ -30,7 +30,7 @@ pub(super) async fn inject(
     match fault {
         DrillFault::NoFault => {}
         DrillFault::SlowStatement => {
-            let _delay = StatementDelay::start("product_search", Duration::from_millis(300));
+            let _delay = StatementDelay::start("product_get", Duration::from_millis(300));
             std::future::pending::<()>().await;
         }
         DrillFault::LockPileUp => loop {

@@ -29,6 +29,7 @@ const ANONYMOUS: [&str; 7] = [
     "GET /v1/images/{id}",
     "GET /v1/products",
     "GET /v1/products/{id}",
+    "GET /v1/search",
     "POST /v1/products/{id}/views",
 ];
 

@@ -49,6 +49,7 @@ mod queues;
 mod quotas;
 mod raw;
 mod revocation;
+mod search;
 mod service;
 mod sku_changes;
 mod slow_clients;

@@ -100,8 +100,8 @@ impl World {
         Self::at(url, Home::Elsewhere, options).await
     }
 
-    /// Opens the modules as `stanchion serve` does. Of their background tasks only that of the cache runs, so that a test decides when
-    /// jobs run and reservations expire.
+    /// Opens the modules as `stanchion serve` does. Of their background tasks only those of the cache and the search run, so that a test
+    /// decides when jobs run and reservations expire.
     async fn at(url: &str, home: Home, options: Options) -> Self {
         let (metrics, media) = (recorder(), media(options.rendition_bytes));
         let store = open_with(url, options.database).await;
@@ -122,6 +122,7 @@ impl World {
             limits.route_limits = route_limits;
         }
         modules.shop.start_cache().await.unwrap();
+        modules.shop.search.start().await;
         let routers = modules.routers(None).unwrap();
         Self {
             served: Some(tokio::spawn(listener.serve(routers.public, stop.clone()))),
@@ -374,6 +375,7 @@ fn config(options: &Options, media: &TempDir) -> Config {
     config.jobs.max_waiting = 2;
     (config.limiter.backend, config.limiter.limits) = (BackendWord::Memory, Vec::new());
     config.media.store = ServerUrl::new(format!("file:{}", media.path().display()));
+    config.search.directory = media.path().join("search");
     // The test binary cannot be started as the sandbox.
     config.media.decode_uploads = false;
     config

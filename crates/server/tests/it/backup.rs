@@ -110,8 +110,12 @@ async fn fill(server: &Server) -> Vec<String> {
     let tent = server.post("/v1/products", product).await;
     let tent = format!("/v1/products/{}", id_of(&tent));
     // The child comes before its parent, by name and by age.
-    server.put("/v1/categories/outdoors", json!({"label": "Outdoors"})).await;
-    server.put("/v1/categories/camping", json!({"parent": "outdoors"})).await;
+    server
+        .put("/v1/categories/outdoors", json!({"label": "Outdoors"}))
+        .await;
+    server
+        .put("/v1/categories/camping", json!({"parent": "outdoors"}))
+        .await;
     server.product("LAMP").await;
     let gone = server.product("GONE").await;
     server.delete(&format!("/v1/products/{gone}")).await;

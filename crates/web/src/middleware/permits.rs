@@ -139,7 +139,11 @@ mod tests {
     fn each_class_has_permits_after_the_lower_ones_have_used_theirs() {
         let admission = Admission::new("requests", 100, Gauge::noop());
         let mut permits = Vec::new();
-        for (class, open) in Class::ALL.into_iter().rev().zip([70, 75, 85, 90, 100, 116]) {
+        for (class, open) in Class::ALL
+            .into_iter()
+            .rev()
+            .zip([70, 75, 75, 85, 90, 100, 116])
+        {
             permits.extend(std::iter::from_fn(|| admission.try_acquire_for(class).ok()));
             assert_eq!(permits.len(), open, "{class:?}");
         }

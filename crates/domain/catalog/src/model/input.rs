@@ -36,7 +36,8 @@ const MAX_ATTRIBUTE_TEXT: usize = 1_000;
 pub(super) const MAX_LIST: usize = 64;
 
 pub(super) const TOO_MANY_ATTRIBUTES: &str = "must have at most 64 fields";
-const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
+/// The rule of [`is_attribute_name`], for error messages.
+pub const ATTRIBUTE_NAME_RULE: &str = "must have a name of 1 to 64 characters, without `:`, control characters and spaces at the ends";
 
 /// Fields that clients set: the body of a request or a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -336,8 +337,9 @@ fn check_attributes(errors: &mut Vec<FieldError>, field: &str, attributes: &Attr
     }
 }
 
-/// Whether `name` is a valid name for an attribute. A colon separates it from the value in a filter.
-fn is_attribute_name(name: &str) -> bool {
+/// Whether an attribute can have this name.
+#[must_use]
+pub fn is_attribute_name(name: &str) -> bool {
     !name.is_empty()
         && !longer_than(name, MAX_ATTRIBUTE_NAME)
         && name.trim() == name

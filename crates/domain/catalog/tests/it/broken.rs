@@ -388,6 +388,10 @@ impl ViewStore for Faulty {
         self.inner.recent_views(since, after, limit).await
     }
 
+    async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError> {
+        self.inner.popularity().await
+    }
+
     async fn set_popularity(
         &self,
         since: i64,

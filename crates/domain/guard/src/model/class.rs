@@ -9,8 +9,10 @@ pub enum Class {
     Reads,
     /// Single writes.
     Writes,
-    /// Lists and searches.
+    /// Lists, which need the database.
     Lists,
+    /// Searches in the index of the server, which need only its CPUs.
+    Searches,
     /// Imports, exports and administration.
     Bulk,
 }
@@ -20,12 +22,13 @@ const CONTROL_RESERVE: usize = 16;
 
 impl Class {
     /// All classes, the most important first.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Control,
         Self::Sales,
         Self::Reads,
         Self::Writes,
         Self::Lists,
+        Self::Searches,
         Self::Bulk,
     ];
 
@@ -38,6 +41,7 @@ impl Class {
             Self::Reads => "reads",
             Self::Writes => "writes",
             Self::Lists => "lists",
+            Self::Searches => "searches",
             Self::Bulk => "bulk",
         }
     }
@@ -50,7 +54,7 @@ impl Class {
             Self::Sales => 0,
             Self::Reads => 10,
             Self::Writes => 15,
-            Self::Lists => 25,
+            Self::Lists | Self::Searches => 25,
             Self::Bulk => 30,
         };
         max_in_flight - max_in_flight * kept_percent / 100

@@ -168,7 +168,7 @@ impl Wanted {
             [number, unit] => forms.extend(units::unit(unit).map(|unit| units::term(number, unit))),
             // One letter is too often a size or an article.
             _ if text.len() > 1 => {
-                forms.extend(units::unit(text).map(|unit| units::term("", unit)))
+                forms.extend(units::unit(text).map(|unit| units::term("", unit)));
             }
             _ => {}
         }

@@ -2,17 +2,16 @@
 
 use axum::response::Response;
 use bytes::Bytes;
-use stanchion_catalog::CatalogError;
 use stanchion_guard::Switch;
 use stanchion_web::auth::Caller;
 use stanchion_web::problem::Problem;
 
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::sees_everything;
-use crate::{Cached, Freshness, ListKey, Shop};
+use crate::{Cached, Freshness, ListKey, Shop, ShopError};
 
 /// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
-pub(crate) async fn cached_list<F>(
+pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
     shop: &Shop,
     caller: &Caller,
     request: &CacheHeaders,
@@ -20,7 +19,7 @@ pub(crate) async fn cached_list<F>(
     load: impl Fn() -> F,
 ) -> Result<Response, Problem>
 where
-    F: Future<Output = Result<Bytes, CatalogError>> + Send + 'static,
+    F: Future<Output = Result<Bytes, E>> + Send + 'static,
 {
     let freshness = freshness(shop, caller, request);
     // Boxed, so that the middleware does not copy the state of a load.

@@ -7,7 +7,7 @@ use axum::http::header::{
 };
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use bytes::Bytes;
 use stanchion_web::conditional::{ETag, Tags, body_hash};
 use stanchion_web::problem::Problem;
@@ -60,6 +60,11 @@ impl CacheHeaders {
         })
     }
 
+    /// Like [`CacheHeaders::respond_weak`], for a document that the server does not cache.
+    pub(super) fn respond_uncached(&self, shop: &Shop, json: Bytes) -> Response {
+        self.respond_weak(shop, body_hash(&json), json)
+    }
+
     /// Like [`CacheHeaders::respond`], with the [`body_hash`] as a weak tag, because the document may be compressed.
     pub(super) fn respond_weak(&self, shop: &Shop, hash: u64, json: Bytes) -> Response {
         self.respond(shop, ETag::new(format_args!("{hash:x}")).weak(), json)
@@ -84,15 +89,6 @@ impl CacheHeaders {
         headers.insert(CACHE_CONTROL, caching);
         headers.insert(VARY, VARIES_BY);
         response
-    }
-}
-
-/// Responds with a JSON document that the server does not cache, or with 304 if the client has it. Shared caches can store the response
-/// if the request has no credentials.
-pub(crate) fn public_json(shop: &Shop, request_headers: &HeaderMap, body: Bytes) -> Response {
-    match CacheHeaders::read(request_headers) {
-        Ok(request) => request.respond_weak(shop, body_hash(&body), body),
-        Err(problem) => problem.into_response(),
     }
 }
 

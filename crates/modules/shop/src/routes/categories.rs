@@ -11,9 +11,9 @@ use stanchion_web::extract::{MergePatch, Strict};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use super::extract::CategoryName;
 use super::cached_list::cached_list;
 use super::caching::CacheHeaders;
+use super::extract::CategoryName;
 use super::visibility::sees_everything;
 use crate::problems::{CategoryProblems, DeleteCategoryProblems, EditProblems, to_problem};
 use crate::{ListKey, Shop, json};

@@ -1,7 +1,10 @@
+use stanchion_search::Language;
+
 stanchion_kernel::section! {
-    /// `[catalog]`: products and their search.
+    /// `[catalog]`: products.
     [catalog] CatalogSection {
-        /// Language of the products, which selects the stemmer of the search; `none` disables stemming.
-        language: String = "en".to_owned(), Choice(&["en", "de", "es", "fr", "none"]);
+        /// Language of the products, which selects the stemmer of the search; `none` disables stemming. After a change, a server builds a
+        /// new search index when it starts.
+        language: Language = Language::English, Choice(&["en", "de", "es", "fr", "none"]);
     }
 }

@@ -35,8 +35,9 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     assert_contains(&waiting.to_string(), "no product has the SKU");
     let product = format!("/v1/products/{}", shop.product("A-1").await);
     shop.job_in_state(&early, "completed").await;
-    let args = json!({"sku": "A-1", "key": key, "alt": "Green lamp", "position": 3});
-    let again = shop.post("/v1/jobs", json!({"kind": "image.import", "args": args})).await;
+    let mut again = import("A-1", key);
+    (again["args"]["alt"], again["args"]["position"]) = (json!("Green lamp"), json!(3));
+    let again = shop.post("/v1/jobs", again).await;
     shop.job_in_state(id_of(&again), "completed").await;
     let is_ready = |product: &Value| product["images"][0]["state"] == "ready";
     let images = &shop.until(&product, is_ready).await["images"];

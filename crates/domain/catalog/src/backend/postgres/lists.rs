@@ -213,6 +213,15 @@ mod tests {
         let lines: Vec<String> = lines.fetch_all(postgres.pool()).await.unwrap();
         let plan = lines.join("\n");
         assert!(plan.contains("products_by_sku"), "{plan}");
+        let explain: &str = format!("EXPLAIN {}", views::POPULARITY).leak();
+        let lines: Vec<String> = sqlx::query_scalar(explain)
+            .fetch_all(postgres.pool())
+            .await
+            .unwrap();
+        assert!(
+            lines.concat().contains("products_by_popularity"),
+            "{lines:?}"
+        );
         let explain: &str = format!("EXPLAIN {}", views::RECENT).leak();
         let lines = sqlx::query_scalar(explain)
             .bind(1_i64)

@@ -8,6 +8,7 @@ use crate::backend::{View, ViewStore};
 
 const COUNT: &str = include_str!("count_views.sql");
 pub(super) const RECENT: &str = include_str!("recent_views.sql");
+pub(super) const POPULARITY: &str = include_str!("popularity.sql");
 const SET_POPULARITY: &str = include_str!("set_popularity.sql");
 const DELETE: &str = include_str!("delete_views.sql");
 
@@ -39,6 +40,11 @@ impl ViewStore for PostgresCatalog {
             .bind(i64::from(limit));
         let read = read.fetch_all(self.postgres.pool());
         Ok(self.postgres.timed("view_recent", read).await?)
+    }
+
+    async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError> {
+        let read = sqlx::query_as(POPULARITY).fetch_all(self.postgres.pool());
+        Ok(self.postgres.timed("view_popularity", read).await?)
     }
 
     async fn set_popularity(

@@ -151,6 +151,8 @@ mod tests {
         }
         let plan = file.plan(groups::UNGROUPED.sqlite(&[]).sql);
         assert!(plan.contains("products_ungrouped (id>"), "{plan}");
+        let plan = file.plan(views::POPULARITY);
+        assert!(plan.contains("(status=? AND popularity>?)"), "{plan}");
         let views = file.plan(views::RECENT);
         assert!(views.contains("USING PRIMARY KEY (product_id>"), "{views}");
         let product = statement("product_get", include_str!("product.sql"));

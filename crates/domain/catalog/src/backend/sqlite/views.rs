@@ -8,6 +8,7 @@ use crate::backend::{View, ViewStore};
 
 const COUNT: &str = include_str!("count_views.sql");
 pub(super) const RECENT: &str = include_str!("recent_views.sql");
+pub(super) const POPULARITY: &str = include_str!("popularity.sql");
 const SET_POPULARITY: &str = include_str!("set_popularity.sql");
 const DELETE: &str = include_str!("delete_views.sql");
 
@@ -42,6 +43,16 @@ impl ViewStore for SqliteCatalog {
             rows.collect()
         };
         self.sqlite.read("view_recent", read).await
+    }
+
+    async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError> {
+        let read = |connection: &Connection| -> Result<Vec<(Uuid, i64)>, StoreError> {
+            let mut read = connection.prepare_cached(POPULARITY)?;
+            let rows =
+                read.query_and_then([], |row| Ok((Uuid::from_bytes(row.get(0)?), row.get(1)?)))?;
+            rows.collect()
+        };
+        self.sqlite.read("view_popularity", read).await
     }
 
     async fn set_popularity(

@@ -1,47 +1,32 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::HeaderMap;
 use axum::response::Response;
+use bytes::Bytes;
 use serde::Serialize;
 use stanchion_catalog::{ListQuery, Product, Sort, Status};
-use stanchion_guard::Switch;
+use stanchion_guard::Class;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::extract::Parameters;
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::openapi::schema::{ObjectBuilder, Type};
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
-use crate::problems::{PageProblems, from_catalog};
+use crate::problems::{SearchProblems, to_problem};
 use crate::routes::cached_list::cached_list;
-use crate::routes::caching::{CacheHeaders, public_json};
-use crate::routes::visibility::sees_everything;
-use crate::{ListKey, Shop, json};
+use crate::routes::caching::{CacheHeaders, with_status};
+use crate::routes::search::{NEEDED, SearchParameters, SortName, needs_latest};
+use crate::routes::visibility::sees;
+use crate::{ListKey, Shop, ShopError, Source, json};
 
 /// A page of products.
-#[derive(Serialize, ToSchema)]
+#[derive(Default, Serialize, ToSchema)]
 pub(crate) struct ProductPage {
     /// Products in order. There can be fewer than `limit` although more pages follow.
     items: Vec<Product>,
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
 }
-
-/// Name of a sort order, for the OpenAPI document.
-struct SortName;
-
-impl PartialSchema for SortName {
-    fn schema() -> RefOr<Schema> {
-        let names = Sort::ALL.map(|(name, _)| name);
-        ObjectBuilder::new()
-            .schema_type(Type::String)
-            .enum_values(Some(names))
-            .into()
-    }
-}
-
-impl ToSchema for SortName {}
 
 /// List or search products
 ///
@@ -68,30 +53,37 @@ impl ToSchema for SortName {}
             ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
         )),
-        PageProblems,
+        SearchProblems,
     ))]
 pub(crate) async fn list_products(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
     request: CacheHeaders,
-    headers: HeaderMap,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let mut query = read(parameters)?;
-    if query.sort == Some(Sort::Popular) {
-        shop.host.guard.require_default(&Switch::SortPopular)?;
+    let mut parameters = SearchParameters::of_list(parameters)?;
+    parameters.check_switches(&shop)?;
+    let query = &mut parameters.query;
+    let is_requested =
+        |status: &Status| query.statuses.is_empty() || query.statuses.contains(&status.to_string());
+    let statuses = Status::ALL.into_iter().filter(is_requested);
+    let statuses: Vec<Status> = statuses.filter(|status| sees(&caller, *status)).collect();
+    if statuses.is_empty() {
+        let nothing = json(&ProductPage::default()).map_err(to_problem)?;
+        return Ok(request.respond_uncached(&shop, nothing));
     }
-    if !sees_everything(&caller) {
-        let requested = std::mem::replace(&mut query.statuses, vec![Status::Active]);
-        if !requested.is_empty() && !requested.contains(&Status::Active) {
-            let nothing = ProductPage {
-                items: Vec::new(),
-                next_cursor: None,
-            };
-            let nothing = json(&nothing).map_err(|error| from_catalog(&error))?;
-            return Ok(public_json(&shop, &headers, nothing));
-        }
+    if !query.text.is_empty() || !query.attributes.is_empty() {
+        query.statuses = statuses.iter().map(Status::to_string).collect();
+        return search(&shop, &caller, &request, &parameters).await;
     }
+    let query = ListQuery {
+        sku: query.sku.take(),
+        category: query.category.take(),
+        statuses,
+        sort: Some(sort_of(query.sort)),
+        limit: Some(query.limit as u32),
+        cursor: parameters.cursor,
+    };
     let load = || {
         let (catalog, query) = (shop.products.catalog().clone(), query.clone());
         async move {
@@ -106,35 +98,72 @@ pub(crate) async fn list_products(
     cached_list(&shop, &caller, &request, &key, load).await
 }
 
-fn read(parameters: Parameters) -> Result<ListQuery, Problem> {
-    let mut query = ListQuery::default();
-    for (name, value) in parameters {
-        match name.as_str() {
-            "limit" => once(&mut query.limit, &name, number(&name, &value)?)?,
-            "cursor" => once(&mut query.cursor, &name, value)?,
-            "q" | "attribute" => {}
-            "sku" => once(&mut query.sku, &name, value)?,
-            "category" => once(&mut query.category, &name, value)?,
-            "sort" => {
-                let sort = Sort::named(&value).ok_or_else(|| one_of(&name, &sorts()))?;
-                once(&mut query.sort, &name, sort)?;
-            }
-            "status" => {
-                let statuses = Status::ALL.map(Status::as_str).join(", ");
-                let status = value.parse().map_err(|()| one_of(&name, &statuses))?;
-                query.statuses.push(status);
-            }
-            _ if name.starts_with("attr.") => {}
-            _ => return Err(unknown(&name)),
-        }
+fn sort_of(sort: stanchion_search::Sort) -> Sort {
+    use stanchion_search::Sort::{
+        Name, NameDescending, Newest, Popular, Price, PriceDescending, Relevance,
+    };
+    match sort {
+        Name => Sort::Name,
+        NameDescending => Sort::NameDescending,
+        Price => Sort::Price,
+        PriceDescending => Sort::PriceDescending,
+        Newest | Relevance => Sort::Newest,
+        Popular => Sort::Popular,
     }
-    Ok(query)
 }
 
-fn sorts() -> String {
-    Sort::ALL.map(|(name, _)| name).join(", ")
+/// Responds with a page that the search index selects. The cache may store it only if the index has all changes that the cache knows.
+async fn search(
+    shop: &Arc<Shop>,
+    caller: &Caller,
+    request: &CacheHeaders,
+    parameters: &SearchParameters,
+) -> Result<Response, Problem> {
+    let lag = shop.search.lag().filter(|_| !needs_latest(caller, request));
+    let load = || {
+        let (shop, parameters) = (Arc::clone(shop), parameters.clone());
+        async move {
+            let timeout = if lag.is_some() {
+                Duration::ZERO
+            } else {
+                NEEDED
+            };
+            shop.search.catch_up(timeout).await?;
+            read_hits(&shop, parameters).await
+        }
+    };
+    let key = ListKey::Search {
+        fingerprint: parameters.query.fingerprint(),
+        limit: parameters.query.limit,
+        cursor: parameters.cursor.clone(),
+    };
+    match (cached_list(shop, caller, request, &key, load).await, lag) {
+        // During a large import, shoppers get the products that the index has so far.
+        (Err(problem), Some(lag)) if problem.kind() == ProblemKind::UNAVAILABLE => {
+            let _slot = shop.host.guard.admit(Class::Lists, caller).await?;
+            let page = read_hits(shop, parameters.clone()).await?;
+            Ok(with_status(
+                request.respond_uncached(shop, page),
+                Source::Stale(lag),
+            ))
+        }
+        (response, _) => response,
+    }
 }
 
-fn one_of(name: &str, values: &str) -> Problem {
-    Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`{name}` must be one of: {values}"))
+/// Reads the hits of a search from the database, without those that have been deleted or hidden since.
+async fn read_hits(shop: &Shop, parameters: SearchParameters) -> Result<Bytes, ShopError> {
+    let SearchParameters { mut query, cursor } = parameters;
+    let (search, cursor) = (&shop.search, cursor.as_deref());
+    let index = search.index().await?;
+    let (results, mut next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
+    let ids: Vec<_> = results.hits.iter().map(|hit| hit.id).collect();
+    let products = shop.products.catalog().page_of(&ids).await?;
+    if products.len() < ids.len() {
+        query.limit = products.len();
+        (_, next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
+    }
+    let is_visible = |product: &Product| query.statuses.contains(&product.status.to_string());
+    let items = products.into_iter().flatten().filter(is_visible).collect();
+    Ok(json(&ProductPage { items, next_cursor })?)
 }

@@ -1,0 +1,216 @@
+mod parameters;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::response::Response;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use stanchion_guard::Class;
+use stanchion_search::{Hit, Results};
+use stanchion_web::auth::Caller;
+use stanchion_web::extract::Parameters;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+pub(super) use self::parameters::{SearchParameters, SortName};
+use super::caching::{CacheHeaders, with_status};
+use super::visibility::sees_everything;
+use crate::availability::Availability;
+use crate::problems::{SearchProblems, to_problem};
+use crate::search::{Index, LEVELS, SearchVariant};
+use crate::{Freshness, Shop, Source, json};
+
+/// Longest wait for the index of a caller who needs the latest changes, and of one who only prefers them.
+pub(super) const NEEDED: Duration = Duration::from_secs(10);
+const PREFERRED: Duration = Duration::from_secs(1);
+
+/// A page of a search.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SearchPage<'a> {
+    /// One item for each group of variants, in order.
+    #[schema(value_type = Vec<SearchItem>)]
+    items: Vec<Box<RawValue>>,
+    /// Number of items on all pages.
+    total: usize,
+    /// The requested facets.
+    facets: Vec<Facet<'a>>,
+    /// Prices of all matches without `price_min` and `price_max`; `null` without a match, or if they have several currencies.
+    price_range: Option<PriceRange<'a>>,
+    /// Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
+    corrected_words: Vec<Correction<'a>>,
+    /// Words of `q` that even the best match lacks.
+    dropped_words: &'a [String],
+    /// `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<String>,
+}
+
+/// The best matching variant of a group, with a summary of all its matching variants.
+#[derive(Serialize, ToSchema)]
+struct SearchItem<'a> {
+    /// `None`, because the index has these fields as JSON already.
+    #[serde(flatten)]
+    #[schema(value_type = SearchVariant)]
+    variant: Option<SearchVariant>,
+    /// Prices of the matching variants.
+    price_range: PriceRange<'a>,
+    /// Best availability among the matching variants.
+    availability: Availability,
+}
+
+/// Lowest and highest price.
+#[derive(Serialize, ToSchema)]
+struct PriceRange<'a> {
+    /// Lowest price in minor units.
+    min: i64,
+    /// Highest price in minor units.
+    max: i64,
+    /// Currency code of ISO 4217.
+    currency: &'a str,
+}
+
+/// The values of an attribute among the matches. Its own filter is ignored, so that a shopper can select further values.
+#[derive(Serialize, ToSchema)]
+struct Facet<'a> {
+    /// Name of the attribute, or `category`.
+    name: &'a str,
+    /// The 100 most common values and the selected ones, most common first.
+    values: Vec<FacetValue<'a>>,
+    /// Whether there are more than 100 values.
+    truncated: bool,
+}
+
+/// A value of a facet.
+#[derive(Serialize, ToSchema)]
+struct FacetValue<'a> {
+    /// Value for the parameter `attribute` or `category`.
+    value: &'a str,
+    /// Label of a category.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    label: Option<&'a str>,
+    /// `total` of the search with only this value selected in its facet.
+    count: usize,
+}
+
+/// A corrected typo.
+#[derive(Serialize, ToSchema)]
+struct Correction<'a> {
+    /// The word in `q`.
+    from: &'a str,
+    /// The word that was searched.
+    to: &'a str,
+}
+
+/// Search the catalog for a storefront
+///
+/// Returns active products, grouped by their slug, with a total and facets. One variant must meet all filters. The search needs no
+/// database, and contains each change within a second. Callers with `catalog:write` wait until it contains all changes.
+#[utoipa::path(get, path = "/v1/search", tag = "catalog",
+    params(
+        ("q" = Option<String>, Query, description = "Any text. Typos are corrected, and words are dropped until ten products match"),
+        ("category" = Option<String>, Query, description = "Name of a category; includes its descendants"),
+        ("attribute" = Option<Vec<String>>, Query, description = "Filters, each as `NAME:VALUE`. Values of one name combine with OR, \
+            different names with AND; at most 8 names and 100 values"),
+        ("price_min" = Option<i64>, Query, description = "Lowest price in minor units", minimum = 0),
+        ("price_max" = Option<i64>, Query, description = "Highest price in minor units", minimum = 0),
+        ("currency" = Option<String>, Query, description = "Currency of the prices. A price range needs it if the catalog has several"),
+        ("in_stock" = Option<bool>, Query, description = "Whether a variant must be available, or must be sold out"),
+        ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes, `category`, or `*` for \
+            the eight most common attributes of the matches"),
+        ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance`, which is `newest` without `q`"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
+        ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
+    ),
+    responses(
+        (status = 200, description = "Page of results", body = SearchPage, headers(
+            ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
+            ("Cache-Control" = String, description = "Caching rules"),
+            ("Cache-Status" = String, description = "Present if the index is more than a second old (RFC 9211)"),
+        )),
+        SearchProblems,
+    ))]
+pub(crate) async fn search_products(
+    State(shop): State<Arc<Shop>>,
+    caller: Caller,
+    request: CacheHeaders,
+    parameters: Parameters,
+) -> Result<Response, Problem> {
+    let parameters = SearchParameters::of_storefront(parameters)?;
+    parameters.check_switches(&shop)?;
+    let search = &shop.search;
+    if needs_latest(&caller, &request) {
+        search.catch_up(NEEDED).await?;
+    } else if request.freshness.is_some() && search.lag().is_none() {
+        let _the_response_shows_a_lag = search.catch_up(PREFERRED).await;
+    }
+    // A search must not hold a slot while it waits for the first index.
+    let index = search.index().await?;
+    let slot = shop.host.guard.admit(Class::Searches, &caller).await?;
+    let SearchParameters { query, cursor } = parameters;
+    let (results, next_cursor) = search.find(&index, query, cursor.as_deref(), slot).await?;
+    let body = json(&page(&index, &results, next_cursor)).map_err(to_problem)?;
+    let response = request.respond_uncached(&shop, body);
+    Ok(match search.lag() {
+        Some(age) => with_status(response, Source::Stale(age)),
+        None => response,
+    })
+}
+
+/// Whether a caller gets an error instead of results that may lack a committed change.
+pub(super) fn needs_latest(caller: &Caller, request: &CacheHeaders) -> bool {
+    sees_everything(caller) || request.freshness == Some(Freshness::Latest)
+}
+
+fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>) -> SearchPage<'a> {
+    let facets = results.facets.iter().map(|facet| {
+        let values = facet.values.iter().map(|(value, count)| {
+            let label = index.labels.get(value).filter(|_| facet.name == "category");
+            FacetValue {
+                value,
+                label: label.map(String::as_str),
+                count: *count,
+            }
+        });
+        Facet {
+            name: &facet.name,
+            values: values.collect(),
+            truncated: facet.is_truncated,
+        }
+    });
+    let corrected = results.corrected.iter();
+    SearchPage {
+        items: results.hits.iter().filter_map(item).collect(),
+        total: results.total,
+        facets: facets.collect(),
+        price_range: results.prices.as_ref().map(PriceRange::of),
+        corrected_words: corrected
+            .map(|(from, to)| Correction { from, to })
+            .collect(),
+        dropped_words: &results.dropped,
+        next_cursor,
+    }
+}
+
+/// Joins the stored object of a variant and the object with the summary of its group.
+fn item(hit: &Hit) -> Option<Box<RawValue>> {
+    let summary = SearchItem {
+        variant: None,
+        price_range: PriceRange::of(&hit.prices),
+        availability: LEVELS[usize::from(hit.availability)],
+    };
+    let summary = serde_json::to_string(&summary).ok()?;
+    let stored = str::from_utf8(&hit.item).ok()?.strip_suffix('}')?;
+    RawValue::from_string([stored, ",", &summary[1..]].concat()).ok()
+}
+
+impl<'a> PriceRange<'a> {
+    fn of(range: &'a stanchion_search::PriceRange) -> Self {
+        Self {
+            min: range.min,
+            max: range.max,
+            currency: &range.currency,
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! The query parameters of `GET /v1/search` and of `GET /v1/products`.
+
+use stanchion_catalog::{
+    ATTRIBUTE_NAME_RULE, DEFAULT_LIMIT, MAX_LIMIT, Scalar, Status, is_attribute_name,
+};
+use stanchion_guard::Switch;
+use stanchion_search::{Mode, Query, Sort};
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::Shop;
+use crate::search::text_of;
+
+const STOREFRONT_LIMIT: u32 = 24;
+const MAX_OFFSET: u32 = 1_000;
+/// Largest number of `attribute` parameters.
+const MAX_VALUES: usize = 100;
+const SORTS: [(&str, Sort); 7] = [
+    ("name", Sort::Name),
+    ("-name", Sort::NameDescending),
+    ("price", Sort::Price),
+    ("-price", Sort::PriceDescending),
+    ("newest", Sort::Newest),
+    ("relevance", Sort::Relevance),
+    ("popular", Sort::Popular),
+];
+
+/// Name of a sort order, for the OpenAPI document.
+pub(crate) struct SortName;
+
+impl PartialSchema for SortName {
+    fn schema() -> RefOr<Schema> {
+        let names = ObjectBuilder::new().schema_type(Type::String);
+        names.enum_values(Some(SORTS.map(|(name, _)| name))).into()
+    }
+}
+
+impl ToSchema for SortName {}
+
+/// A valid query with its cursor.
+#[derive(Clone)]
+pub(crate) struct SearchParameters {
+    pub(crate) query: Query,
+    pub(crate) cursor: Option<String>,
+}
+
+impl SearchParameters {
+    /// Reads the parameters of `GET /v1/search`.
+    pub(crate) fn of_storefront(parameters: Parameters) -> Result<Self, Problem> {
+        let mut offset = None;
+        let mut read = Self::read(
+            Mode::Storefront,
+            parameters,
+            |query, name, value| match name {
+                "price_min" => once(&mut query.price_min, name, amount(name, &value)?),
+                "price_max" => once(&mut query.price_max, name, amount(name, &value)?),
+                "currency"
+                    if value.len() == 3 && value.bytes().all(|byte| byte.is_ascii_uppercase()) =>
+                {
+                    once(&mut query.currency, name, value)
+                }
+                "currency" => Err(invalid(
+                    "`currency` must be a code of ISO 4217, such as `EUR`",
+                )),
+                "in_stock" => {
+                    let in_stock = value
+                        .parse()
+                        .map_err(|_| one_of(name, &["true", "false"]))?;
+                    once(&mut query.in_stock, name, in_stock)
+                }
+                "facet" if value == "*" || is_attribute_name(&value) => {
+                    query.facets.push(value);
+                    Ok(())
+                }
+                "facet" => Err(invalid(format!("a facet {ATTRIBUTE_NAME_RULE}"))),
+                "offset" => once(&mut offset, name, number(name, &value)?),
+                _ => Err(unknown(name)),
+            },
+        )?;
+        if offset.is_some_and(|offset: u32| offset > MAX_OFFSET || read.cursor.is_some()) {
+            return Err(invalid(
+                "`offset` must be at most 1000, and cannot be used with `cursor`, which reaches all further pages",
+            ));
+        }
+        read.query.offset = offset.unwrap_or(0) as usize;
+        read.query.statuses = vec![Status::Active.to_string()];
+        Ok(read)
+    }
+
+    /// Reads the parameters of `GET /v1/products`. Without `status`, the statuses are empty.
+    pub(crate) fn of_list(parameters: Parameters) -> Result<Self, Problem> {
+        Self::read(Mode::Exact, parameters, |query, name, value| match name {
+            "sku" => once(&mut query.sku, name, value),
+            "status" if value.parse::<Status>().is_ok() => {
+                query.statuses.push(value);
+                Ok(())
+            }
+            "status" => Err(one_of(name, &Status::ALL.map(Status::as_str))),
+            _ => match name.strip_prefix("attr.") {
+                Some(attribute) => filter(query, attribute, &value),
+                None => Err(unknown(name)),
+            },
+        })
+    }
+
+    /// Reads the parameters that both routes have, and passes the others to `read_other`.
+    fn read(
+        mode: Mode,
+        parameters: Parameters,
+        mut read_other: impl FnMut(&mut Query, &str, String) -> Result<(), Problem>,
+    ) -> Result<Self, Problem> {
+        let mut query = Query {
+            mode,
+            ..Query::default()
+        };
+        let (mut text, mut sort, mut limit, mut cursor) = (None, None, None, None);
+        for (name, value) in parameters {
+            match name.as_str() {
+                "q" => once(&mut text, &name, value)?,
+                "category" => once(&mut query.category, &name, value)?,
+                "attribute" => {
+                    let pair = value.split_once(':');
+                    let (name, value) =
+                        pair.ok_or_else(|| invalid("`attribute` must have the form `NAME:VALUE`"))?;
+                    filter(&mut query, name, value)?;
+                }
+                "sort" => {
+                    let known = SORTS.iter().find(|(known, _)| *known == value);
+                    let known = known.ok_or_else(|| one_of(&name, &SORTS.map(|(name, _)| name)))?;
+                    once(&mut sort, &name, known.1)?;
+                }
+                "limit" => once(&mut limit, &name, number(&name, &value)?)?,
+                "cursor" => once(&mut cursor, &name, value)?,
+                _ => read_other(&mut query, &name, value)?,
+            }
+        }
+        if mode == Mode::Exact && sort == Some(Sort::Relevance) && text.is_none() {
+            return Err(invalid("`sort=relevance` needs `q`"));
+        }
+        let default_limit = if mode == Mode::Exact {
+            DEFAULT_LIMIT
+        } else {
+            STOREFRONT_LIMIT
+        };
+        query.limit = match limit.unwrap_or(default_limit) {
+            limit @ 1..=MAX_LIMIT => limit as usize,
+            _ => return Err(invalid("`limit` must be from 1 to 200")),
+        };
+        query.text = text
+            .filter(|text: &String| !text.trim().is_empty())
+            .unwrap_or_default();
+        query.sort = sort.unwrap_or_default();
+        Ok(Self { query, cursor })
+    }
+
+    /// Rejects a query that needs a feature that an operator has switched off.
+    pub(crate) fn check_switches(&self, shop: &Shop) -> Result<(), Problem> {
+        if !self.query.text.is_empty() {
+            shop.host.guard.require_default(&Switch::Search)?;
+        }
+        if self.query.sort == Sort::Popular {
+            shop.host.guard.require_default(&Switch::SortPopular)?;
+        }
+        Ok(())
+    }
+}
+
+fn filter(query: &mut Query, name: &str, value: &str) -> Result<(), Problem> {
+    if !is_attribute_name(name) {
+        return Err(invalid(format!("an attribute {ATTRIBUTE_NAME_RULE}")));
+    }
+    if query.mode == Mode::Exact && query.attributes.contains_key(name) {
+        return Err(invalid(format!(
+            "duplicate filter for the attribute `{name}`"
+        )));
+    }
+    if query.attributes.values().flatten().count() >= MAX_VALUES {
+        return Err(invalid("at most 100 attribute values are allowed"));
+    }
+    let values = query.attributes.entry(name.to_owned()).or_default();
+    values.insert(value.to_owned());
+    // A list also accepts other forms of a number. The filter of a storefront must select exactly what its facet has counted.
+    if query.mode == Mode::Exact {
+        values.extend(Scalar::meanings(value).iter().map(text_of));
+    }
+    Ok(())
+}
+
+fn amount(name: &str, value: &str) -> Result<i64, Problem> {
+    let amount = value.parse().ok().filter(|amount| *amount >= 0);
+    amount.ok_or_else(|| {
+        invalid(format!(
+            "`{name}` must be an integer in minor units, such as 4999 for 49.99"
+        ))
+    })
+}
+
+fn one_of(name: &str, values: &[&str]) -> Problem {
+    invalid(format!("`{name}` must be one of: {}", values.join(", ")))
+}
+
+fn invalid(detail: impl Into<String>) -> Problem {
+    Problem::new(ProblemKind::BAD_REQUEST).detail(detail.into())
+}

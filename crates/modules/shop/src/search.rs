@@ -1,0 +1,209 @@
+//! The search index of a server. A background task feeds it from the change feed, so that writes never wait for it.
+
+mod documents;
+mod follower;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::anyhow;
+use stanchion_catalog::CatalogError;
+use stanchion_search::{Analyzer, Query, Results, SearchError, Snapshot};
+use stanchion_store::Cursors;
+use tokio::sync::{Notify, oneshot, watch};
+
+pub(crate) use self::documents::{LEVELS, SearchVariant, text_of};
+use crate::error::ShopError;
+use crate::products::Products;
+use crate::settings::{SearchSection, ShopSettings};
+
+/// Purpose of the key for cursors.
+const CURSOR_CONTEXT: &str = "stanchion 2026-12 search cursor check";
+/// Time for which a starting server, and then each search, waits for the first index. A small catalog needs less.
+const FIRST_INDEX: Duration = Duration::from_secs(3);
+/// Age from which the index counts as stale.
+const MAX_AGE: Duration = Duration::from_secs(1);
+
+/// The search of a server. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Search(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    products: Products,
+    settings: SearchSection,
+    analyzer: Analyzer,
+    /// Hash of everything besides the products that the stored items depend on.
+    format: String,
+    cursors: Cursors,
+    state: watch::Sender<State>,
+    /// Callers of [`Search::catch_up`]. The follower drops them if it cannot read the feed.
+    waiting: Mutex<Vec<oneshot::Sender<()>>>,
+    called: Notify,
+    /// Whether a search has failed in the index.
+    is_damaged: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    index: Option<Arc<Index>>,
+    /// Number of products in the index that is being built.
+    built: usize,
+    /// Monotonic time up to which the index contains all changes.
+    read_at: Duration,
+}
+
+/// A state of the index.
+#[derive(Debug)]
+pub(crate) struct Index {
+    snapshot: Snapshot,
+    /// Label of each category.
+    pub(crate) labels: Arc<BTreeMap<String, String>>,
+}
+
+impl Inner {
+    /// Returns the time since the last complete read of the feed.
+    fn age(&self) -> Duration {
+        let now = self.products.host().clock.monotonic();
+        now.saturating_sub(self.state.borrow().read_at)
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, Vec<oneshot::Sender<()>>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Search {
+    /// Creates a search without an index.
+    ///
+    /// # Errors
+    /// If a synonym is invalid.
+    pub(crate) fn new(products: &Products, settings: &ShopSettings) -> anyhow::Result<Self> {
+        let analyzer = Analyzer::new(settings.catalog.language, &settings.search.synonyms);
+        let format = format!("{} {:?}", settings.format, settings.media.public_url);
+        let store = &products.host().store;
+        Ok(Self(Arc::new(Inner {
+            products: products.clone(),
+            settings: settings.search.clone(),
+            analyzer: analyzer.map_err(|wrong| anyhow!("invalid synonym: {wrong}"))?,
+            format: format!(
+                "{:x}",
+                stanchion_web::conditional::body_hash(format.as_bytes())
+            ),
+            cursors: Cursors::new(store.instance().derive_key(CURSOR_CONTEXT)),
+            state: watch::Sender::new(State {
+                read_at: store.clock().monotonic(),
+                ..State::default()
+            }),
+            waiting: Mutex::default(),
+            called: Notify::new(),
+            is_damaged: AtomicBool::new(false),
+        })))
+    }
+
+    /// Starts the task that opens or builds the index and keeps it up to date. Returns when the index is ready, or after three seconds.
+    pub async fn start(&self) {
+        if self.0.settings.enabled {
+            let background = &self.0.products.host().background;
+            background.run("search-index", Arc::clone(&self.0), follower::run);
+            background.run("search-lag", Arc::clone(&self.0), follower::measure_lag);
+            let _readiness_reports_the_rest = self.index().await;
+        }
+    }
+
+    /// Returns the progress of the first index, while the server waits for it.
+    #[must_use]
+    pub fn progress(&self) -> Option<String> {
+        let state = self.0.state.borrow();
+        let is_missing = self.0.settings.enabled && state.index.is_none();
+        is_missing.then(|| {
+            format!(
+                "the search index is being built and has {} products so far",
+                state.built
+            )
+        })
+    }
+
+    /// Returns the age of the index if it is more than a second: during an outage of the database, a large import or a new build.
+    pub(crate) fn lag(&self) -> Option<Duration> {
+        Some(self.0.age()).filter(|age| *age > MAX_AGE)
+    }
+
+    /// Waits until the index contains all changes that are committed now. One read of the feed serves all waiting callers.
+    pub(crate) async fn catch_up(&self, timeout: Duration) -> Result<(), ShopError> {
+        self.index().await?;
+        let (sender, caught_up) = oneshot::channel();
+        self.0.waiting().retain(|caller| !caller.is_closed());
+        self.0.waiting().push(sender);
+        self.0.called.notify_one();
+        let reason = match tokio::time::timeout(timeout, caught_up).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(_)) => "the search index cannot read the latest changes from the database",
+            Err(_) => "the search index has not reached the latest changes in time",
+        };
+        Err(ShopError::SearchUnavailable(reason.to_owned()))
+    }
+
+    /// Returns the present index.
+    pub(crate) async fn index(&self) -> Result<Arc<Index>, ShopError> {
+        if !self.0.settings.enabled {
+            return Err(ShopError::SearchDisabled);
+        }
+        let mut state = self.0.state.subscribe();
+        let index = async {
+            state
+                .wait_for(|state| state.index.is_some())
+                .await
+                .ok()?
+                .index
+                .clone()
+        };
+        let index = tokio::time::timeout(FIRST_INDEX, index)
+            .await
+            .ok()
+            .flatten();
+        index.ok_or_else(|| ShopError::SearchUnavailable(self.progress().unwrap_or_default()))
+    }
+
+    /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the
+    /// search ends, even if the caller stops waiting.
+    pub(crate) async fn find<P: Send + 'static>(
+        &self,
+        index: &Arc<Index>,
+        mut query: Query,
+        cursor: Option<&str>,
+        permit: P,
+    ) -> Result<(Results, Option<String>), ShopError> {
+        let (index, cursors, fingerprint) =
+            (Arc::clone(index), &self.0.cursors, query.fingerprint());
+        let after = cursor.map(|text| {
+            cursors
+                .read(&fingerprint, text)
+                .ok_or(CatalogError::InvalidCursor)
+        });
+        query.after = after.transpose()?;
+        let search = tokio::task::spawn_blocking(move || (index.snapshot.search(&query), permit).0);
+        let error = match search.await {
+            Ok(Ok(results)) => {
+                let next = results
+                    .next
+                    .as_ref()
+                    .map(|next| cursors.write(&fingerprint, next));
+                return Ok((results, next));
+            }
+            Ok(Err(SearchError::InvalidQuery(reason))) => {
+                return Err(CatalogError::InvalidQuery(reason).into());
+            }
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => panic.to_string(),
+        };
+        if !self.0.is_damaged.swap(true, Ordering::Relaxed) {
+            tracing::warn!(error, "a search has failed in the index");
+        }
+        Err(ShopError::SearchUnavailable(
+            "the search index is damaged and will be built again".to_owned(),
+        ))
+    }
+}

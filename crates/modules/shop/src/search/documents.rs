@@ -1,0 +1,115 @@
+//! Products as documents of the index.
+
+use serde::Serialize;
+use stanchion_catalog::{
+    Attributes, AttributesJson, Image, ImageState, Price, Product, Scalar, sort_key,
+};
+use stanchion_kernel::Uuid;
+use stanchion_search::{Attribute, SearchError, Variant, Writer};
+use utoipa::ToSchema;
+
+use crate::availability::Availability;
+
+/// The meaning of each availability in the index.
+pub(crate) const LEVELS: [Availability; 3] = [
+    Availability::SoldOut,
+    Availability::Low,
+    Availability::InStock,
+];
+
+/// The fields of a variant that a listing shows.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SearchVariant {
+    /// Id of the variant.
+    id: Uuid,
+    /// Its SKU.
+    sku: String,
+    /// Slug of its group, for `GET /v1/groups/{slug}`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    slug: Option<String>,
+    /// Its name.
+    name: String,
+    /// Name of its category.
+    category: String,
+    /// Its price.
+    price: Price,
+    /// Its crossed-out price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    compare_at_amount: Option<i64>,
+    /// Its attributes.
+    #[schema(value_type = Attributes)]
+    attributes: AttributesJson,
+    /// Its first image that is ready, or else that of another active variant.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    image: Option<Image>,
+}
+
+/// Adds whole groups, whose variants follow each other, and products without a slug.
+pub(super) fn add(writer: &mut Writer, products: &[Product]) -> Result<(), SearchError> {
+    for group in products.chunk_by(|one, other| one.slug.is_some() && one.slug == other.slug) {
+        let mut active = group
+            .iter()
+            .filter(|it| it.status == stanchion_catalog::Status::Active);
+        let shared = active.find_map(image);
+        let variants: Vec<_> = group
+            .iter()
+            .zip(0..)
+            .map(|(it, position)| variant(it, position, shared))
+            .collect();
+        writer.add(group[0].slug.as_deref(), &variants)?;
+    }
+    Ok(())
+}
+
+fn image(product: &Product) -> Option<&Image> {
+    product
+        .images
+        .iter()
+        .find(|image| image.state == ImageState::Ready)
+}
+
+fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Variant {
+    let item = SearchVariant {
+        id: product.id,
+        sku: product.sku.clone(),
+        slug: product.slug.clone(),
+        name: product.name.clone(),
+        category: product.category.clone(),
+        price: product.price.clone(),
+        compare_at_amount: product.compare_at_amount,
+        attributes: product.attributes.clone(),
+        image: image(product).or(shared_image).cloned(),
+    };
+    // Attributes that were damaged by hand must not stop the index.
+    let attributes = product.attributes.parse().unwrap_or_default();
+    let attributes = attributes.iter().flat_map(|(name, value)| {
+        value.scalars().iter().map(move |scalar| Attribute {
+            name: name.to_owned(),
+            value: text_of(scalar),
+            is_text: matches!(scalar, Scalar::Text(_)),
+        })
+    });
+    Variant {
+        item: serde_json::to_vec(&item).unwrap_or_default(),
+        id: item.id,
+        sku: item.sku,
+        barcode: product.barcode.clone(),
+        name_key: sort_key(&item.name),
+        name: item.name,
+        description: product.description.clone(),
+        categories: [&[item.category][..], &product.collections].concat(),
+        attributes: attributes.collect(),
+        price: item.price.amount,
+        currency: item.price.currency,
+        status: product.status.to_string(),
+        position,
+    }
+}
+
+/// Returns a value as filters and facets write it.
+pub(crate) fn text_of(scalar: &Scalar) -> String {
+    match scalar {
+        Scalar::Text(text) => text.clone(),
+        other => serde_json::to_string(other).unwrap_or_default(),
+    }
+}

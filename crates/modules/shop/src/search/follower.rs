@@ -1,0 +1,392 @@
+//! The task that opens or builds the index, and applies the change feed to it.
+//!
+//! The index is a cache of the database. After a gap in the feed, damage or a panic it is built again, while the old one keeps serving.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures_util::TryStreamExt as _;
+use metrics::{counter, gauge};
+use stanchion_catalog::Product;
+use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
+use stanchion_kernel::Uuid;
+use stanchion_search::{Location, SearchError, Writer};
+use stanchion_store::feed::{Change, ClientPage, ClientPosition};
+use tokio::time::sleep;
+
+use super::{Index, Inner, LEVELS, documents};
+use crate::availability::Availability;
+use crate::catalog_cache::{ALL, PURGE};
+use crate::error::ShopError;
+
+/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a commit.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// Pause before a failed build is repeated.
+const RETRY: Duration = Duration::from_secs(1);
+/// Interval at which the position is saved although no product has changed, so that it is still in the feed at the next start.
+const SAVE_INTERVAL: Duration = Duration::from_mins(1);
+/// Shortest time between two builds because of failed searches, so that one harmful query cannot keep a CPU busy.
+const DAMAGE_INTERVAL: Duration = Duration::from_secs(10);
+/// Number of changes, or of stock levels, that are read at once.
+const PAGE: usize = 5_000;
+/// Number of products, and of groups, that are read at once.
+const PRODUCTS: usize = 500;
+const GROUPS: usize = 50;
+/// Number of products between two log lines of a build.
+const PROGRESS: usize = 20_000;
+
+enum Failure {
+    /// The step can be repeated.
+    Database(ShopError),
+    /// The files cannot be read or written, or tantivy has panicked.
+    Index(String),
+    /// The index must be built for this reason.
+    Outdated(&'static str),
+}
+
+impl<E: Into<ShopError>> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Self::Database(error.into())
+    }
+}
+
+pub(super) async fn run(search: Arc<Inner>) {
+    let directory = &search.settings.directory;
+    let mut location = Arc::new(Location::directory(directory).unwrap_or_else(|error| {
+        tracing::warn!(?directory, %error, "cannot lock the search directory; the index is kept in memory");
+        Location::memory()
+    }));
+    let mut opened = Follower::open(&search, &location).await;
+    loop {
+        let failure = match opened {
+            Ok(follower) => follower.follow().await,
+            Err(failure) => failure,
+        };
+        let reason = match failure {
+            Failure::Database(error) => {
+                tracing::warn!(%error, "cannot read the products for the search index");
+                search.waiting().clear();
+                sleep(RETRY).await;
+                // An index on disk is still valid if the database has failed while it was opened.
+                opened = Follower::open(&search, &location).await;
+                continue;
+            }
+            Failure::Index(error) => {
+                tracing::warn!(error, "the search index is damaged");
+                "damage"
+            }
+            Failure::Outdated(reason) => reason,
+        };
+        tracing::info!(reason, "building the search index");
+        counter!("stanchion_search_builds_total", "reason" => reason).increment(1);
+        opened = Follower::build(&search, &location).await;
+        if let Err(Failure::Index(error)) = &opened {
+            tracing::warn!(
+                ?directory,
+                error,
+                "cannot write the search index; it is kept in memory"
+            );
+            location = Arc::new(Location::memory());
+            sleep(RETRY).await;
+        }
+    }
+}
+
+/// Reports the age of the index. It is a task of its own, so that it also shows a follower that hangs.
+pub(super) async fn measure_lag(search: Arc<Inner>) {
+    let lag = gauge!("stanchion_feed_lag_seconds", "consumer" => "search");
+    loop {
+        lag.set(search.age().as_secs_f64());
+        sleep(RETRY).await;
+    }
+}
+
+/// Runs work of the index outside the async threads, and catches its panics.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, SearchError> + Send + 'static,
+) -> Result<T, Failure> {
+    let result = tokio::task::spawn_blocking(work).await;
+    let result = result.map_err(|panic| Failure::Index(panic.to_string()))?;
+    result.map_err(|error| Failure::Index(error.to_string()))
+}
+
+struct Follower<'a> {
+    search: &'a Inner,
+    writer: Arc<Mutex<Writer>>,
+    /// All changes up to this position are applied.
+    position: ClientPosition,
+    labels: Arc<BTreeMap<String, String>>,
+    /// Monotonic time of the last commit.
+    saved_at: Duration,
+}
+
+impl<'a> Follower<'a> {
+    /// Continues with the index on disk.
+    async fn open(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
+        let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
+        let opened = blocking(move || Writer::open(&location, analyzer)).await?;
+        let store = &search.products.host().store;
+        let usable = opened.and_then(|(writer, note)| {
+            Some((
+                writer,
+                store.read_change_cursor(note.strip_prefix(&search.format)?)?,
+            ))
+        });
+        let (writer, position) = usable.ok_or(Failure::Outdated("missing"))?;
+        let mut follower = Self::new(search, writer, position);
+        follower.load_side_data().await?;
+        Ok(follower)
+    }
+
+    /// Builds a new index. The changes during the build follow from the feed.
+    async fn build(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
+        let position = search.products.host().store.newest_change().await?;
+        let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
+        let writer = blocking(move || Writer::create(&location, analyzer)).await?;
+        let mut follower = Self::new(search, writer, position.clone());
+        let (mut chunks, mut built) = (pin!(search.products.catalog().scan()), 0);
+        while let Some(products) = chunks.try_next().await? {
+            built += products.len();
+            if built % PROGRESS < products.len() {
+                tracing::info!(products = built, "the search index is still being built");
+            }
+            follower
+                .write(move |writer| documents::add(writer, &products))
+                .await?;
+            search.state.send_modify(|state| state.built = built);
+        }
+        follower.commit(&position).await?;
+        follower.load_side_data().await?;
+        search.is_damaged.store(false, Ordering::Relaxed);
+        tracing::info!(products = built, "built the search index");
+        Ok(follower)
+    }
+
+    fn new(search: &'a Inner, writer: Writer, position: ClientPosition) -> Self {
+        Self {
+            search,
+            writer: Arc::new(Mutex::new(writer)),
+            position,
+            labels: Arc::default(),
+            saved_at: search.products.host().clock.monotonic(),
+        }
+    }
+
+    /// Applies the feed until the index must be built again.
+    async fn follow(mut self) -> Failure {
+        let (search, began) = (self.search, self.saved_at);
+        let (mut was_interrupted, mut is_failing) = (true, false);
+        loop {
+            let (waiting, read_at) = (std::mem::take(&mut *search.waiting()), self.now());
+            let mut result = self.read_to_the_end().await;
+            // An interrupted read continues with its old snapshot, which lacks changes that the waiting callers need.
+            if was_interrupted && result.is_ok() {
+                result = self.read_to_the_end().await;
+            }
+            was_interrupted = result.is_err();
+            match result {
+                Ok(()) => {
+                    self.publish(Some(read_at));
+                    waiting.into_iter().for_each(|caller| _ = caller.send(()));
+                }
+                Err(Failure::Database(error)) => {
+                    drop(waiting);
+                    if !is_failing {
+                        tracing::warn!(%error, "cannot read the products for the search index");
+                    }
+                }
+                Err(failure) => {
+                    search.waiting().extend(waiting);
+                    return failure;
+                }
+            }
+            is_failing = was_interrupted;
+            if search.is_damaged.load(Ordering::Relaxed) && self.now() > began + DAMAGE_INTERVAL {
+                return Failure::Outdated("damage");
+            }
+            let _called_or_due = tokio::time::timeout(INTERVAL, search.called.notified()).await;
+        }
+    }
+
+    async fn read_to_the_end(&mut self) -> Result<(), Failure> {
+        loop {
+            let page = self
+                .search
+                .products
+                .host()
+                .store
+                .changes(&self.position, PAGE)
+                .await?;
+            let page = page.ok_or(Failure::Outdated("gap"))?;
+            let is_last = page.entries.len() < PAGE;
+            self.apply(page).await?;
+            if is_last {
+                return Ok(());
+            }
+            // The first index is used only when it has caught up, because it can be days old.
+            if self.search.state.borrow().index.is_some() {
+                self.publish(None);
+            }
+        }
+    }
+
+    /// Applies a page of changes. It can be repeated after an error, because it writes the present state of each product.
+    async fn apply(&mut self, page: ClientPage) -> Result<(), Failure> {
+        let (mut ids, mut levels) = (BTreeSet::new(), Vec::new());
+        let (mut has_categories, mut has_popularity) = (false, false);
+        for Change {
+            topic, key, state, ..
+        } in page.entries.into_iter().map(|entry| entry.change)
+        {
+            match (&*topic, key.parse::<Uuid>()) {
+                (PURGE, _) if key == ALL => return Err(Failure::Outdated("purge")),
+                (PURGE, Ok(id)) if id.is_nil() => has_popularity = true,
+                (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
+                (CATEGORY_TOPIC, _) => has_categories = true,
+                (stanchion_stock::TOPIC, _) => {
+                    levels.push((key, Availability::of_state(state.as_deref())))
+                }
+                _ => {}
+            }
+        }
+        let ids = Vec::from_iter(ids);
+        has_categories |= self.replace(&ids).await?;
+        if has_categories {
+            self.load_categories().await?;
+        }
+        if has_popularity {
+            self.load_popularity().await?;
+        }
+        self.set_availability(levels).await?;
+        if !ids.is_empty() || self.now() > self.saved_at + SAVE_INTERVAL {
+            self.commit(&page.next).await?;
+        }
+        self.position = page.next;
+        Ok(())
+    }
+
+    /// Replaces products and their whole groups. Returns whether one of them has a new category.
+    async fn replace(&self, ids: &[Uuid]) -> Result<bool, Failure> {
+        let catalog = self.search.products.catalog();
+        let (mut slugs, mut has_new_category) = (BTreeSet::new(), false);
+        for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
+            let mut products = catalog.products(&ids).await?;
+            let is_new = |name| !self.labels.contains_key(name);
+            has_new_category |= products
+                .iter()
+                .any(|it| it.collections.iter().chain([&it.category]).any(is_new));
+            products.retain_mut(|product: &mut Product| {
+                product.slug.take().map(|slug| slugs.insert(slug)).is_none()
+            });
+            self.write(move |writer| {
+                ids.into_iter().for_each(|id| writer.remove(id));
+                documents::add(writer, &products)
+            })
+            .await?;
+        }
+        for slugs in Vec::from_iter(slugs).chunks(GROUPS).map(<[_]>::to_vec) {
+            let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
+            let variants = catalog.variants(&names).await?;
+            self.write(move |writer| {
+                slugs.iter().for_each(|slug| writer.remove_group(slug));
+                documents::add(writer, &variants)
+            })
+            .await?;
+        }
+        Ok(has_new_category)
+    }
+
+    /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards lead to the same state.
+    async fn load_side_data(&mut self) -> Result<(), Failure> {
+        self.load_categories().await?;
+        self.load_popularity().await?;
+        let (stock, mut after) = (self.search.products.stock().backend(), String::new());
+        loop {
+            let rows = stock.rows_after(&after, PAGE as u32).await?;
+            let Some(last) = rows.last() else {
+                return Ok(());
+            };
+            after.clone_from(&last.sku);
+            let levels = rows
+                .iter()
+                .map(|row| (row.sku.clone(), Availability::of(Some(row))));
+            self.set_availability(levels.collect()).await?;
+        }
+    }
+
+    async fn load_categories(&mut self) -> Result<(), Failure> {
+        let categories = self.search.products.catalog().categories().await?;
+        let parents = categories
+            .iter()
+            .filter_map(|it| Some((it.name.clone(), it.parent.clone()?)));
+        let parents = parents.collect();
+        self.write(|writer| writer.set_parents(parents)).await?;
+        self.labels = Arc::new(
+            categories
+                .into_iter()
+                .map(|it| (it.name, it.label))
+                .collect(),
+        );
+        Ok(())
+    }
+
+    async fn load_popularity(&self) -> Result<(), Failure> {
+        let popular = self.search.products.catalog().popularity().await?;
+        self.write(move |writer| {
+            writer.set_popularity(&popular);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn set_availability(&self, levels: Vec<(String, Availability)>) -> Result<(), Failure> {
+        if levels.is_empty() {
+            return Ok(());
+        }
+        self.write(move |writer| {
+            for (sku, availability) in levels {
+                let level = LEVELS.iter().position(|level| *level == availability);
+                writer.set_availability(&sku, level.unwrap_or(0) as u8);
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    async fn commit(&mut self, position: &ClientPosition) -> Result<(), Failure> {
+        let cursor = self.search.products.host().store.change_cursor(position);
+        let note = [self.search.format.clone(), cursor].concat();
+        self.saved_at = self.now();
+        self.write(move |writer| writer.commit(&note)).await
+    }
+
+    /// Lets searches use the last commit. It contains all changes before `read_at`.
+    fn publish(&self, read_at: Option<Duration>) {
+        let snapshot = self
+            .writer
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .snapshot();
+        gauge!("stanchion_search_indexed_products").set(snapshot.variants() as f64);
+        let labels = Arc::clone(&self.labels);
+        self.search.state.send_modify(|state| {
+            state.index = Some(Arc::new(Index { snapshot, labels }));
+            state.read_at = read_at.unwrap_or(state.read_at);
+        });
+    }
+
+    async fn write(
+        &self,
+        work: impl FnOnce(&mut Writer) -> Result<(), SearchError> + Send + 'static,
+    ) -> Result<(), Failure> {
+        let writer = Arc::clone(&self.writer);
+        blocking(move || work(&mut writer.lock().unwrap_or_else(PoisonError::into_inner))).await
+    }
+
+    fn now(&self) -> Duration {
+        self.search.products.host().clock.monotonic()
+    }
+}

@@ -1,0 +1,28 @@
+use std::path::PathBuf;
+
+use stanchion_search::{Analyzer, Language};
+
+stanchion_kernel::section! {
+    /// `[search]`: the search index of each server.
+    [search] SearchSection {
+        /// Whether the server keeps an index. Without one, `GET /v1/search`, and `q` and `attribute` of `GET /v1/products` get 501.
+        enabled: bool = true, Boolean;
+        /// Directory of the index, which saves building it at each start. It can be deleted while the server is stopped. If it is
+        /// read-only or another process uses it, the index is kept in memory.
+        directory: PathBuf = PathBuf::from("stanchion-data/search"), Path;
+        /// Words or phrases with the same meaning, as in `["sofa = couch", "hoodie = hooded sweatshirt"]`.
+        synonyms: Vec<String> = Vec::new(), Strings;
+    }
+}
+
+impl SearchSection {
+    /// Returns the key with a wrong value, and the reason.
+    #[must_use]
+    pub fn conflict(&self) -> Option<(&'static str, String)> {
+        let wrong = Analyzer::new(Language::None, &self.synonyms).err()?;
+        Some((
+            "search.synonyms",
+            format!("contains \"{wrong}\", which is not written like \"sofa = couch\""),
+        ))
+    }
+}

@@ -1,0 +1,238 @@
+//! `GET /v1/search`.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{assert_contains, eventually};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, Pending as _, SOON, World, problem, product};
+
+on_both_databases! { groups_follow_changes_of_products_stock_and_categories }
+
+/// A server with a key for all writes.
+struct Shop(World, String);
+
+impl Shop {
+    /// Creates two hoodies with two variants each, and a draft.
+    async fn fill(world: World) -> Self {
+        let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
+        for (sku, slug, color, size, amount, status) in [
+            ("A-1", "alpine", "red", "S", 3000, "active"),
+            ("A-2", "alpine", "blue", "M", 3500, "active"),
+            ("B-1", "beach", "red", "M", 5000, "active"),
+            ("B-2", "beach", "green", "M", 100, "draft"),
+        ] {
+            let variant = json!({
+                "sku": sku, "slug": slug, "name": format!("{slug} hoodie"), "category": "Men/Tops", "status": status,
+                "options": ["color", "size"], "attributes": {"color": color, "size": size},
+                "private_attributes": {"supplier": "Hushworks"}, "price": {"amount": amount, "currency": "EUR"},
+            });
+            assert_eq!(
+                world
+                    .post_as(&key, "/v1/products")
+                    .json(&variant)
+                    .status()
+                    .await,
+                201
+            );
+        }
+        Self(world, key)
+    }
+
+    /// Searches as a writer, who sees all changes.
+    async fn search(&self, query: &str) -> Value {
+        let request = self.0.get_as(&self.1, &format!("/v1/search?{query}"));
+        request.fetch().ok().await
+    }
+
+    async fn skus(&self, query: &str) -> Vec<Value> {
+        let page = self.search(query).await;
+        page["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|item| item["sku"].clone())
+            .collect()
+    }
+
+    async fn change(&self, method: Method, path: &str, body: Value) {
+        let request = self.0.request(method, path).bearer_auth(&self.1);
+        let response = request.header("if-match", "*").json(&body).fetch().await;
+        assert!(
+            response.status().is_success(),
+            "{:?}",
+            response.text().await
+        );
+    }
+}
+
+async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
+    let shop = Shop::fill(world).await;
+    let page = shop
+        .search("q=hodie+for+skiing&facet=color&facet=category&sort=price")
+        .await;
+    let id = &page["items"][0]["id"];
+    let first = json!({
+        "id": id, "sku": "A-1", "slug": "alpine", "name": "alpine hoodie", "category": "Men/Tops",
+        "price": {"amount": 3000, "currency": "EUR"}, "attributes": {"color": "red", "size": "S"},
+        "price_range": {"min": 3000, "max": 3500, "currency": "EUR"}, "availability": "sold_out",
+    });
+    let colors = json!([{"value": "red", "count": 2}, {"value": "blue", "count": 1}]);
+    assert_eq!((&page["items"][0], &page["total"]), (&first, &json!(2)));
+    assert_eq!(
+        page["facets"][0],
+        json!({"name": "color", "values": colors, "truncated": false})
+    );
+    assert_eq!(
+        page["facets"][1]["values"][1],
+        json!({"value": "Men/Tops", "label": "Tops", "count": 2})
+    );
+    assert_eq!(
+        page["price_range"],
+        json!({"min": 3000, "max": 5000, "currency": "EUR"})
+    );
+    assert_eq!(
+        page["corrected_words"],
+        json!([{"from": "hodie", "to": "hoodie"}])
+    );
+    assert_eq!(page["dropped_words"], json!(["for", "skiing"]));
+    assert_eq!(
+        shop.skus("attribute=color:red&attribute=size:M").await,
+        ["B-1"]
+    );
+    assert_eq!(
+        shop.skus("category=Men&price_min=3001&price_max=4999")
+            .await,
+        ["A-2"]
+    );
+    for hidden in [
+        "q=hushworks",
+        "attribute=supplier:Hushworks",
+        "q=green",
+        "in_stock=true",
+    ] {
+        assert_eq!(shop.search(hidden).await["total"], 0, "{hidden}");
+    }
+
+    let adjust = shop.0.post_as(&shop.1, "/v1/stock/A-2/adjustments");
+    assert!(
+        adjust
+            .json(&json!({"delta": 50}))
+            .status()
+            .await
+            .is_success()
+    );
+    assert_eq!(shop.skus("in_stock=true").await, ["A-2"]);
+    assert_eq!(
+        shop.search("q=alpine").await["items"][0]["availability"],
+        "in_stock"
+    );
+
+    let path = format!("/v1/products/{}", id.as_str().unwrap());
+    shop.change(
+        Method::PATCH,
+        &path,
+        json!({"slug": "beach", "collections": ["Sale"]}),
+    )
+    .await;
+    assert_eq!(shop.skus("sort=price").await, ["A-1", "A-2"]);
+    assert_eq!(
+        shop.search("sort=price").await["items"][0]["price_range"]["max"],
+        5000
+    );
+    shop.change(
+        Method::PATCH,
+        "/v1/categories/Men%2FTops",
+        json!({"parent": "Sale"}),
+    )
+    .await;
+    assert_eq!(shop.search("category=Sale").await["total"], 2);
+    assert_eq!(shop.search("category=Men").await["total"], 0);
+
+    let delete = shop.0.request(Method::DELETE, &path).bearer_auth(&shop.1);
+    assert_eq!(delete.header("if-match", "*").status().await, 204);
+    let is_gone =
+        async || shop.0.get("/v1/search?sort=price").read_json().await["items"][0]["sku"] == "A-2";
+    eventually("shoppers see the deletion", SOON, is_gone).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
+    let shop = Shop::fill(World::start().await).await;
+    let first = shop.search("q=hodie&limit=1").await;
+    let other = World::over(&shop.0.store.config().url, Options::default()).await;
+    let cursor = first["next_cursor"].as_str().unwrap();
+    let second = other
+        .get(&format!("/v1/search?q=hodie&facet=size&cursor={cursor}"))
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(
+        [&first["items"][0]["sku"], &second["items"][0]["sku"]],
+        ["B-1", "A-1"]
+    );
+    assert_eq!(second["next_cursor"], Value::Null);
+    for path in [
+        "search?q=hoodie",
+        "search?q=hodie&sort=price",
+        "products?q=hodie",
+    ] {
+        problem(
+            other
+                .get(&format!("/v1/{path}&cursor={cursor}"))
+                .fetch()
+                .await,
+            "invalid-cursor",
+        )
+        .await;
+    }
+
+    let views = format!(
+        "/v1/products/{}/views",
+        second["items"][0]["id"].as_str().unwrap()
+    );
+    assert_eq!(other.request(Method::POST, &views).status().await, 204);
+    other.catalog.update_popularity().await.unwrap();
+    stanchion_shop::CatalogCache::purge_lists(&other.store)
+        .await
+        .unwrap();
+    assert_eq!(shop.skus("sort=popular").await, ["A-1", "B-1"]);
+    assert_eq!(shop.skus("sort=popular&offset=1").await, ["B-1"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bad_parameters_are_explained() {
+    let shop = Shop::fill(World::start().await).await;
+    let mut dollars = product("USD-1", "active");
+    dollars["price"]["currency"] = "USD".into();
+    shop.change(Method::POST, "/v1/products", dollars).await;
+    assert_eq!(shop.skus("price_max=5000&currency=USD").await, ["USD-1"]);
+    assert_eq!(shop.search("").await["price_range"], Value::Null);
+    let repeated = |text: &str, times| {
+        (0..times)
+            .map(|n: u32| text.replace('#', &n.to_string()))
+            .collect::<String>()
+    };
+    for (query, detail) in [
+        ("facet=supplier", "unknown facet `supplier`"),
+        ("facet=", "must have a name"),
+        ("price_max=5000", "needs `currency`"),
+        ("price_min=49.99", "minor units"),
+        ("currency=euro", "ISO 4217"),
+        ("in_stock=yes", "true, false"),
+        ("offset=1001", "at most 1000"),
+        ("attribute=:Men", "must have a name"),
+        ("status=draft", "status"),
+        (&repeated("facet=f#&", 17), "at most 16 facets"),
+        (&repeated("attribute=a#:1&", 9), "at most 8"),
+        (&repeated("attribute=a:#&", 101), "at most 100"),
+    ] {
+        let response = shop.0.get(&format!("/v1/search?{query}")).fetch().await;
+        assert_contains(
+            problem(response, "bad-request").await["detail"]
+                .as_str()
+                .unwrap(),
+            detail,
+        );
+    }
+}

@@ -1,0 +1,124 @@
+//! The start of the search index, and its recovery.
+
+use std::fs;
+
+use reqwest::Method;
+use serde_json::json;
+use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains, eventually};
+
+use crate::process::{Arguments as _, DEADLINE, fail, import, stanchion, succeed};
+use crate::server::{Fetch as _, Server, product, serve};
+
+fn lines(name: &str, count: usize) -> Vec<u8> {
+    let line = |number| {
+        let mut product = product(&format!("{name}-{number}"));
+        product["name"] = name.into();
+        product.to_string() + "\n"
+    };
+    (0..count).map(line).collect::<String>().into_bytes()
+}
+
+/// Starts a server, and checks its first search after it has become ready. `build` is the reason for a new index.
+async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>) -> Server {
+    let server = Server::start(process).await;
+    server.wait_for_status("/readyz", 200).await;
+    assert_eq!(server.json(&format!("/v1/search?q={text}")).await["total"], total);
+    let metrics = server.text("/metrics").await;
+    let reason = metrics.split("stanchion_search_builds_total{reason=\"").nth(1);
+    assert_eq!(reason.and_then(|rest| rest.split('"').next()), build);
+    server
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted() {
+    let directory = TempDir::new().expect("a directory");
+    let (path, index) = (directory.path(), directory.path().join("stanchion-data/search"));
+    import(stanchion(path), &lines("Bocaux", 30)).await;
+    let server = start(serve(path), ("bocaux", 30), Some("missing")).await;
+    import(stanchion(path), &lines("Kettle", 500)).await;
+    server.running.kill9();
+    server.running.wait(DEADLINE).await;
+    import(stanchion(path), &lines("Kettles", 20)).await;
+    start(serve(path), ("kettle", 520), None).await.stop().await;
+
+    let files = fs::read_dir(index.join("index-1")).expect("an index").flatten();
+    for file in files.filter(|file| file.path().extension().is_some_and(|it| it == "idx")) {
+        fs::write(file.path(), "damaged").expect("a file");
+    }
+    start(serve(path), ("kettle", 520), Some("damage")).await.stop().await;
+
+    import(stanchion(path), &lines("Teapot", 5)).await;
+    let database = rusqlite::Connection::open(path.join("shop.db")).expect("a database");
+    database.execute_batch("DELETE FROM stanchion_store_feed").expect("a pruned feed");
+    start(serve(path), ("teapot", 5), Some("gap")).await.stop().await;
+
+    let french = serve(path).env("STANCHION_CATALOG__LANGUAGE", "fr");
+    let server = start(french, ("bocal", 30), Some("missing")).await;
+    database.execute_batch("UPDATE stanchion_catalog_products SET name = 'Jug'").expect("an edit by hand");
+    succeed(stanchion(path).args(["cache", "purge", "--all"])).await;
+    let is_found = async || server.json("/v1/search?q=jug").await["total"] == 555;
+    eventually("the old index serves until the new one is built", DEADLINE, is_found).await;
+    let names = fs::read_dir(index).expect("a directory").flatten().map(|it| it.file_name());
+    assert_eq!(names.filter(|name| name != "lock").collect::<Vec<_>>(), ["index-5"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
+    let directory = TempDir::new().expect("a directory");
+    let path = directory.path();
+    import(stanchion(path), &lines("Sofa", 3)).await;
+    let first = start(serve(path), ("sofa", 3), Some("missing")).await;
+    let second = serve(path).env("STANCHION_SEARCH__SYNONYMS", "sofa = couch");
+    let second = start(second, ("couch", 3), Some("missing")).await;
+    // Not even root can create this directory.
+    let third = serve(path).env("STANCHION_SEARCH__DIRECTORY", "shop.db/search");
+    let third = start(third, ("sofa", 3), Some("missing")).await;
+    for server in [&second, &third] {
+        server.logs("the index is kept in memory").await;
+    }
+    import(stanchion(path), &lines("Sofa", 4)).await;
+    for server in [first, second, third] {
+        let is_found = async || server.json("/v1/search?q=sofa").await["total"] == 4;
+        eventually("the change is found", DEADLINE, is_found).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_disabled_search_and_wrong_synonyms_name_their_settings() {
+    let directory = TempDir::new().expect("a directory");
+    let wrong = serve(directory.path()).env("STANCHION_SEARCH__SYNONYMS", "sofa");
+    assert_contains(&fail(wrong.arg("--check")).await, "sofa = couch");
+    let server = Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    for path in ["/v1/search", "/v1/products?q=a", "/v1/products?attribute=a:b"] {
+        let (status, problem) = server.anonymous(Method::GET, path).status_and_json().await;
+        assert_eq!((status, &problem["type"]), (501, &json!("/problems/search-disabled")));
+    }
+    for path in ["/readyz", "/v1/products"] {
+        assert_eq!(server.status(path).await, 200);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn shoppers_can_search_while_postgres_is_stopped() {
+    let directory = TempDir::new().expect("a directory");
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let server = Server::with_key(serve(directory.path()).migrating(postgres.url())).await;
+    server.product("MUG-1").await;
+    assert_eq!(server.get("/v1/search?q=mug").await["total"], 1);
+    postgres.stop().await;
+    let is_marked = async || {
+        let request = server.anonymous(Method::GET, "/v1/search?q=mug&facet=category");
+        let response = request.header("cache-control", "no-cache").fetch().await;
+        let is_stale = response.headers().contains_key("cache-status");
+        assert_eq!(response.json::<serde_json::Value>().await.expect("JSON")["total"], 1);
+        is_stale
+    };
+    eventually("the results are marked as stale", DEADLINE, is_marked).await;
+    assert_eq!(server.call(Method::GET, "/v1/search", &json!(null)).await.0, 503);
+    postgres.start_again().await;
+    let is_created = async || matches!(server.create(&server.key, "MUG-2").await.status().as_u16(), 201 | 409);
+    eventually("the database is back", DEADLINE, is_created).await;
+    let is_found = async || server.json("/v1/search?q=mug").await["total"] == 2;
+    eventually("the index follows again", DEADLINE, is_found).await;
+}
