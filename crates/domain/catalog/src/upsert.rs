@@ -15,7 +15,7 @@ use crate::row::Prepared;
 use crate::{Catalog, CatalogError, patch};
 
 /// Largest size of the stored products that are read and written at once, in bytes.
-const MAX_BYTES: usize = 512 * 1024;
+const MAX_BYTES: usize = 1024 * 1024;
 /// Largest number of attempts in a row that finish no product. A busy database needs no pause, because each waits for a timeout.
 const MAX_FAILURES: u32 = 30;
 /// Number of products after which other tasks can run.

@@ -23,7 +23,7 @@ CREATE TABLE stanchion_catalog.products (
     price_currency text COLLATE "C" NOT NULL CHECK (length(price_currency) = 3),
     -- Not `jsonb`, because responses contain this text as it is, and no statement looks into it.
     attributes json NOT NULL CHECK (json_typeof(attributes) = 'object'),
-    status text NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
+    status text COLLATE "C" NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     version bigint NOT NULL CHECK (version >= 1),
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),

@@ -3,9 +3,10 @@ use std::collections::HashSet;
 use super::line::SkuLine;
 
 /// Largest number of lines in a batch. Other writers wait for its transaction, and a limit check fails after one second.
-const MAX_LINES: usize = 250;
+/// Smaller batches are slower, because each commit writes most of the same index pages again.
+const MAX_LINES: usize = 1_000;
 /// Largest size of the lines in a batch, because long descriptions take longer to write.
-const MAX_BYTES: usize = 512 * 1024;
+const MAX_BYTES: usize = 1024 * 1024;
 
 /// Lines with different SKUs that are written together.
 #[derive(Default)]

@@ -55,12 +55,12 @@ async fn another_write_waits_for_few_products_of_several_imports() {
     };
     let write = async {
         let mut before = 0;
-        while before < 2_000 {
+        while before < 8_000 {
             let now = sqlite.write("count", count).await.unwrap();
-            assert!(now - before <= 500, "waited from {before} to {now}");
+            assert!(now - before <= 2_000, "waited from {before} to {now}");
             before = now;
         }
     };
     let import = |skus| databases::import(&subject.catalog, skus, "c");
-    tokio::join!(import(0..1_000), import(1_000..2_000), write);
+    tokio::join!(import(0..4_000), import(4_000..8_000), write);
 }

@@ -2,6 +2,7 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use async_trait::async_trait;
+use sqlx::postgres::PgRow;
 use sqlx::{Connection as _, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
@@ -114,10 +115,10 @@ impl CatalogStore for PostgresCatalog {
         let create = self.write(tx, "product_create", [new], |connection, new| {
             Box::pin(async move {
                 add_categories(connection, new).await?;
-                if write(connection, "create", new).await?.is_empty() {
-                    return Err(taken(connection, &new[0]).await);
+                match write(connection, "create", new).await?.first() {
+                    Some(row) => read_product(row),
+                    None => Err(taken(connection, &new[0]).await),
                 }
-                product(connection, new[0].id).await
             })
         });
         create.await
@@ -207,8 +208,12 @@ impl CatalogStore for PostgresCatalog {
             Box::pin(async move {
                 shorten_lock_timeout(connection, batch).await?;
                 add_categories(connection, batch).await?;
-                let written = write(connection, "upsert", batch).await?;
-                let version = |new: &Prepared| written.get(&new.product.sku).copied();
+                let rows = write(connection, "upsert", batch).await?;
+                let written = rows
+                    .iter()
+                    .map(|row| Ok((row.try_get(2)?, row.try_get(1)?)));
+                let written = written.collect::<sqlx::Result<HashMap<&str, i64>>>()?;
+                let version = |new: &Prepared| written.get(new.product.sku.as_str()).copied();
                 Ok(batch.iter().map(version).collect())
             })
         });
@@ -300,15 +305,14 @@ async fn shorten_lock_timeout(tx: &mut PgConnection, batch: &[Prepared]) -> sqlx
     Ok(())
 }
 
-/// Writes products in a `mode` of `write.sql`, and the changes to the feed. Returns the new version of each SKU that was
-/// written.
+/// Writes products in a `mode` of `write.sql`, and the changes to the feed. Returns a row for each product that was written.
 async fn write(
     connection: &mut PgConnection,
     mode: &'static str,
     batch: &[Prepared],
-) -> Result<HashMap<String, i64>, CatalogError> {
+) -> Result<Vec<PgRow>, CatalogError> {
     groups::check_room(connection, batch).await?;
-    let mut write = sqlx::query_as(WRITE.postgres(&[mode]).sql)
+    let mut write = sqlx::query(WRITE.postgres(&[mode]).sql)
         .bind(of_each(batch, |new| new.id))
         .bind(of_each(batch, |new| new.version));
     for column in COLUMNS {
@@ -317,16 +321,15 @@ async fn write(
             Column::Integer(_, value) => write.bind(of_each(batch, value)),
         };
     }
-    let rows: Vec<(String, Uuid, i64)> = write.fetch_all(&mut *connection).await?;
-    let changes: Vec<Change> = rows
+    let rows = write.fetch_all(&mut *connection).await?;
+    let changes = rows
         .iter()
-        .map(|(_, id, version)| written(*id, *version))
-        .collect();
+        .map(|row| Ok(written(row.try_get(0)?, row.try_get(1)?)));
+    let changes = changes.collect::<sqlx::Result<Vec<Change>>>()?;
     if !changes.is_empty() {
         append_postgres(connection, &changes).await?;
     }
-    let versions = rows.into_iter().map(|(sku, _, version)| (sku, version));
-    Ok(versions.collect())
+    Ok(rows)
 }
 
 fn of_each<'a, T>(batch: &'a [Prepared], value: impl Fn(&'a Prepared) -> T) -> Vec<T> {

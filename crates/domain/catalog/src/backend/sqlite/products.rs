@@ -286,7 +286,12 @@ fn write(connection: &Connection, now: Timestamp, new: &Prepared) -> Result<(), 
     ];
     let parameters = parameters.into_iter().chain(columns);
     let parameters = params_from_iter(parameters.map(ToSqlOutput::Borrowed));
-    let mut write = connection.prepare_cached(WRITE.sqlite(&[]).sql)?;
+    let mode = if new.version == 1 {
+        "create"
+    } else {
+        "replace"
+    };
+    let mut write = connection.prepare_cached(WRITE.sqlite(&[mode]).sql)?;
     match write.execute(parameters).map_err(StoreError::from) {
         Ok(_) => {
             index_collections(connection, new)?;
