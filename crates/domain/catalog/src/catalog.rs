@@ -30,7 +30,7 @@ pub struct Catalog {
     pub(crate) views: Arc<ViewBatcher>,
     pub(crate) clock: Clock,
     ids: Ids,
-    cursors: Cursors,
+    pub(crate) cursors: Cursors,
     import_skus: Arc<Semaphore>,
     /// Text in front of the stored URLs of renditions.
     pub(crate) public_url: Arc<str>,

@@ -8,36 +8,44 @@ use crate::{Catalog, CatalogError};
 /// Largest number of products that are read at once.
 const PAGE: u32 = 500;
 
-/// Serializes a line.
-type Line = fn(&Product) -> serde_json::Result<Vec<u8>>;
+/// Contents of the lines of an export.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ExportOptions {
+    /// Whether the lines are complete products with their ids and versions.
+    pub complete: bool,
+    /// Whether the lines contain the private attributes.
+    pub private: bool,
+}
+
+impl ExportOptions {
+    fn line(self, product: &Product) -> serde_json::Result<Vec<u8>> {
+        match (self.complete, self.private) {
+            (true, true) => serde_json::to_vec(&product.with_private_attributes()),
+            (true, false) => serde_json::to_vec(product),
+            (false, true) => serde_json::to_vec(&product.input()),
+            (false, false) => serde_json::to_vec(&product.input_with(&product.attributes, None)),
+        }
+    }
+}
 
 impl Catalog {
     /// Exports all products with the given statuses as NDJSON, by SKU, in chunks of whole lines.
     ///
-    /// A line has every field of a product that can be imported; fields without a value are `null`. An import that
-    /// [replaces](crate::ImportOptions::replace) products restores them exactly. Each chunk shows one state of the database.
-    /// Changes during the export may be missing.
+    /// A line has the fields of a product that can be imported, except for its private attributes. Each chunk shows one state of the
+    /// database. Changes during the export may be missing.
     pub fn export(
         &self,
         statuses: &[Status],
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
-        self.lines(statuses, |product| {
-            serde_json::to_vec(&product.input_with(&product.attributes, None))
-        })
+        self.export_with(statuses, ExportOptions::default())
     }
 
-    /// Exports complete products with their ids and versions. Otherwise like [`Catalog::export`].
-    pub fn export_complete(
+    /// Exports products like [`Catalog::export`]. With their private attributes, an import that
+    /// [replaces](crate::ImportOptions::replace) products restores them exactly.
+    pub fn export_with(
         &self,
         statuses: &[Status],
-    ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
-        self.lines(statuses, serde_json::to_vec)
-    }
-
-    fn lines(
-        &self,
-        statuses: &[Status],
-        line: Line,
+        options: ExportOptions,
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
         let (catalog, statuses) = (self.clone(), statuses.to_vec());
         try_unfold((None, PAGE), move |(after, limit)| {
@@ -49,7 +57,7 @@ impl Catalog {
                 };
                 let mut lines = BytesMut::new();
                 for product in &products {
-                    lines.put_slice(&line(product).unwrap_or_default());
+                    lines.put_slice(&options.line(product).unwrap_or_default());
                     lines.put_u8(b'\n');
                 }
                 // If products are large, the database reads only about as many as the next chunk can have.

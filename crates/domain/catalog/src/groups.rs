@@ -6,12 +6,24 @@ use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
+use crate::query::check_limit;
 use crate::{Catalog, CatalogError, Product};
 
 /// Largest number of products with the same slug.
 pub const MAX_VARIANTS: usize = 2_048;
 /// Number of products after which a chunk of a scan ends.
 const CHUNK: u32 = 1_000;
+/// Fingerprint of the query in the cursors of groups.
+const GROUP_LIST: &[u8; 16] = b"groups by slug  ";
+
+/// A page of groups.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct GroupPage {
+    /// Groups by slug.
+    pub items: Vec<GroupSummary>,
+    /// `cursor` for the next page; `null` on the last page.
+    pub next_cursor: Option<String>,
+}
 
 /// A group in a list of groups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -25,7 +37,42 @@ pub struct GroupSummary {
     pub updated_at: Timestamp,
 }
 
+/// Returns a string that changes whenever one of the variants changes, or one is added or removed.
+#[must_use]
+pub fn group_revision(variants: &[Product]) -> String {
+    let mut hasher = blake3::Hasher::new();
+    for variant in variants {
+        hasher.update(variant.id.as_bytes());
+        hasher.update(&variant.version.to_le_bytes());
+        hasher.update(&variant.updated_at.as_micros().to_le_bytes());
+    }
+    hasher.finalize().to_hex()[..32].to_owned()
+}
+
 impl Catalog {
+    /// Lists a page of groups by slug. Without `any_status`, only active variants count.
+    ///
+    /// # Errors
+    /// [`CatalogError::InvalidQuery`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
+    pub async fn list_groups(
+        &self,
+        any_status: bool,
+        limit: Option<u32>,
+        cursor: Option<&str>,
+    ) -> Result<GroupPage, CatalogError> {
+        let limit = check_limit(limit)?;
+        let after = cursor.map_or(Some(String::new()), |text| {
+            self.cursors.read(GROUP_LIST, text)
+        });
+        let after = after.ok_or(CatalogError::InvalidCursor)?;
+        let mut items = self.groups(&after, any_status, limit + 1).await?;
+        let has_more = items.len() > limit as usize;
+        items.truncate(limit as usize);
+        let last = items.last().filter(|_| has_more);
+        let next_cursor = last.map(|last| self.cursors.write(GROUP_LIST, &last.slug));
+        Ok(GroupPage { items, next_cursor })
+    }
+
     /// Reads all products of any status in chunks that contain only whole groups, in the order of
     /// [`variants`](crate::backend::CatalogStore::variants). A chunk has at most 1,000 products plus one group.
     ///

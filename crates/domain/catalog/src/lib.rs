@@ -23,7 +23,8 @@ mod upsert;
 pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use catalog::Catalog;
 pub use error::CatalogError;
-pub use groups::{GroupSummary, MAX_VARIANTS};
+pub use export::ExportOptions;
+pub use groups::{GroupPage, GroupSummary, MAX_VARIANTS, group_revision};
 pub use import::{
     BadLine, EarlierLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportSummary,
     Reason, parse_line,
@@ -33,7 +34,7 @@ pub use model::{
     ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
     CategoryEdit, CategoryInput, FieldError, Image, ImageEdit, ImagePatch, ImageState, NewImage,
     NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput, Rendition, Revision,
-    SavedCategory, Scalar, Status, is_attribute_name,
+    SavedCategory, Scalar, Status, is_attribute_name, is_slug,
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH};

@@ -39,22 +39,15 @@ pub enum Sort {
 }
 
 impl Sort {
-    /// All sort orders with their names.
-    pub const ALL: [(&'static str, Self); 6] = [
-        ("name", Self::Name),
-        ("-name", Self::NameDescending),
-        ("price", Self::Price),
-        ("-price", Self::PriceDescending),
-        ("newest", Self::Newest),
-        ("popular", Self::Popular),
+    /// All sort orders.
+    pub const ALL: [Self; 6] = [
+        Self::Name,
+        Self::NameDescending,
+        Self::Price,
+        Self::PriceDescending,
+        Self::Newest,
+        Self::Popular,
     ];
-
-    /// Finds a sort order by its name.
-    #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
-        let found = Self::ALL.iter().find(|(known, _)| *known == name);
-        found.map(|(_, sort)| *sort)
-    }
 
     /// Condition that selects the lines of this order in the SQL files.
     pub(crate) fn feature(self) -> &'static str {
@@ -148,11 +141,7 @@ pub struct CheckedQuery {
 
 impl ListQuery {
     pub(crate) fn check(&self) -> Result<CheckedQuery, CatalogError> {
-        let invalid = |reason: &str| CatalogError::InvalidQuery(reason.to_owned());
-        let limit = self.limit.unwrap_or(DEFAULT_LIMIT);
-        if !(1..=MAX_LIMIT).contains(&limit) {
-            return Err(invalid("limit must be from 1 to 200"));
-        }
+        let limit = check_limit(self.limit)?;
         let accepts = |status: &Status| self.statuses.is_empty() || self.statuses.contains(status);
         Ok(CheckedQuery {
             sku: self.sku.clone(),
@@ -178,6 +167,16 @@ impl ListQuery {
         let mut fingerprint = [0; 16];
         fingerprint.copy_from_slice(&blake3::hash(&filters).as_bytes()[..16]);
         fingerprint
+    }
+}
+
+/// Returns the number of items on a page.
+pub(crate) fn check_limit(limit: Option<u32>) -> Result<u32, CatalogError> {
+    match limit.unwrap_or(DEFAULT_LIMIT) {
+        limit @ 1..=MAX_LIMIT => Ok(limit),
+        _ => Err(CatalogError::InvalidQuery(
+            "limit must be from 1 to 200".to_owned(),
+        )),
     }
 }
 

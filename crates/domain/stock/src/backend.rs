@@ -67,6 +67,15 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Reads the row of a SKU.
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError>;
 
+    /// Reads the rows of those SKUs that have one, in any order. The default reads one after another.
+    async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
+        let mut rows = Vec::new();
+        for sku in &skus {
+            rows.extend(self.row(sku).await?);
+        }
+        Ok(rows)
+    }
+
     /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The default is an error.
     async fn rows_after(&self, _sku: &str, _limit: u32) -> Result<Vec<StockRow>, StoreError> {
         Err(StoreError::Config(

@@ -213,6 +213,17 @@ impl Stock {
         Ok(self.engine.backend.row(sku).await?)
     }
 
+    /// Reads the stock of several SKUs in any order, without those that never had any.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn rows(
+        &self,
+        skus: Vec<String>,
+    ) -> Result<Vec<StockRow>, stanchion_store::StoreError> {
+        self.engine.backend.rows(skus).await
+    }
+
     /// Reads a reservation. An expired one may be `held` until the sweeper or a commit ends it.
     ///
     /// # Errors

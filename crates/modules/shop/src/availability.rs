@@ -1,5 +1,9 @@
+use std::collections::HashMap;
+
 use serde::Serialize;
-use stanchion_stock::StockRow;
+use stanchion_catalog::Product;
+use stanchion_stock::{Stock, StockRow};
+use stanchion_store::StoreError;
 use utoipa::ToSchema;
 
 /// Stock level of a SKU as shoppers see it, without counts.
@@ -32,5 +36,17 @@ impl Availability {
             Some("low") => Self::Low,
             _ => Self::SoldOut,
         }
+    }
+
+    /// Reads the availability of each product, in order.
+    pub(crate) async fn read(stock: &Stock, products: &[Product]) -> Result<Vec<Self>, StoreError> {
+        let rows = stock
+            .rows(products.iter().map(|product| product.sku.clone()).collect())
+            .await?;
+        let rows: HashMap<&String, &StockRow> = rows.iter().map(|row| (&row.sku, row)).collect();
+        Ok(products
+            .iter()
+            .map(|product| Self::of(rows.get(&product.sku).copied()))
+            .collect())
     }
 }

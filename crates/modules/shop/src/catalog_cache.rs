@@ -31,7 +31,7 @@ use audit::Auditor;
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
 pub(crate) const PURGE: &str = "cache";
 pub(crate) const ALL: &str = "*";
-/// Share of the memory that lists get: one part of this number.
+/// Share of the memory that lists and groups get together: one part of this number.
 const LIST_SHARE: u64 = 4;
 /// Maximum number of changed products that wait for their load with the policy `through`. Their next reader loads further ones.
 const MAX_CHANGED: usize = 100_000;
@@ -74,6 +74,8 @@ pub struct CachedProduct {
     pub revision: Revision,
     /// Status of the product.
     pub status: Status,
+    /// Whether the product has private attributes. No cache contains them.
+    pub has_private_attributes: bool,
 }
 
 impl CachedProduct {
@@ -88,6 +90,7 @@ impl CachedProduct {
             json,
             revision: product.revision(),
             status: product.status,
+            has_private_attributes: product.private_attributes.reveal().is_some(),
         })
     }
 }
@@ -142,6 +145,22 @@ pub enum ListKey {
         /// Whether the list contains those without active products.
         all: bool,
     },
+    /// A page of groups.
+    Groups {
+        /// Whether variants count that are not active.
+        any_status: bool,
+        /// Number of groups on the page.
+        limit: Option<u32>,
+        /// `next_cursor` of the previous page.
+        cursor: Option<String>,
+    },
+    /// The variants of a slug with their availability.
+    Group {
+        /// Whether it contains variants that are not active.
+        any_status: bool,
+        /// The slug.
+        slug: String,
+    },
 }
 
 type Products = Cache<Uuid, Option<Arc<CachedProduct>>, Problem>;
@@ -157,6 +176,8 @@ pub struct CatalogCache {
     follower: Follower,
     products: Products,
     lists: Lists,
+    /// Groups are apart from the lists, because stock levels outdate them too.
+    groups: Lists,
     auditor: Arc<Auditor>,
     write_through: bool,
 }
@@ -188,19 +209,21 @@ impl CatalogCache {
         };
         let (clock, age) = (store.clock(), follower.age());
         let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
-        let lists = cache("lists", list_bytes, Duration::from_millis(config.list_ms));
+        let [mut lists, groups] = ["lists", "groups"].map(|name| -> Lists {
+            let config = cache(name, list_bytes / 2, Duration::from_millis(config.list_ms));
+            Cache::new(
+                config,
+                // A quarter is added as an estimate for the compressed document.
+                |key: &ListKey, list: &Arc<CachedList>| key.bytes() + list.json.len() * 5 / 4,
+                Arc::clone(&age),
+                clock.clone(),
+                entropy.clone(),
+            )
+        });
         let mut products: Products = Cache::new(
             products,
             |_, product| product.as_ref().map_or(0, |product| product.json.len()),
             Arc::clone(&age),
-            clock.clone(),
-            entropy.clone(),
-        );
-        let mut lists: Lists = Cache::new(
-            lists,
-            // A quarter is added as an estimate for the compressed document.
-            |key, list| key.bytes() + list.json.len() * 5 / 4,
-            age,
             clock.clone(),
             entropy.clone(),
         );
@@ -211,6 +234,7 @@ impl CatalogCache {
         Self {
             products,
             lists,
+            groups,
             catalog,
             guard: host.guard.clone(),
             follower,
@@ -267,6 +291,7 @@ impl CatalogCache {
                 ..
             }) if change.topic == TOPIC || change.topic == PURGE => {
                 self.lists.forget_all_after(*transaction);
+                self.groups.forget_all_after(*transaction);
                 match change.key.parse() {
                     Ok(id) => forget(id, *transaction),
                     Err(_) => self.products.forget_all_after(*transaction),
@@ -274,6 +299,9 @@ impl CatalogCache {
             }
             Changes::One(entry) if entry.change.topic == CATEGORY_TOPIC => {
                 self.lists.forget_all_after(entry.transaction);
+            }
+            Changes::One(entry) if entry.change.topic == stanchion_stock::TOPIC => {
+                self.groups.forget_all_after(entry.transaction);
             }
             Changes::One(_) => {}
         };
@@ -369,7 +397,8 @@ impl CatalogCache {
         };
         let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);
         let if_error = (!is_strict).then_some(Need::Recent);
-        self.read(&self.lists, key, freshness, if_error, load).await
+        self.read(self.lists_of(key), key, freshness, if_error, load)
+            .await
     }
 
     /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
@@ -397,23 +426,40 @@ impl CatalogCache {
         self.products.can_serve()
     }
 
+    fn lists_of(&self, key: &ListKey) -> &Lists {
+        match key {
+            ListKey::Group { .. } => &self.groups,
+            _ => &self.lists,
+        }
+    }
+
     /// Removes a product, and all lists because any of them may depend on it, without the feed.
     fn evict(&self, id: Uuid) {
         self.products.evict(&id);
         self.lists.forget_all();
+        self.groups.forget_all();
     }
 
     fn forget_all(&self) {
         self.products.forget_all();
         self.lists.forget_all();
+        self.groups.forget_all();
     }
 }
 
 impl ListKey {
     /// Approximate size in bytes.
     fn bytes(&self) -> usize {
-        let Self::Products(query) = self else {
-            return 0;
+        let query = match self {
+            Self::Products(query) => query,
+            Self::Group { slug: text, .. }
+            | Self::Search {
+                cursor: Some(text), ..
+            }
+            | Self::Groups {
+                cursor: Some(text), ..
+            } => return text.len(),
+            _ => return 0,
         };
         let texts = [&query.sku, &query.category, &query.cursor];
         let texts = texts.into_iter().flatten().map(String::len);

@@ -23,6 +23,9 @@ pub enum ShopError {
     /// The search index is missing, behind or damaged, as this sentence says.
     #[error("{0}")]
     SearchUnavailable(String),
+    /// The group has another revision than the precondition requires.
+    #[error("the group has changed: read it again, and send its `revision` in `If-Match`")]
+    GroupChanged,
     /// An operator has stopped this kind of write, for example with `read-only`.
     #[error(transparent)]
     SwitchedOff(#[from] SwitchedOff),
@@ -86,6 +89,7 @@ impl ShopError {
                     | CatalogError::OptionsTaken { .. }
                     | CatalogError::TooManyVariants
             ) | Self::Stock(StockError::Reserved { .. })
+                | Self::GroupChanged
                 | Self::TooManyImages { .. }
         )
     }

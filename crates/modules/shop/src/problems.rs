@@ -71,6 +71,14 @@ problem_sets! {
         ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
         ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
     ];
+    /// Problems of getting a group.
+    GroupProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of updating a group.
+    GroupChangeProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
+        ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+        ProblemKind::PRECONDITION_REQUIRED,
+    ];
     /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
@@ -126,6 +134,9 @@ impl From<ShopError> for Problem {
         match error {
             ShopError::UnknownSkus(skus) => Self::new(ShopProblem::UNKNOWN_SKU).with("skus", skus),
             ShopError::NotForSale(skus) => Self::new(ShopProblem::NOT_FOR_SALE).with("skus", skus),
+            ShopError::GroupChanged => {
+                Self::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
+            }
             ShopError::SwitchedOff(error) => error.into(),
             ShopError::Once(error) => error.into(),
             ShopError::TooManyImages { max } => {

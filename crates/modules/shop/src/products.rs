@@ -1,6 +1,7 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 mod categories;
+mod groups;
 
 use std::sync::Arc;
 use std::time::Duration;

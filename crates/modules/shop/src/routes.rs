@@ -1,10 +1,12 @@
 //! The routes of products, images, stock and the change feed.
 
+mod availability;
 mod cached_list;
 mod caching;
 mod categories;
 mod changes;
 mod extract;
+mod groups;
 mod images;
 mod media;
 mod products;
@@ -30,7 +32,14 @@ const EDIT: Access = Key(CatalogWrite);
 const SELL: Access = Key(StockWrite);
 
 pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
-    [of_products(), of_categories(), of_images(), of_stock()].concat()
+    [
+        of_products(),
+        of_groups(),
+        of_categories(),
+        of_images(),
+        of_stock(),
+    ]
+    .concat()
 }
 
 fn of_products() -> Vec<Route<Arc<Shop>>> {
@@ -71,6 +80,19 @@ fn of_categories() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(categories::replace_category), EDIT, Writes),
         Route::new(routes!(categories::update_category), EDIT, Writes),
         Route::new(routes!(categories::delete_category), EDIT, Writes),
+    ]
+}
+
+fn of_groups() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(groups::get::get_group), READ, Lists)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(groups::list::list_groups), READ, Lists)
+            .kind(RouteKind::Light)
+            .compressed(),
+        Route::new(routes!(groups::patch::update_group), EDIT, Writes),
+        Route::new(routes!(availability::get_availability), READ, Reads),
     ]
 }
 

@@ -14,7 +14,7 @@ use stanchion_search::{Analyzer, Query, Results, SearchError, Snapshot};
 use stanchion_store::Cursors;
 use tokio::sync::{Notify, oneshot, watch};
 
-pub(crate) use self::documents::{LEVELS, SearchVariant, text_of};
+pub(crate) use self::documents::{LEVELS, SearchVariant};
 use crate::error::ShopError;
 use crate::products::Products;
 use crate::settings::{SearchSection, ShopSettings};

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::Args;
 use futures_util::StreamExt as _;
-use stanchion_catalog::{Catalog, Status};
+use stanchion_catalog::{Catalog, ExportOptions, Status};
 use stanchion_kernel::AtomicFile;
 
 use super::Session;
@@ -40,7 +40,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 
 async fn write(catalog: &Catalog, out: &mut impl Write, session: &Session) -> anyhow::Result<()> {
     let mut progress = Progress::start(&session.clock, None);
-    let mut chunks = std::pin::pin!(catalog.export(&STATUSES));
+    let options = ExportOptions {
+        complete: false,
+        private: true,
+    };
+    let mut chunks = std::pin::pin!(catalog.export_with(&STATUSES, options));
     let (mut bytes, mut lines) = (0, 0);
     while let Some(chunk) = chunks.next().await {
         let chunk = chunk?;

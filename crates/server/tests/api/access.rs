@@ -22,10 +22,13 @@ const OPEN: [&str; 8] = [
     "GET /readyz",
 ];
 /// Routes that can be public, depending on the configuration.
-const ANONYMOUS: [&str; 7] = [
+const ANONYMOUS: [&str; 11] = [
     "GET /media/{key}",
+    "GET /v1/availability",
     "GET /v1/categories",
     "GET /v1/categories/{name}",
+    "GET /v1/groups",
+    "GET /v1/groups/{slug}",
     "GET /v1/images/{id}",
     "GET /v1/products",
     "GET /v1/products/{id}",
@@ -121,7 +124,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
         checked += 1;
     }
     assert_eq!(
-        checked, 61,
+        checked, 66,
         "a route was added or removed: check its access"
     );
 }

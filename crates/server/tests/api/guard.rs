@@ -92,7 +92,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
         .collect();
-    assert_eq!(writes.len(), 17);
+    assert_eq!(writes.len(), 18);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
@@ -114,6 +114,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
             _ => ("application/json", json!({})),
         };
         let path = route.path.replace("{sku}", "A").replace("{name}", "lamps");
+        let path = path.replace("{slug}", "a");
         let path = path.replace("{id}", lamp["id"].as_str().unwrap());
         let mut request = world
             .request(route.method.parse().unwrap(), &path)

@@ -35,7 +35,13 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
 async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
     let world = World::start().await;
     let key = world.key(&Scope::ALL).await;
-    let (product, _) = world.product(&key, "A", "active").await;
+    let mut product = crate::world::product("A", "active");
+    product["slug"] = "slug".into();
+    let product = world
+        .post_as(&key, "/v1/products")
+        .json(&product)
+        .read_json()
+        .await;
     let document = world.get("/openapi.json").read_json().await;
     let (mut arrays, mut wrong) = (0, Vec::new());
     for (path, operations) in document["paths"].as_object().unwrap() {

@@ -73,7 +73,7 @@ pub(super) async fn a_category_lists_its_descendants_and_collections(subject: Su
         ..active()
     };
     let is_in_men = |sku: &String| sku.parse::<u8>().is_ok_and(|n| n % 6 < 4);
-    for (_, sort) in Sort::ALL {
+    for sort in Sort::ALL {
         let mut everything = in_men(sort);
         everything.category = None;
         let mut expected = subject.skus(&everything).await;

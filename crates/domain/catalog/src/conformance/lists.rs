@@ -116,7 +116,7 @@ pub(super) async fn a_sku_selects_one_product_in_any_list(subject: Subject) {
     for sku in ["A-1", "a-1", "A-10"] {
         subject.add(sku, "Lamp").await;
     }
-    for (_, sort) in Sort::ALL {
+    for sort in Sort::ALL {
         for (sku, expected) in [("A-1", &["A-1"][..]), ("A", &[])] {
             let query = ListQuery {
                 sku: Some(sku.to_owned()),

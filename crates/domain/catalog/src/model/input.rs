@@ -206,14 +206,6 @@ impl ProductInput {
     }
 
     fn check_variant(&self, errors: &mut Vec<FieldError>) {
-        // Persian words contain the zero-width non-joiner.
-        let is_allowed =
-            |c: char| c.is_alphanumeric() || is_combining_mark(c) || "-_.~\u{200C}".contains(c);
-        let is_slug = |slug: &str| {
-            !longer_than(slug, MAX_SLUG)
-                && slug.chars().all(is_allowed)
-                && slug.contains(char::is_alphanumeric)
-        };
         match &self.slug {
             Some(slug) if !is_slug(slug) => {
                 reject(
@@ -241,6 +233,17 @@ impl ProductInput {
             reject(errors, "/position", "must be from 0 to 10^9");
         }
     }
+}
+
+/// Whether `text` is a valid slug.
+#[must_use]
+pub fn is_slug(text: &str) -> bool {
+    // Persian words contain the zero-width non-joiner.
+    let is_allowed =
+        |c: char| c.is_alphanumeric() || is_combining_mark(c) || "-_.~\u{200C}".contains(c);
+    !longer_than(text, MAX_SLUG)
+        && text.chars().all(is_allowed)
+        && text.contains(char::is_alphanumeric)
 }
 
 /// Checks that a list has at most `most` names and no duplicates. Returns the names that need further checks, with their pointers.

@@ -124,6 +124,22 @@ impl Product {
         }
     }
 
+    /// Returns the product in a form whose JSON contains the private attributes. Only callers with `catalog:write` may get it.
+    #[must_use]
+    pub fn with_private_attributes(&self) -> impl Serialize {
+        #[derive(Serialize)]
+        struct Revealed<'a> {
+            #[serde(flatten)]
+            product: &'a Product,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            private_attributes: Option<&'a AttributesJson>,
+        }
+        Revealed {
+            product: self,
+            private_attributes: self.private_attributes.reveal(),
+        }
+    }
+
     /// Approximate size as JSON, in bytes.
     pub(crate) fn json_bytes(&self) -> usize {
         /// Size of a product without its strings and lists.

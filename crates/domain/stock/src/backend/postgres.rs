@@ -178,6 +178,12 @@ impl StockStore for PostgresLedger {
         self.postgres.timed("stock_row", row).await
     }
 
+    async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let rows = read::rows(&mut connection, &skus, false, None);
+        Ok(self.postgres.timed("stock_levels", rows).await?.1)
+    }
+
     async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
         let mut connection = self.postgres.acquire().await?;
         let rows = read::rows_after(&mut connection, sku, limit);

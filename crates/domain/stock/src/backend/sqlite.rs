@@ -129,6 +129,11 @@ impl StockStore for SqliteLedger {
         self.sqlite.read("stock_row", read).await
     }
 
+    async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
+        let read = move |connection: &Connection| read::rows(connection, &skus);
+        self.sqlite.read("stock_levels", read).await
+    }
+
     async fn rows_after(&self, sku: &str, limit: u32) -> Result<Vec<StockRow>, StoreError> {
         let sku = sku.to_owned();
         let read = move |connection: &Connection| read::rows_after(connection, &sku, limit);

@@ -22,10 +22,10 @@ pub(super) const LISTS: Codec<ListKey, Arc<CachedList>> = Codec {
     read: |json| Some(CachedList::new(json.clone())),
 };
 
-/// Size of the status, the version and the time.
-const HEADER: usize = 1 + 8 + 8;
+/// Size of the status, the flag for private attributes, the version and the time.
+const HEADER: usize = 2 + 8 + 8;
 
-/// Writes status, version, time and JSON. A missing product is empty.
+/// Writes the header and the JSON. A missing product is empty.
 fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let Some(product) = product else {
         return Vec::new();
@@ -34,6 +34,7 @@ fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let status = status.and_then(|at| u8::try_from(at).ok());
     let mut bytes = Vec::with_capacity(HEADER + product.json.len());
     bytes.push(status.unwrap_or(u8::MAX));
+    bytes.push(product.has_private_attributes.into());
     bytes.extend_from_slice(&product.revision.version.to_le_bytes());
     bytes.extend_from_slice(&product.revision.updated_at.as_micros().to_le_bytes());
     bytes.extend_from_slice(&product.json);
@@ -44,6 +45,7 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
     let Some((status, rest)) = bytes.split_first() else {
         return Some(None);
     };
+    let (private, rest) = rest.split_first()?;
     let (version, rest) = rest.split_first_chunk()?;
     let updated_at = rest.first_chunk()?;
     let product = CachedProduct {
@@ -52,6 +54,7 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
             updated_at: Timestamp::from_micros(i64::from_le_bytes(*updated_at)),
         },
         status: *Status::ALL.get(usize::from(*status))?,
+        has_private_attributes: *private != 0,
         json: bytes.slice(HEADER..),
         hash: body_hash(&bytes[HEADER..]),
     };
@@ -73,6 +76,7 @@ mod tests {
                     updated_at: Timestamp::from_micros(8),
                 },
                 status,
+                has_private_attributes: status == Status::Active,
             };
             let written = write_product(&Some(Arc::new(product.clone())));
             let read = read_product(&written.into()).flatten().unwrap();

@@ -101,7 +101,7 @@ impl CatalogCache {
 
     /// Runs a query in a slot of its class. The slot belongs to the returned future, which the cache runs to its end in a task of its
     /// own, so that a client cannot free the slot by disconnecting.
-    pub(super) fn admitted<T, F>(
+    pub(crate) fn admitted<T, F>(
         &self,
         class: Class,
         caller: Option<&Caller>,

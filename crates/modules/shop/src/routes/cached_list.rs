@@ -4,13 +4,15 @@ use axum::response::Response;
 use bytes::Bytes;
 use stanchion_guard::Switch;
 use stanchion_web::auth::Caller;
-use stanchion_web::problem::Problem;
+use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::sees_everything;
 use crate::{Cached, Freshness, ListKey, Shop, ShopError};
 
 /// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
+///
+/// An empty document stands for `not-found`, so that it replaces the document of a deleted resource.
 pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
     shop: &Shop,
     caller: &Caller,
@@ -32,6 +34,9 @@ where
         value: list,
         source,
     } = list.await?;
+    if list.json.is_empty() {
+        return Err(ProblemKind::NOT_FOUND.into());
+    }
     let mut response = request.respond_weak(shop, list.hash, list.json.clone());
     response.extensions_mut().insert(list.compressed.clone());
     Ok(with_status(response, source))

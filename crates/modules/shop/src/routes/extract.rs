@@ -19,6 +19,20 @@ impl<S: Send + Sync> FromRequestParts<S> for Sku {
     }
 }
 
+/// Slug in a path. An invalid slug returns `not-found`.
+pub(crate) struct Slug(pub(crate) String);
+
+impl<S: Send + Sync> FromRequestParts<S> for Slug {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let slug = named(parts, state, |slug| {
+            stanchion_catalog::is_slug(&slug).then_some(slug)
+        });
+        slug.await.map(Self)
+    }
+}
+
 /// File name of a rendition in a path. An invalid name returns `not-found`.
 pub(crate) struct RenditionName(pub(crate) String);
 

@@ -3,7 +3,7 @@
 use stanchion_catalog::Status;
 use stanchion_web::auth::{Caller, Scope};
 
-/// Whether the caller can see products that are not active.
+/// Whether the caller can see products that are not active, and private attributes.
 pub(super) fn sees_everything(caller: &Caller) -> bool {
     caller.scopes.allows(Scope::CatalogWrite)
 }

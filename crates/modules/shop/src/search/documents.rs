@@ -85,7 +85,7 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
     let attributes = attributes.iter().flat_map(|(name, value)| {
         value.scalars().iter().map(move |scalar| Attribute {
             name: name.to_owned(),
-            value: text_of(scalar),
+            value: scalar.to_string(),
             is_text: matches!(scalar, Scalar::Text(_)),
         })
     });
@@ -103,13 +103,5 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
         currency: item.price.currency,
         status: product.status.to_string(),
         position,
-    }
-}
-
-/// Returns a value as filters and facets write it.
-pub(crate) fn text_of(scalar: &Scalar) -> String {
-    match scalar {
-        Scalar::Text(text) => text.clone(),
-        other => serde_json::to_string(other).unwrap_or_default(),
     }
 }

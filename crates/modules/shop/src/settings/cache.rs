@@ -8,7 +8,7 @@ use stanchion_kernel::settings::ServerUrl;
 section! {
     /// `[cache]`: the cache of products and lists in the memory of each server.
     [cache] CacheSection {
-        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists.
+        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and groups.
         l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
         /// `aside`: a changed product is loaded by its next reader. `through`: each server loads it immediately.
         policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);

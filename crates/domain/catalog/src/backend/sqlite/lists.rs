@@ -129,7 +129,7 @@ mod tests {
         let by_sku = file.plan(known.sqlite(&[]).sql);
         let used = "SEARCH p USING INDEX stanchion_catalog_products_by_sku";
         assert!(by_sku.contains(used), "{by_sku}");
-        for (_, sort) in Sort::ALL {
+        for sort in Sort::ALL {
             for list in [&LIST, &IN_CATEGORY] {
                 let plan = file.plan(list.sqlite(&[sort.feature(), "sku"]).sql);
                 assert!(plan.contains(used), "{plan}");

@@ -1,4 +1,3 @@
-use std::pin::Pin;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -6,8 +5,8 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use futures_util::stream::{self, Stream, StreamExt as _};
-use stanchion_catalog::Status;
+use futures_util::stream::{self, StreamExt as _};
+use stanchion_catalog::{ExportOptions, Status};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Parameters, boolean, once, unknown};
 use stanchion_web::problem::Problem;
@@ -20,7 +19,8 @@ use crate::routes::visibility::sees_everything;
 /// Export all products
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
-/// database fails during the export, the connection is closed, so that the client can detect an incomplete export.
+/// database fails during the export, the connection is closed, so that the client can detect an incomplete export. Only callers with
+/// `catalog:write` get `private_attributes`.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
         `GET /v1/products/{id}`. An import ignores the additional fields")),
@@ -44,11 +44,11 @@ pub(crate) async fn export_products(
     } else {
         &[Status::Active]
     };
-    let mut chunks: Pin<Box<dyn Stream<Item = _> + Send>> = if complete.unwrap_or_default() {
-        Box::pin(shop.products.catalog().export_complete(statuses))
-    } else {
-        Box::pin(shop.products.catalog().export(statuses))
+    let options = ExportOptions {
+        complete: complete.unwrap_or_default(),
+        private: sees_everything(&caller),
     };
+    let mut chunks = Box::pin(shop.products.catalog().export_with(statuses, options));
     // If the database is unavailable, the first chunk fails, and the client gets a problem instead of an empty export.
     let first: Bytes = chunks
         .next()

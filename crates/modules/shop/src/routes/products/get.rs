@@ -3,20 +3,24 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use stanchion_catalog::Product;
+use stanchion_guard::Class;
+use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Id;
 use stanchion_web::problem::{Problem, ProblemKind};
 
-use super::representation::{etag, may_be_newer};
+use super::representation::{etag, for_writer, may_be_newer};
+use crate::problems::to_problem;
 use crate::routes::caching::{CacheHeaders, with_status};
-use crate::routes::visibility::sees;
-use crate::{Freshness, Shop, Source};
+use crate::routes::visibility::{sees, sees_everything};
+use crate::{Cached, CachedProduct, Freshness, Shop, Source};
 
 /// Get a product
 ///
 /// Callers without `catalog:write` see only active products. The response can come from the cache of the server, which contains all
 /// writes that this server has acknowledged. With `Cache-Control: no-cache`, it contains the writes of all servers. While the database
-/// is unavailable, it can be stale, unless the request has `Cache-Control: stale-if-error=0`.
+/// is unavailable, it can be stale, unless the request has `Cache-Control: stale-if-error=0`. Only callers with `catalog:write` get
+/// `private_attributes`.
 #[utoipa::path(get, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
@@ -53,8 +57,35 @@ pub(crate) async fn get_product(
             found = load(Freshness::Latest).await?;
         }
     }
+    let is_private = sees_everything(&caller)
+        && found
+            .value
+            .as_ref()
+            .is_some_and(|product| product.has_private_attributes);
+    if is_private {
+        found = Box::pin(read_for_writer(&shop, &caller, id)).await?;
+    }
     let product = found.value.filter(|product| sees(&caller, product.status));
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
     let response = request.respond(&shop, etag(&shop, &product), product.json.clone());
     Ok(with_status(response, found.source))
+}
+
+/// Reads a product from the database, because no cache contains private attributes.
+async fn read_for_writer(
+    shop: &Shop,
+    caller: &Caller,
+    id: Uuid,
+) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
+    let catalog = shop.products.catalog().clone();
+    let read = async move { catalog.product(id).await.map_err(to_problem) };
+    let read = shop
+        .products
+        .cache()
+        .admitted(Class::Reads, Some(caller), read);
+    let value = read.await?.as_ref().map(for_writer).transpose();
+    Ok(Cached {
+        value: value.map_err(to_problem)?.map(Arc::new),
+        source: Source::Bypassed,
+    })
 }

@@ -16,17 +16,20 @@ use crate::Shop;
 use crate::problems::ChangeProblems;
 
 /// Schema of a merge patch. It follows [`ProductInput`], so that it gets each new field.
-struct ProductPatch;
+pub(crate) struct ProductPatch;
 
 impl PartialSchema for ProductPatch {
     fn schema() -> RefOr<Schema> {
-        let value = Object::with_type(SchemaType::AnyValue);
-        let attributes = ObjectBuilder::new()
-            .description(Some("Attributes to set; `null` removes one."))
-            .additional_properties(Some(RefOr::<Schema>::from(value)));
+        let attributes = || {
+            let value = Object::with_type(SchemaType::AnyValue);
+            ObjectBuilder::new()
+                .description(Some("Attributes to set; `null` removes one."))
+                .additional_properties(Some(RefOr::<Schema>::from(value)))
+        };
         patch_of::<ProductInput>()
             .property("price", Ref::from_schema_name("PricePatch"))
-            .property("attributes", attributes)
+            .property("attributes", attributes())
+            .property("private_attributes", attributes())
             .into()
     }
 }

@@ -3,13 +3,13 @@
 use axum::http::HeaderMap;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG};
 use bytes::Bytes;
-use stanchion_catalog::{Precondition, Product, Revision};
+use stanchion_catalog::{CatalogError, Precondition, Product, Revision};
 use stanchion_kernel::Timestamp;
-use stanchion_web::conditional::{ETag, Tags, required_if_match};
+use stanchion_web::conditional::{ETag, Tags, body_hash, required_if_match};
 use stanchion_web::problem::Problem;
 
 use crate::routes::caching::{JSON, PRIVATE};
-use crate::{CachedProduct, Shop, ShopError};
+use crate::{CachedProduct, Shop, ShopError, json};
 
 /// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
 pub(super) fn etag(shop: &Shop, product: &CachedProduct) -> ETag {
@@ -62,9 +62,21 @@ pub(super) fn precondition(shop: &Shop, headers: &HeaderMap) -> Result<Precondit
     })
 }
 
-/// Returns the headers and the body of a response with a product.
+/// Writes a product with its private attributes. The hash, and so the entity tag, differs from that of the public document.
+pub(super) fn for_writer(product: &Product) -> Result<CachedProduct, CatalogError> {
+    let json = json(&product.with_private_attributes())?;
+    Ok(CachedProduct {
+        hash: body_hash(&json),
+        json,
+        revision: product.revision(),
+        status: product.status,
+        has_private_attributes: product.private_attributes.reveal().is_some(),
+    })
+}
+
+/// Returns the headers and the body of the response to a write, which contains the private attributes.
 pub(super) fn document(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {
-    let document = CachedProduct::new(product)?;
+    let document = for_writer(product)?;
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, JSON);
     headers.insert(ETAG, etag(shop, &document).header());

@@ -12,7 +12,6 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::Shop;
-use crate::search::text_of;
 
 const STOREFRONT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
@@ -184,7 +183,7 @@ fn filter(query: &mut Query, name: &str, value: &str) -> Result<(), Problem> {
     values.insert(value.to_owned());
     // A list also accepts other forms of a number. The filter of a storefront must select exactly what its facet has counted.
     if query.mode == Mode::Exact {
-        values.extend(Scalar::meanings(value).iter().map(text_of));
+        values.extend(Scalar::meanings(value).iter().map(Scalar::to_string));
     }
     Ok(())
 }

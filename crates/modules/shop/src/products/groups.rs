@@ -1,0 +1,84 @@
+//! Writes to all variants of a slug.
+
+use serde_json::Value;
+use stanchion_catalog::{CatalogError, Edit, FieldError, Precondition, Product, group_revision};
+
+use super::{ATTEMPTS, Products};
+use crate::error::ShopError;
+
+/// Fields in which the variants of a slug differ.
+const NOT_SHARED: [&str; 3] = ["sku", "barcode", "position"];
+
+impl Products {
+    /// Applies a JSON Merge Patch to all variants of a slug in one transaction, and returns their slug afterwards. The
+    /// [`group_revision`] must be one of `revisions`, if they are given.
+    ///
+    /// # Errors
+    /// [`ShopError::GroupChanged`], [`CatalogError::Invalid`] for a field that variants cannot share, and the errors of
+    /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update).
+    pub async fn update_group(
+        &self,
+        slug: &str,
+        revisions: Option<&[String]>,
+        patch: &Value,
+    ) -> Result<String, ShopError> {
+        let update = async {
+            check_shared(patch)?;
+            for _ in 0..ATTEMPTS {
+                let variants = self.catalog().variants(&[slug]).await?;
+                if variants.is_empty() {
+                    return Err(CatalogError::NotFound.into());
+                }
+                if revisions
+                    .is_some_and(|revisions| !revisions.contains(&group_revision(&variants)))
+                {
+                    break;
+                }
+                match self.update_all(variants, patch).await {
+                    // Another client was faster. The next attempt checks the precondition again.
+                    Err(ShopError::Catalog(
+                        CatalogError::NotFound | CatalogError::RevisionConflict { .. },
+                    )) => {}
+                    Err(error) if error.is_conflict() => {}
+                    result => {
+                        return result.map(|()| patch["slug"].as_str().unwrap_or(slug).to_owned());
+                    }
+                }
+            }
+            Err(ShopError::GroupChanged)
+        };
+        self.write(update, |_| None).await
+    }
+
+    async fn update_all(&self, mut variants: Vec<Product>, patch: &Value) -> Result<(), ShopError> {
+        // Imports lock products in the same order.
+        variants.sort_unstable_by(|a, b| a.sku.cmp(&b.sku));
+        let mut tx = self.begin().await?;
+        for variant in variants {
+            let (unchanged, edit) = (
+                Precondition::OneOf(vec![variant.revision()]),
+                Edit::Patch(patch.clone()),
+            );
+            self.catalog()
+                .update(Some(&mut tx), variant.id, &unchanged, edit)
+                .await?;
+        }
+        Ok(tx.commit().await?)
+    }
+}
+
+fn check_shared(patch: &Value) -> Result<(), CatalogError> {
+    let own = NOT_SHARED
+        .into_iter()
+        .filter(|field| patch.get(field).is_some());
+    let dissolves = patch.get("slug").is_some_and(Value::is_null);
+    let reject = |field| FieldError {
+        pointer: format!("/{field}"),
+        message: "cannot have this value for a whole group: change each product instead".to_owned(),
+    };
+    let errors: Vec<FieldError> = own.chain(dissolves.then_some("slug")).map(reject).collect();
+    match errors.is_empty() {
+        true => Ok(()),
+        false => Err(CatalogError::Invalid(errors)),
+    }
+}

@@ -1,0 +1,140 @@
+//! The JSON form of a group.
+
+use std::collections::HashSet;
+
+use serde::Serialize;
+use stanchion_catalog::{AttributeValue, CatalogError, Image, Product, Status, group_revision};
+use stanchion_store::StoreError;
+use utoipa::ToSchema;
+
+use crate::{Availability, Products};
+
+/// The variants of a slug, with everything that a product page shows.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Group {
+    /// Slug of the variants.
+    slug: String,
+    /// State of the variants, without their stock. Send it in `If-Match`, in quotes, to update the group.
+    revision: String,
+    /// Best availability of any variant.
+    availability: Availability,
+    /// Options with their values, in the order of the variants.
+    options: Vec<GroupOption>,
+    /// Ready images of all variants, in order. An image that several variants have occurs once.
+    images: Vec<Image>,
+    /// Variants by position, at most 2,048.
+    variants: Vec<Variant>,
+}
+
+/// An attribute that distinguishes variants.
+#[derive(Serialize, ToSchema)]
+struct GroupOption {
+    /// Name of the attribute.
+    name: String,
+    /// Its values as strings.
+    values: Vec<String>,
+}
+
+/// A product in a group.
+#[derive(Serialize, ToSchema)]
+struct Variant {
+    availability: Availability,
+    product: Product,
+}
+
+impl Group {
+    /// Reads a group from the database; `None` without variants. Without `any_status`, only active variants count.
+    pub(super) async fn read(
+        products: &Products,
+        slug: String,
+        any_status: bool,
+    ) -> Result<Option<Self>, CatalogError> {
+        let mut variants = products.catalog().variants(&[&slug]).await?;
+        variants.retain(|variant| any_status || variant.status == Status::Active);
+        if variants.is_empty() {
+            return Ok(None);
+        }
+        let levels = Availability::read(products.stock(), &variants).await?;
+        let best = [Availability::InStock, Availability::Low]
+            .into_iter()
+            .find(|level| levels.contains(level));
+        Ok(Some(Self {
+            slug,
+            revision: group_revision(&variants),
+            availability: best.unwrap_or(Availability::SoldOut),
+            options: options(&variants).map_err(|error| StoreError::Corrupt(error.to_string()))?,
+            images: images(&variants),
+            variants: variants
+                .into_iter()
+                .zip(levels)
+                .map(|(product, availability)| Variant {
+                    availability,
+                    product,
+                })
+                .collect(),
+        }))
+    }
+}
+
+fn options(variants: &[Product]) -> serde_json::Result<Vec<GroupOption>> {
+    let (mut options, mut seen) = (Vec::<GroupOption>::new(), HashSet::new());
+    for variant in variants {
+        let attributes = variant.attributes.parse()?;
+        for name in &variant.options {
+            let Some(AttributeValue::One(value)) = attributes.get(name) else {
+                continue;
+            };
+            if !seen.insert((name, value.to_string())) {
+                continue;
+            }
+            match options.iter_mut().find(|option| option.name == *name) {
+                Some(option) => option.values.push(value.to_string()),
+                None => options.push(GroupOption {
+                    name: name.clone(),
+                    values: vec![value.to_string()],
+                }),
+            }
+        }
+    }
+    Ok(options)
+}
+
+/// Lists the images that have renditions. Equal files have the same renditions.
+fn images(variants: &[Product]) -> Vec<Image> {
+    let mut seen = HashSet::new();
+    let all = variants.iter().flat_map(|variant| &variant.images);
+    all.filter(|image| {
+        image
+            .renditions
+            .first()
+            .is_some_and(|first| seen.insert(&first.url))
+    })
+    .cloned()
+    .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_image_of_several_variants_occurs_once() {
+        let id = stanchion_kernel::Uuid::nil();
+        let image = |url| {
+            json!({"id": id, "state": "ready", "position": 0, "media_type": "image/png", "width": 1, "height": 1,
+                "renditions": [{"width": 1, "height": 1, "format": "webp", "bytes": 1, "url": url}]})
+        };
+        let variants = [["red", "size chart"], ["size chart", "blue"]].map(|urls| {
+            let variant = json!({"id": id, "sku": "A", "name": "Tee", "description": "", "category": "tops", "attributes": {},
+                "price": {"amount": 1, "currency": "EUR"}, "status": "active", "images": urls.map(image), "version": 1,
+                "created_at": "2024-01-01T00:00:00Z", "updated_at": "2024-01-01T00:00:00Z"});
+            serde_json::from_str(&variant.to_string()).unwrap()
+        });
+        let urls = images(&variants)
+            .into_iter()
+            .map(|image| image.renditions[0].url.clone());
+        assert_eq!(urls.collect::<Vec<_>>(), ["red", "size chart", "blue"]);
+    }
+}
