@@ -104,7 +104,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::Store`] if the database fails.
     pub async fn page_of(&self, ids: &[Uuid]) -> Result<Vec<Option<Product>>, CatalogError> {
-        let found = self.backend.products(ids).await?.into_iter();
+        let found = self.products(ids).await?.into_iter();
         let mut found: HashMap<Uuid, Product> =
             found.map(|product| (product.id, product)).collect();
         let mut size = SizeLimit::new(MAX_PAGE_BYTES);

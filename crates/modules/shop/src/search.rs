@@ -79,10 +79,10 @@ impl Search {
     /// Creates a search without an index.
     ///
     /// # Errors
-    /// If a synonym is invalid.
+    /// If a synonym or `media.public_url` is invalid.
     pub(crate) fn new(products: &Products, settings: &ShopSettings) -> anyhow::Result<Self> {
         let analyzer = Analyzer::new(settings.catalog.language, &settings.search.synonyms);
-        let format = format!("{} {:?}", settings.format, settings.media.public_url);
+        let format = [&settings.format, settings.media.base_url()?].concat();
         let store = &products.host().store;
         Ok(Self(Arc::new(Inner {
             products: products.clone(),

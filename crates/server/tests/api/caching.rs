@@ -97,7 +97,7 @@ async fn a_caller_is_not_shed_with_the_load_of_another_one() {
                 .unwrap(),
         );
     }
-    let load = || async { Ok("[]".into()) };
+    let load = || async { Ok::<_, stanchion_shop::ShopError>("[]".into()) };
     let key = ListKey::Products(Default::default());
     let mut reads = [(); 2].map(|()| {
         world

@@ -64,7 +64,7 @@ CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted
 -- Index of the column `collections` of undeleted products. Products without collections never run the function.
 CREATE TABLE stanchion_catalog.collections (
     category text NOT NULL,
-    status text NOT NULL,
+    status text COLLATE "C" NOT NULL,
     product_id uuid NOT NULL,
     PRIMARY KEY (category, status, product_id)
 );

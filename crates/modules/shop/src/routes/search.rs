@@ -30,7 +30,7 @@ const PREFERRED: Duration = Duration::from_secs(1);
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SearchPage<'a> {
     /// One item for each group of variants, in order.
-    #[schema(value_type = Vec<SearchItem>)]
+    #[schema(value_type = Vec<SearchItem<'static>>)]
     items: Vec<Box<RawValue>>,
     /// Number of items on all pages.
     total: usize,
@@ -124,7 +124,7 @@ struct Correction<'a> {
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
     ),
     responses(
-        (status = 200, description = "Page of results", body = SearchPage, headers(
+        (status = 200, description = "Page of results", body = SearchPage<'static>, headers(
             ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
             ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "Present if the index is more than a second old (RFC 9211)"),

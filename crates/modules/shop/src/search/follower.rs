@@ -247,7 +247,7 @@ impl<'a> Follower<'a> {
                 (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
                 (CATEGORY_TOPIC, _) => has_categories = true,
                 (stanchion_stock::TOPIC, _) => {
-                    levels.push((key, Availability::of_state(state.as_deref())))
+                    levels.push((key, Availability::of_state(state.as_deref())));
                 }
                 _ => {}
             }

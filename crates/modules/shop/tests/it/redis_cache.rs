@@ -92,7 +92,7 @@ impl Server {
             category: Some(category.to_owned()),
             ..ListQuery::default()
         };
-        let load = || async { Ok(Bytes::from_static(b"{}")) };
+        let load = || async { Ok::<_, stanchion_shop::ShopError>(Bytes::from_static(b"{}")) };
         let key = ListKey::Products(query);
         let list = self.cache.list(&key, Freshness::Latest, None, load);
         list.await.unwrap().source

@@ -10,7 +10,7 @@ WITH RECURSIVE tree (name) AS (
     FROM stanchion_catalog.products
     WHERE id = ANY (ARRAY(
         SELECT product_id FROM stanchion_catalog.collections WHERE category = ANY (ARRAY(SELECT name FROM tree)) AND status = :status))
-), candidates AS (
+), categorized AS (
     SELECT p.* FROM tree, LATERAL (
         SELECT
         {keys}
@@ -23,11 +23,18 @@ WITH RECURSIVE tree (name) AS (
         p.category DESC, --? !name !price
         {order}
     ) AS p
-    UNION
-    SELECT
-    {keys}
-    FROM collected AS p
-    {filter}
+    ORDER BY
+    {order}
+), candidates AS (
+    SELECT * FROM categorized
+    UNION (
+        SELECT
+        {keys}
+        FROM collected AS p
+        {filter}
+        ORDER BY
+        {order}
+    )
 )
 SELECT
     {product}
