@@ -22,11 +22,11 @@ impl Connection {
 
     /// Sends a request and returns the body of the response.
     ///
-    /// Fails if the status is not 200, 201 or 204, or if the length of the body is unknown.
+    /// Fails if the status is not 2xx, or if the length of the body is unknown.
     pub(crate) async fn send(&mut self, request: &[u8]) -> anyhow::Result<&[u8]> {
         let status = self.status(request).await?;
         ensure!(
-            matches!(status, 200 | 201 | 204),
+            matches!(status, 200..300),
             "{status} {}",
             String::from_utf8_lossy(&self.body)
         );

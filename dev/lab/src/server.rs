@@ -12,7 +12,7 @@ use crate::connection::request;
 /// The released binary.
 pub(crate) struct Binary {
     path: PathBuf,
-    /// Temporary directory with an image store for each database.
+    /// Temporary directory with an image store and a search index for each database.
     images: Arc<TempDir>,
 }
 
@@ -24,7 +24,8 @@ pub(crate) struct Server {
     _images: Arc<TempDir>,
 }
 
-const START: Duration = Duration::from_secs(30);
+/// Timeout for the start of a server, which includes the first build of its search index.
+const START: Duration = Duration::from_mins(2);
 const COMMAND: Duration = Duration::from_mins(5);
 
 impl Binary {
@@ -32,8 +33,17 @@ impl Binary {
         Self::build_with("")
     }
 
-    /// Builds the binary with optional features, which commas separate.
+    /// Builds the binary with optional features, which commas separate. `LAB_SERVER_BINARY` names a binary to use instead.
     pub(crate) fn build_with(features: &str) -> anyhow::Result<Self> {
+        let path = match std::env::var_os("LAB_SERVER_BINARY") {
+            Some(path) => std::fs::canonicalize(path).context("cannot find LAB_SERVER_BINARY")?,
+            None => Self::compile(features)?,
+        };
+        let images = Arc::new(TempDir::new()?);
+        Ok(Self { path, images })
+    }
+
+    fn compile(features: &str) -> anyhow::Result<PathBuf> {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut build = Command::new(cargo);
         // Build scripts depend on these variables of our own package and would run again each time.
@@ -63,22 +73,21 @@ impl Binary {
                 .then(|| message["executable"].as_str().map(PathBuf::from))
                 .flatten()
         });
-        Ok(Self {
-            path: path.context("the output of cargo contains no executable")?,
-            images: Arc::new(TempDir::new()?),
-        })
+        path.context("the output of cargo contains no executable")
     }
 
-    /// Creates a command that uses `database` and a temporary directory for its images. All other settings that affect the speed have their
-    /// defaults.
+    /// Creates a command that uses `database` and temporary directories for its images and its search index. All other settings that
+    /// affect the speed have their defaults.
     pub(crate) fn command(&self, database: &str, arguments: &[&str]) -> Process {
         // An image store belongs to one database.
         let directory = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        let index = self.images.path().join(format!("search-{directory}"));
         let images = self.images.path().join(directory);
         Process::new(&self.path)
             .args(arguments)
             .env("STANCHION_DATABASE__URL", database)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+            .env("STANCHION_SEARCH__DIRECTORY", index)
             .env(
                 "STANCHION_MEDIA__STORE",
                 format!("file:{}", images.display()),
@@ -97,7 +106,7 @@ impl Binary {
         self.serve_with(database, more, &[]).await
     }
 
-    /// Starts a server with further environment variables.
+    /// Starts a server with further environment variables, and waits until it is ready.
     pub(crate) async fn serve_with(
         &self,
         database: &str,
@@ -110,7 +119,7 @@ impl Binary {
         let command = self.command(database, &arguments);
         let running = command.envs(variables.iter().copied()).start();
         let base = format!("http://{listen}");
-        wait_until_up(&listen, "/healthz").await?;
+        wait_until_up(&listen, "/readyz").await?;
         Ok(Server {
             running,
             base,
@@ -142,6 +151,12 @@ impl Server {
 
     pub(crate) fn kill9(&self) {
         self.running.kill9();
+    }
+
+    /// Kills the server and waits for its end, so that its files are unlocked.
+    pub(crate) async fn end(self) {
+        self.kill9();
+        self.running.wait(START).await;
     }
 
     /// Values of metrics by their names with labels; 0 for a metric that does not exist yet.

@@ -1,7 +1,6 @@
 pub(crate) mod bulk;
 mod footprint;
 pub(crate) mod reads;
-mod relevance;
 mod writes;
 
 use std::path::{Path, PathBuf};
@@ -27,9 +26,6 @@ pub(crate) struct Options {
     /// Import and export 10^6 lines.
     #[arg(long)]
     soak: bool,
-    /// Print only the relevance of the search, and write no files.
-    #[arg(long)]
-    only_relevance: bool,
     /// Directory for the results.
     #[arg(long, default_value = "docs/benchmarks")]
     out: PathBuf,
@@ -71,17 +67,12 @@ impl Bench {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let mut report = Report::new("Catalog performance");
-    relevance::measure(&mut report).await?;
-    if options.only_relevance {
-        return Ok(());
-    }
     let mut bench = Bench {
         binary: Binary::build()?,
         directory: tempfile::tempdir()?,
         postgres: Postgres::start_durable().await,
         seconds: options.seconds,
-        report,
+        report: Report::new("Catalog performance"),
     };
     footprint::measure(&mut bench).await?;
     let lines = if options.soak {

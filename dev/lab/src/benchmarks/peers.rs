@@ -3,6 +3,7 @@
 mod jobs;
 mod limits;
 mod products;
+mod search;
 
 use std::path::PathBuf;
 
@@ -22,9 +23,12 @@ pub(crate) struct Options {
     /// Number of products
     #[arg(long, default_value_t = 10_000)]
     products: usize,
-    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker` or `gubernator`
+    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`, `gubernator` or `meilisearch`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
+    /// Directory with `catalog.ndjson` and `queries.txt` for the search; without it, demo products are generated
+    #[arg(long)]
+    catalog: Option<PathBuf>,
     /// Directory for the report
     #[arg(long, default_value = "docs/benchmarks")]
     out: PathBuf,
@@ -94,6 +98,10 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     limits::measure(&mut bench).await?;
     products::measure(&mut bench).await?;
     jobs::measure(&mut bench).await?;
+    search::measure(&bench, options).await?;
+    if bench.comparisons.is_empty() {
+        return Ok(());
+    }
     let Bench {
         comparisons,
         mut report,

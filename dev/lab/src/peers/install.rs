@@ -51,3 +51,11 @@ pub(crate) fn npm(directory: &Path, package: &str) -> anyhow::Result<()> {
     npm.args(["install", "--no-audit", "--no-fund", "--silent", "--prefix"]);
     tool::text(npm.arg(directory).arg(package), "nodejs and npm").map(drop)
 }
+
+/// Installs a package of conda-forge into the new environment `prefix`.
+pub(crate) fn conda(prefix: &Path, package: &str) -> anyhow::Result<()> {
+    let mut micromamba = Command::new("micromamba");
+    micromamba.args(["create", "--yes", "--quiet", "--channel=conda-forge"]);
+    micromamba.arg("--prefix").arg(prefix).arg(package);
+    tool::text(&mut micromamba, "micromamba").map(drop)
+}

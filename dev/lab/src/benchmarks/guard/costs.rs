@@ -88,14 +88,14 @@ async fn rejections(report: &mut Report) -> anyhow::Result<()> {
             let mut stream = TcpStream::connect(server.address())?;
             stream.write_all(&request(
                 "GET",
-                &format!("/v1/products?q=w{round}x{n}"),
+                &format!("/v1/products?sku=w{round}x{n}"),
                 key,
                 "",
             ))?;
             hanging.push(stream);
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
-        rejections.push(microseconds(ours, "/v1/products?q=lamp", key, true)?);
+        rejections.push(microseconds(ours, "/v1/products?sort=price", key, true)?);
         lock.rollback().await?;
     }
     let ratio = ratio(&rejections, &reads);

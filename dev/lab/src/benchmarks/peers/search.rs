@@ -1,0 +1,186 @@
+//! Search and facets beside Meilisearch. The results have a report of their own.
+
+mod changes;
+mod meilisearch;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use stanchion::demo;
+use stanchion_kernel::Clock;
+
+use self::meilisearch::{Meilisearch, PEER};
+use super::{Bench, Options, ROUNDS};
+use crate::benchmarks::catalog::bulk::generate;
+use crate::peers::wrk::{self, Load, Plan};
+use crate::report::Report;
+use crate::server::{Server, memory_mib};
+use crate::summary::{Summary, median, ratio};
+
+const CLIENTS: u32 = 4;
+const P99_TARGET_MS: f64 = 10.0;
+/// 200 MB.
+const MEMORY_TARGET_MIB: f64 = 200e6 / 1_048_576.0;
+
+/// Files with products and queries.
+struct Data {
+    catalog: PathBuf,
+    queries: PathBuf,
+    /// Attributes that are counted as facets, beside the category.
+    attributes: [&'static str; 4],
+}
+
+/// State of the comparison.
+struct Search<'a> {
+    bench: &'a Bench,
+    data: Data,
+    report: Report,
+    /// API key without `catalog:write`, whose searches do not wait for the index.
+    key: String,
+}
+
+pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<()> {
+    if !bench.wants("meilisearch") {
+        return Ok(());
+    }
+    let directory = bench.directory.path();
+    let data = match &options.catalog {
+        Some(directory) => Data::in_directory(directory, "brand"),
+        None => Data::generate(directory, bench.products)?,
+    };
+    let theirs = Meilisearch::start(directory).await?;
+    let indexed = theirs.index(&data).await?;
+    let url = format!("sqlite:{}", directory.join("search.db").display());
+    let (imported, ()) = timed(bench.binary.import(&url, &data.catalog)).await?;
+    let mut search = Search {
+        bench,
+        data,
+        report: Report::new("Search performance"),
+        key: bench.binary.create_key(&url, "catalog:read").await?,
+    };
+    let ours = search.start(&url, imported, indexed).await?;
+    search.compare(&ours, &theirs, false)?;
+    search.compare(&ours, &theirs, true)?;
+    drop(theirs);
+    let writer = bench.binary.create_key(&url, "catalog:write").await?;
+    changes::measure(&mut search, &ours, &writer).await?;
+    let method = include_str!("search/method.md");
+    search.report.section("What is measured", method);
+    search.report.write(&options.out, "search")
+}
+
+impl Data {
+    fn in_directory(directory: &Path, attribute: &'static str) -> Self {
+        Self {
+            catalog: directory.join("catalog.ndjson"),
+            queries: directory.join("queries.txt"),
+            attributes: ["color", "size", "material", attribute],
+        }
+    }
+
+    /// Writes demo products, and the first three words of each name as a query. Demo products have no brand.
+    fn generate(directory: &Path, count: usize) -> anyhow::Result<Self> {
+        let data = Self::in_directory(directory, "weight_g");
+        generate(&data.catalog, count)?;
+        let queries = demo::products(demo::SEED, count).map(|product| {
+            let words: Vec<_> = product.name.split(' ').take(3).collect();
+            words.join(" ") + "\n"
+        });
+        std::fs::write(&data.queries, queries.collect::<String>())?;
+        Ok(data)
+    }
+}
+
+impl Search<'_> {
+    /// Starts a server without an index, and then again with the index on disk. The arguments are durations in seconds.
+    async fn start(&mut self, url: &str, imported: f64, indexed: f64) -> anyhow::Result<Server> {
+        let (built, first) = timed(self.bench.binary.serve(url, &[])).await?;
+        first.end().await;
+        let (restarted, server) = timed(self.bench.binary.serve(url, &[])).await?;
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        let (resident, _) = memory_mib(server.pid()).context("the server ended")?;
+        let lines = std::fs::read_to_string(&self.data.catalog)?.lines().count();
+        let report = &mut self.report;
+        let what = format!("import of {lines} variants into SQLite");
+        report.note(&what, format!("{imported:.1} s"), String::new());
+        report.note(
+            "first start until ready, with the build of the index",
+            format!("{built:.1} s"),
+            format!("{PEER} stores and indexes them in {indexed:.1} s"),
+        );
+        let (what, measured) = ("restart until ready", format!("{restarted:.2} s"));
+        let met = Some(restarted <= 1.0);
+        report.row(what, measured, String::new(), "≤ 1 s", met);
+        let (what, measured) = ("idle resident memory", format!("{resident:.0} MiB"));
+        let met = Some(resident < MEMORY_TARGET_MIB);
+        report.row(what, measured, String::new(), "< 200 MB", met);
+        Ok(server)
+    }
+
+    /// Loads both servers alternately.
+    fn compare(&mut self, server: &Server, peer: &Meilisearch, facets: bool) -> anyhow::Result<()> {
+        let (what, target, attributes) = if facets {
+            ("with five facets", 2.0, self.data.attributes.as_slice())
+        } else {
+            ("without facets", 1.0, [].as_slice())
+        };
+        let urls = [url(server, attributes), peer.url(attributes)];
+        let (mut rates, mut p99) = ([vec![], vec![]], [vec![], vec![]]);
+        for round in 0..=ROUNDS {
+            for (at, url) in urls.iter().enumerate() {
+                // The first round only fills the page cache.
+                let load = self.load(url, if round == 0 { 1 } else { self.bench.seconds })?;
+                if round > 0 {
+                    rates[at].push(load.requests_per_second);
+                    p99[at].push(load.p99_ms);
+                }
+            }
+        }
+        let ratio = ratio(&rates[0], &rates[1]);
+        self.report.row(
+            &format!("searches {what}, {CLIENTS} clients"),
+            Summary::of(&rates[0]).rate(),
+            format!("{ratio:.2} × {} of {PEER}", Summary::of(&rates[1]).rate()),
+            &format!("≥ {target} ×"),
+            Some(ratio >= target),
+        );
+        let beside = format!("{:.1} ms of {PEER}", median(&p99[1]));
+        self.latency(&format!("p99 {what}"), median(&p99[0]), beside);
+        Ok(())
+    }
+
+    fn latency(&mut self, what: &str, p99: f64, beside: String) {
+        let (measured, met) = (format!("{p99:.1} ms"), Some(p99 <= P99_TARGET_MS));
+        self.report.row(what, measured, beside, "≤ 10 ms", met);
+    }
+
+    /// Sends the queries in the order of their file. Meilisearch has no master key and ignores ours.
+    fn load(&self, url: &str, seconds: u32) -> anyhow::Result<Load> {
+        let queries = self.data.queries.to_string_lossy();
+        wrk::run_without_errors(&Plan {
+            url,
+            key: Some(&self.key),
+            connections: CLIENTS,
+            seconds,
+            script: &include_str!("search/queries.lua").replace("FILE", &queries),
+        })
+    }
+}
+
+/// Returns the URL of a search without its text. With attributes, the category is a facet too.
+fn url(server: &Server, attributes: &[&str]) -> String {
+    let url = format!("{}/v1/search?limit=24", server.base);
+    match attributes {
+        [] => url,
+        _ => format!("{url}&facet=category&facet={}", attributes.join("&facet=")),
+    }
+}
+
+/// Returns the duration of some work in seconds, and its result.
+async fn timed<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<(f64, T)> {
+    let clock = Clock::system();
+    let began = clock.monotonic();
+    let result = work.await?;
+    Ok(((clock.monotonic() - began).as_secs_f64(), result))
+}

@@ -1,0 +1,95 @@
+//! A private Meilisearch with the settings of a shop with variants.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use serde_json::{Value, json};
+use stanchion_testkit::{Process, Running, free_port};
+
+use super::{Data, timed};
+use crate::connection::{Connection, request};
+use crate::peers::install;
+use crate::server::{get_body, wait_until_up};
+
+pub(super) const PEER: &str = "Meilisearch 1.5";
+const PACKAGE: &str = "meilisearch=1.5";
+/// Fields that an item of `GET /v1/search` has too.
+const RETRIEVED: &str = "sku,slug,name,category,price,compare_at_amount,attributes";
+
+pub(super) struct Meilisearch {
+    address: String,
+    _running: Running,
+}
+
+impl Meilisearch {
+    pub(super) async fn start(directory: &Path) -> anyhow::Result<Self> {
+        let prefix = directory.join("meilisearch");
+        install::conda(&prefix, PACKAGE)?;
+        let address = format!("127.0.0.1:{}", free_port());
+        let running = Process::new(prefix.join("bin/meilisearch"))
+            .cwd(directory)
+            .args(["--no-analytics", "--http-addr", &address])
+            // By default it logs each request, which Stanchion does not.
+            .args(["--log-level=WARN", "--http-payload-size-limit=4GB"])
+            .start();
+        wait_until_up(&address, "/health").await?;
+        Ok(Self {
+            address,
+            _running: running,
+        })
+    }
+
+    /// Indexes the active products in one batch, and returns the duration in seconds.
+    pub(super) async fn index(&self, data: &Data) -> anyhow::Result<f64> {
+        let settings = json!({
+            "distinctAttribute": "slug",
+            "searchableAttributes": ["name", "sku", "category", "attributes", "description"],
+            "filterableAttributes": facets(&data.attributes),
+        });
+        self.run("PATCH", "settings", &settings.to_string()).await?;
+        let catalog = std::fs::read_to_string(&data.catalog)?;
+        let mut documents = Vec::new();
+        for line in catalog.lines() {
+            if serde_json::from_str::<Value>(line)?["status"] == "active" {
+                documents.push(line);
+            }
+        }
+        let documents = format!("[{}]", documents.join(","));
+        let added = self.run("POST", "documents?primaryKey=sku", &documents);
+        Ok(timed(added).await?.0)
+    }
+
+    /// Returns the URL of a search without its text. With attributes, the category is a facet too.
+    pub(super) fn url(&self, attributes: &[&str]) -> String {
+        let url = format!(
+            "http://{}/indexes/products/search?limit=24&attributesToRetrieve={RETRIEVED}",
+            self.address
+        );
+        match attributes {
+            [] => url,
+            _ => format!("{url}&facets={}", facets(attributes).join(",")),
+        }
+    }
+
+    /// Changes the index, and waits for the task that applies the change.
+    async fn run(&self, method: &str, path: &str, body: &str) -> anyhow::Result<()> {
+        let change = request(method, &format!("/indexes/products/{path}"), "none", body);
+        let mut connection = Connection::open(&self.address).await?;
+        let task: Value = serde_json::from_slice(connection.send(&change).await?)?;
+        let path = format!("/tasks/{}", task["taskUid"]);
+        loop {
+            let task: Value = serde_json::from_str(&get_body(&self.address, &path).await?)?;
+            match task["status"].as_str().context("no status")? {
+                "succeeded" => return Ok(()),
+                "enqueued" | "processing" => tokio::time::sleep(Duration::from_millis(50)).await,
+                _ => bail!("a task of Meilisearch has failed: {task}"),
+            }
+        }
+    }
+}
+
+fn facets(attributes: &[&str]) -> Vec<String> {
+    let attributes = attributes.iter().map(|name| format!("attributes.{name}"));
+    attributes.chain(["category".to_owned()]).collect()
+}
