@@ -9,6 +9,7 @@ mod interface;
 mod locking;
 mod previous;
 mod promtool;
+mod storefront;
 mod workers;
 
 use std::process::Command;

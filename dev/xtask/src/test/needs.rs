@@ -91,6 +91,9 @@ const TOOLS: &[Need] = &[
     Debian("systemd-analyze", "systemd"),
     Debian("haproxy", "haproxy"),
     Debian("nginx", "nginx-light"),
+    // A browser for the example storefront. This package of Playwright downloads no browser of its own.
+    Debian("chromium", "chromium"),
+    Npm("playwright-core@1"),
 ];
 /// Further needs of its slow tests.
 const SLOW_TOOLS: &[Need] = &[

@@ -1,0 +1,151 @@
+// Serves `examples/storefront` on its own origin, and uses it like a shopper. Arguments: the origins of the API and of the shop.
+const assert = require("node:assert/strict");
+const { execSync } = require("node:child_process");
+const fs = require("node:fs/promises");
+const http = require("node:http");
+const path = require("node:path");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { chromium } = require("playwright-core");
+
+const [api, shop] = process.argv.slice(2);
+const FILES = path.join(__dirname, "../../../../../examples/storefront");
+const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript" };
+const DEADLINE_MS = 60_000;
+const HOSTILE = `<img src=x onerror="window.injected=1"><script>window.injected=1</script>`;
+
+async function serveFile(request, response) {
+  const name = path.basename(new URL(request.url, shop).pathname) || "index.html";
+  const text = await fs.readFile(path.join(FILES, name), "utf8").catch(() => null);
+  response.writeHead(text ? 200 : 404, { "content-type": TYPES[path.extname(name)] ?? "text/plain" });
+  response.end(name === "config.js" ? text.replace("http://127.0.0.1:8080", api) : text);
+}
+
+async function post(route, body) {
+  const headers = { authorization: `Bearer ${process.env.STANCHION_KEY}`, "content-type": "application/json" };
+  const response = await fetch(api + route, { method: "POST", headers, body: JSON.stringify(body) });
+  assert.ok(response.ok, await response.text());
+}
+
+// Waits until an item of a search meets a condition.
+async function searchable(query, condition) {
+  for (const end = Date.now() + DEADLINE_MS; Date.now() < end; await sleep(50)) {
+    const { items = [] } = await (await fetch(`${api}/v1/search?${query}`)).json();
+    if (items.some(condition)) return;
+  }
+  assert.fail(`no such item in ${query}`);
+}
+
+// A tab that records its API requests and its errors.
+class Shopper {
+  requests = [];
+  errors = [];
+
+  constructor(page) {
+    this.page = page;
+    page.setDefaultTimeout(DEADLINE_MS);
+    page.on("pageerror", (error) => this.errors.push(error));
+    page.on("request", (request) => {
+      if (request.resourceType() !== "image" && !request.url().startsWith(`${shop}/`)) this.requests.push(request);
+    });
+  }
+
+  // Runs an action that opens a page, checks that the page needed one request, and returns the body of the response.
+  async open(action, status = 200) {
+    await Promise.all([this.page.waitForEvent("load"), action()]);
+    await this.page.waitForSelector("main:not([aria-busy])");
+    // This fails for an image that cannot be loaded.
+    await this.page.evaluate(() => Promise.all([...document.images].map((image) => image.decode())));
+    const requests = this.requests.splice(0);
+    assert.equal(requests.length, 1, `${this.page.url()}: ${requests.map((it) => it.url())}`);
+    assert.equal((await requests[0].allHeaders()).authorization, undefined);
+    const response = await requests[0].response();
+    assert.equal(response?.status(), status, await this.text("main"));
+    assert.equal(await this.page.getByRole("alert").count(), status === 200 ? 0 : 1, await this.text("main"));
+    assert.deepEqual(this.errors, []);
+    return response.json();
+  }
+
+  visit = (query, status) => this.open(() => this.page.goto(`${shop}/?${query}`), status);
+  follow = (selector) => this.open(() => this.page.locator(selector).first().click());
+  text = (selector) => this.page.locator(selector).first().textContent();
+  names = () => this.page.locator(".card h2").allTextContents();
+}
+
+async function browse(shopper) {
+  const { page } = shopper;
+  await searchable("sort=newest", (item) => item.image?.state === "ready");
+  const all = await shopper.visit("utm_source=newsletter");
+  assert.equal((await shopper.names()).length, 24);
+  const images = await page.evaluate(() => [...document.images].map((image) => image.naturalWidth > 0 && image.currentSrc));
+  assert.ok(images.length > 0 && images.every((url) => url.startsWith(`${api}/media/`)), String(images));
+
+  const second = await shopper.follow(".pages >> text=Next");
+  assert.equal(await shopper.text(".pages [aria-current]"), "2");
+  assert.ok(second.items.every((item) => !all.items.some(({ id }) => id === item.id)));
+
+  for (const facet of ["category", "color"]) {
+    const choice = `[name=${facet}] .choice`;
+    const count = Number(await shopper.text(`${choice} small`));
+    assert.equal((await shopper.follow(choice)).total, count);
+    assert.equal(await shopper.text(`${choice}[aria-current] small`), String(count));
+  }
+  await page.getByLabel("Lowest price").fill("20.5");
+  await shopper.follow("button:text-is('Go')");
+  assert.equal(new URL(page.url()).searchParams.get("price_min"), "2050");
+  await shopper.follow("text=In stock only");
+  const cheapest = await shopper.open(() => page.getByLabel("Sort by").selectOption("price"));
+  assert.ok(cheapest.items[0].price.amount >= 2050);
+
+  await shopper.visit(`id=${all.items[0].id}`);
+  assert.equal(await shopper.text("h1"), all.items[0].name);
+  await shopper.visit("product=unknown", 404);
+}
+
+async function search(shopper) {
+  await shopper.page.getByRole("searchbox").fill("rain jaket");
+  await shopper.follow("header button");
+  assert.equal(await shopper.text(".corrections a"), "rain jacket");
+  assert.match((await shopper.names())[0], /rain jacket/);
+  const group = await shopper.follow(".card");
+  assert.equal(await shopper.page.locator(".options button").count(), group.options.flatMap((it) => it.values).length);
+  assert.equal(await shopper.text(".availability"), "In stock");
+}
+
+// A group with markup in its data, a currency without decimals, and a variant that is sold out.
+async function pickVariant(shopper) {
+  const { page } = shopper;
+  for (const [position, size] of ["S", HOSTILE].entries()) {
+    await post("/v1/products", {
+      sku: `ODD-${position}`, slug: "ふろしき", options: ["size"], position, attributes: { size }, status: "active", category: "bags",
+      name: `Furoshiki ${HOSTILE}`, description: `<p>Cloth</p>${HOSTILE}`, price: { amount: 1999 + position, currency: "JPY" },
+    });
+  }
+  await post("/v1/stock/ODD-0/adjustments", { delta: 100 });
+  await searchable("q=furoshiki", (item) => item.price_range.max === 2000);
+  await shopper.visit("q=furoshiki");
+  assert.deepEqual(await shopper.names(), [`Furoshiki ${HOSTILE}`]);
+  assert.equal(await shopper.text(".price"), "From ¥1,999");
+  await shopper.follow(".card");
+  const shown = () => Promise.all([".price", ".availability", ".description"].map(shopper.text));
+  await page.getByRole("button", { name: "S", exact: true }).click();
+  assert.deepEqual(await shown(), ["¥1,999", "In stock", "Cloth"]);
+  await page.getByRole("button", { name: HOSTILE }).click();
+  assert.deepEqual(await shown(), ["¥2,000", "Sold out", "Cloth"]);
+  assert.equal(await page.evaluate(() => window.injected), undefined);
+  assert.deepEqual([shopper.requests, shopper.errors], [[], []]);
+}
+
+async function main() {
+  const { hostname, port } = new URL(shop);
+  http.createServer(serveFile).listen(port, hostname).unref();
+  const browser = await chromium.launch({ executablePath: execSync("command -v chromium", { encoding: "utf8" }).trim() });
+  try {
+    // Without the content security policy, the test shows that the code alone prevents script injection.
+    const shopper = new Shopper(await browser.newPage({ bypassCSP: true }));
+    for (const step of [browse, search, pickVariant]) await step(shopper);
+  } finally {
+    await browser.close();
+  }
+}
+
+main();

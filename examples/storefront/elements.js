@@ -1,0 +1,37 @@
+import { money } from "./money.js";
+
+export const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", sold_out: "Sold out" };
+
+// Creates an element. Strings among the children become text nodes and are never parsed, so product data cannot inject a script.
+export function h(tag, attributes = {}, ...children) {
+  const element = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
+    else if (isSet(value)) element.setAttribute(name, value);
+  }
+  element.append(...children.flat(Infinity).filter(isSet));
+  return element;
+}
+
+const isSet = (value) => value !== undefined && value !== null && value !== false;
+
+// Turns the name of an attribute into a heading.
+export const heading = (name) => name.charAt(0).toUpperCase() + name.slice(1).replaceAll("_", " ");
+
+// Shows an image with all its widths, so that the browser picks one for `sizes`. Without renditions, it shows a placeholder.
+export function photo(image, name, sizes) {
+  const all = image?.renditions ?? [];
+  if (all.length === 0) return h("div", { class: "photo missing", "aria-hidden": "true" }, [...name][0]);
+  const format = all.some((it) => it.format === "webp") ? "webp" : all[0].format;
+  const renditions = all.filter((it) => it.format === format);
+  const srcset = renditions.map((it) => `${it.url} ${it.width}w`).join(", ");
+  return h("img", { class: "photo", sizes, srcset, src: renditions[0].url, alt: image.alt ?? name });
+}
+
+// Shows the price of a variant, or the lowest price of a search result whose variants have different prices.
+export function price({ price: { amount, currency }, compare_at_amount: before, price_range: range }) {
+  if (range && range.min < range.max) return h("p", { class: "price" }, `From ${money(range.min, range.currency)}`);
+  const isReduced = before > amount;
+  const now = h("span", { class: isReduced && "reduced" }, money(amount, currency));
+  return h("p", { class: "price" }, now, isReduced && h("s", {}, money(before, currency)));
+}
