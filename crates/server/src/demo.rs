@@ -33,6 +33,11 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
             product.collections.push(SALE);
         }
         if !categories[at].has_variants {
+            product.variant = Some(Variant {
+                slug: slug(&product),
+                options: &[],
+                position: 0,
+            });
             return product;
         }
         if number.is_multiple_of(VARIANTS) {
@@ -60,13 +65,22 @@ fn variant(first: &Product, words: &'static Category<'static>, number: usize) ->
             _ => {}
         }
     }
-    let text = format!("{} {}", first.name, first.sku).to_lowercase();
     product.variant = Some(Variant {
-        slug: text.replace("& ", "").replace(' ', "-"),
-        options: ["color", "size"],
+        slug: slug(first),
+        options: &["color", "size"],
         position,
     });
     product
+}
+
+/// Returns a URL name. Products without variants have one too, so that `GET /v1/groups/{slug}` serves every product page.
+fn slug(product: &Product) -> String {
+    let text = format!("{} {}", product.name, product.sku).to_lowercase();
+    let words = text.split(|c: char| !c.is_alphanumeric());
+    words
+        .filter(|word| !word.is_empty())
+        .collect::<Vec<_>>()
+        .join("-")
 }
 
 /// Names of the categories of products.

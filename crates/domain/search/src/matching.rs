@@ -32,7 +32,13 @@ struct Word {
 }
 
 impl Word {
-    fn find(index: &Snapshot, wanted: Wanted, visible: &Docs) -> Result<Self, SearchError> {
+    /// A shopper has finished typing all words but the last, so `rain jacket` should rank `rainbow` below every `rain`.
+    fn find(
+        index: &Snapshot,
+        wanted: Wanted,
+        is_finished: bool,
+        visible: &Docs,
+    ) -> Result<Self, SearchError> {
         let (name, body) = (FIELDS.name, FIELDS.body);
         let prefixed = |field| match &wanted.prefix {
             Some(prefix) => index.with_prefix(field, prefix),
@@ -45,6 +51,10 @@ impl Word {
             index.with_any(body, &[&wanted.exact[..], &wanted.forms].concat())?,
             prefixed(body)?,
         ];
+        if is_finished {
+            let in_name = std::mem::replace(&mut tiers[2], index.none());
+            tiers[4].union_with(&in_name);
+        }
         for phrase in &wanted.phrases {
             let (mut in_name, mut in_text) = (visible.clone(), visible.clone());
             for terms in phrase {
@@ -124,9 +134,12 @@ impl Matches {
         let tagged = |tag: Tag| index.with_any(FIELDS.tags, &[tag.text(&whole)]);
         let code = &tagged(Tag::Code)? & visible;
         let whole = &(&tagged(Tag::Name)? & visible) | &code;
-        let words = words
-            .into_iter()
-            .map(|wanted| Word::find(index, wanted, visible));
+        let finished = match query.mode {
+            Mode::Storefront => words.len().saturating_sub(1),
+            Mode::Exact => 0,
+        };
+        let words = words.into_iter().enumerate();
+        let words = words.map(|(at, wanted)| Word::find(index, wanted, at < finished, visible));
         let matches = Self {
             docs: whole.clone(),
             plan: Plan {

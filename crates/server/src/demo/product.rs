@@ -35,7 +35,8 @@ pub struct Variant {
     /// URL name of the group.
     pub slug: String,
     /// Attributes that distinguish the variants.
-    pub options: [&'static str; 2],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub options: &'static [&'static str],
     /// Order in the group, from 0.
     pub position: usize,
 }

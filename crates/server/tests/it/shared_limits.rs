@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::{Client, Method};
-use serde_json::{Value, json};
+use serde_json::json;
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
     Postgres, Process, Redis, RedisOptions, assert_contains, assert_lacks, eventually, free_port,
@@ -44,7 +44,7 @@ async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool
 async fn remaining(server: &Server, key: &str, limit: &str) -> Option<u64> {
     let asked = server.with(key, Method::POST, "/v1/limits/check");
     let asked = asked.json(&json!({"limit": limit, "key": "k", "cost": 0}));
-    let said: Value = asked.send().await.ok()?.json().await.ok()?;
+    let said: serde_json::Value = asked.send().await.ok()?.json().await.ok()?;
     said["remaining"].as_u64()
 }
 

@@ -15,14 +15,25 @@ const PLACEHOLDERS: [(&str, &str); 3] = [
     ("{columns}", "sku, status"),
     ("{parameters}", "?3, ?4"),
 ];
+/// Placeholders of the catalog, with the files that replace them.
+const PARTS: [(&str, &str); 3] = [
+    ("{product}", "product_columns.sql"),
+    ("{filter}", "list_filter.sql"),
+    ("{order}", "list_order.sql"),
+];
 /// Directories with statements that run once for each command.
 const RUN_ONCE: [&str; 2] = ["/src/backup/", "store/src/migrate/"];
 
 /// All statements for SQLite, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let product = crates.join("domain/catalog/src/backend/sqlite/product_columns.sql");
-    let product = fs::read_to_string(&product).expect("the columns of a product");
+    let parts = PARTS.map(|(name, file)| {
+        let path = crates.join("domain/catalog/src/backend/sqlite").join(file);
+        (
+            name,
+            fs::read_to_string(path).expect("a part of statements"),
+        )
+    });
     let (mut directories, mut statements) = (vec![crates], Vec::new());
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
@@ -33,11 +44,13 @@ fn statements() -> Vec<(PathBuf, String)> {
             } else if name.contains("/src/")
                 && (name.contains("/sqlite/") || name.ends_with("_sqlite.sql"))
                 && name.ends_with(".sql")
-                && !name.ends_with("/product_columns.sql")
+                && !PARTS.iter().any(|(_, file)| path.ends_with(file))
                 && !RUN_ONCE.iter().any(|directory| name.contains(directory))
             {
                 let text = fs::read_to_string(&path).expect("a statement");
-                let text = text.replace("{product}", &product);
+                let text = parts
+                    .iter()
+                    .fold(text, |text, (name, part)| text.replace(name, part));
                 let text = PLACEHOLDERS
                     .iter()
                     .fold(text, |text, (name, columns)| text.replace(name, columns));

@@ -237,6 +237,17 @@ fn words_are_dropped_until_ten_products_match() {
 }
 
 #[test]
+fn only_the_last_word_is_likely_to_be_a_prefix() {
+    let index = index(&[
+        ("KIT", "Rainbow kit", "light"),
+        ("CAPE", "Cape", "for light rain"),
+    ]);
+    let search = |text| items(&index.search(&query(Mode::Storefront, text)).unwrap());
+    assert_eq!(search("light rain"), ["KIT", "CAPE"]);
+    assert_eq!(search("rain light"), ["CAPE", "KIT"]);
+}
+
+#[test]
 fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
     let mut products = vec![("A", "Red hoodie", ""), ("B", "Yellow hoodie", "")];
     let first = Query {

@@ -56,7 +56,7 @@ impl<E: Into<ShopError>> From<E> for Failure {
 pub(super) async fn run(search: Arc<Inner>) {
     let directory = &search.settings.directory;
     let mut location = Arc::new(Location::directory(directory).unwrap_or_else(|error| {
-        tracing::warn!(?directory, %error, "cannot lock the search directory; the index is kept in memory");
+        tracing::warn!(directory = %directory.display(), %error, "cannot lock the search directory; the index is kept in memory");
         Location::memory()
     }));
     let mut opened = Follower::open(&search, &location).await;
@@ -85,7 +85,7 @@ pub(super) async fn run(search: Arc<Inner>) {
         opened = Follower::build(&search, &location).await;
         if let Err(Failure::Index(error)) = &opened {
             tracing::warn!(
-                ?directory,
+                directory = %directory.display(),
                 error,
                 "cannot write the search index; it is kept in memory"
             );
