@@ -67,6 +67,8 @@ spec:
           env:
             - {name: STANCHION_SERVER__LISTEN, value: "0.0.0.0:8080"}
             - {name: STANCHION_SERVER__METRICS_LISTEN, value: "0.0.0.0:9464"}
+            # The volume keeps the search index when the container restarts.
+            - {name: STANCHION_SEARCH__DIRECTORY, value: /tmp/search}
             # The workers below run the jobs, so that renditions take no memory from requests.
             - {name: STANCHION_JOBS__EMBEDDED_WORKER, value: "false"}
           envFrom: *environment

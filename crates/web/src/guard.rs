@@ -108,7 +108,8 @@ impl Guard {
     /// # Errors
     /// `overloaded`.
     pub async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot, Problem> {
-        if caller.is_excess && caller.identity == Identity::Anonymous {
+        // Requests that wait for the database can use up all permits, but a search does not need it.
+        if caller.is_excess && caller.identity == Identity::Anonymous && class != Class::Searches {
             return Err(self.shedder.reject(class).into());
         }
         let _wait = calls::begin(CallKind::Queue, "admission");

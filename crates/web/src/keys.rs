@@ -340,9 +340,10 @@ impl Keys {
 
     async fn follow_feed(&self) -> Result<Infallible, StoreError> {
         let mut tail = self.store.tail("keys", Start::Now).await?;
-        let mut has_operators = false;
+        // `reading` is the start of a read that needs several pages. A revocation can be on its last one.
+        let (mut has_operators, mut reading) = (false, None);
         loop {
-            let polled_at = self.store.clock().monotonic();
+            let polled_at = reading.unwrap_or_else(|| self.store.clock().monotonic());
             match tail.poll().await {
                 Ok(polled) => {
                     if polled.lagged {
@@ -352,7 +353,10 @@ impl Keys {
                     let changes = changes.filter(|change| change.topic == TOPIC);
                     let changed: Vec<Uuid> = changes.filter_map(|c| c.key.parse().ok()).collect();
                     self.cache.remove(&changed);
-                    self.cache.confirm(polled_at);
+                    reading = polled.continues.then_some(polled_at);
+                    if reading.is_none() {
+                        self.cache.confirm(polled_at);
+                    }
                     if !has_operators || polled.lagged || !changed.is_empty() {
                         has_operators = self.load_operators().await.is_ok();
                     }

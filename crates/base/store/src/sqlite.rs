@@ -212,6 +212,7 @@ impl Sqlite {
         let Some(result) = self.0.lookups.run(&read) else {
             return self.read(name, read).await;
         };
+        crate::delay::wait(name).await;
         self.finish(name, started, result)
     }
 

@@ -82,23 +82,32 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
     names
 }
 
-fn facet(query: &Query, name: &str, counts: HashMap<&str, usize>) -> Facet {
-    let mut values: Vec<_> = counts.into_iter().collect();
-    values.sort_unstable_by_key(|(value, count)| (Reverse(*count), *value));
-    let is_selected = |value: &str| {
-        query
+fn facet<'a>(query: &'a Query, name: &str, mut counts: HashMap<&'a str, usize>) -> Facet {
+    let selected: Vec<&str> = match name {
+        CATEGORY => query.category.as_deref().into_iter().collect(),
+        _ => query
             .attributes
             .get(name)
-            .is_some_and(|it| it.contains(value))
+            .into_iter()
+            .flatten()
+            .map(String::as_str)
+            .collect(),
     };
+    let is_truncated = counts.len() > MAX_FACET_VALUES;
+    // A selected value stays without a match, so that a shopper can deselect it.
+    for value in &selected {
+        counts.entry(value).or_default();
+    }
+    let mut values: Vec<_> = counts.into_iter().collect();
+    values.sort_unstable_by_key(|(value, count)| (Reverse(*count), *value));
     let kept = values.iter().enumerate();
-    let kept = kept.filter(|(at, (value, _))| *at < MAX_FACET_VALUES || is_selected(value));
+    let kept = kept.filter(|(at, (value, _))| *at < MAX_FACET_VALUES || selected.contains(value));
     Facet {
         name: name.to_owned(),
         values: kept
             .map(|(_, (value, count))| ((*value).to_owned(), *count))
             .collect(),
-        is_truncated: values.len() > MAX_FACET_VALUES,
+        is_truncated,
     }
 }
 

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use fixedbitset::FixedBitSet;
 use foldhash::HashMap;
+use stanchion_kernel::Uuid;
 use tantivy::columnar::StrColumn;
 use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption, Value as _};
 use tantivy::{DocAddress, InvertedIndexReader, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::SearchError;
-use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES};
+use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text};
 use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
@@ -259,6 +260,20 @@ impl Snapshot {
         let groups = self.docs(docs).map(|doc| doc.group());
         let first = groups.filter(|group| last.replace(*group) != Some(*group));
         first.take(limit).count()
+    }
+
+    /// Returns the [items](crate::Variant::item) of those variants that are in the index.
+    ///
+    /// # Errors
+    /// If the index cannot be read.
+    pub fn items(&self, ids: &[Uuid]) -> Result<Vec<Vec<u8>>, SearchError> {
+        let terms: Vec<_> = ids.iter().map(|id| Tag::Id.text(&id_text(*id))).collect();
+        let docs = self.with_any(FIELDS.tags, &terms)?;
+        let is_alive = |doc: &Doc<'_>| self.statuses.values().any(|it| it.contains(doc.number));
+        self.docs(&docs)
+            .filter(is_alive)
+            .map(|doc| self.item(doc))
+            .collect()
     }
 
     pub(crate) fn item(&self, doc: Doc<'_>) -> Result<Vec<u8>, SearchError> {

@@ -390,11 +390,21 @@ impl CatalogCache {
     where
         F: Future<Output = Result<Bytes, E>> + Send + 'static,
     {
-        let load = || {
-            let json = load().map_ok(CachedList::new);
-            let json = json.map_err(to_problem);
-            self.admitted(Class::Lists, caller, json)
-        };
+        let load = || self.admitted(Class::Lists, caller, load().map_err(to_problem));
+        self.list_with(key, freshness, load).await
+    }
+
+    /// Like [`CatalogCache::list`], for a load that takes its slot itself, because it must wait for something else first.
+    pub(crate) async fn list_with<F>(
+        &self,
+        key: &ListKey,
+        freshness: Freshness,
+        load: impl Fn() -> F,
+    ) -> Result<Cached<Arc<CachedList>>, Problem>
+    where
+        F: Future<Output = Result<Bytes, Problem>> + Send + 'static,
+    {
+        let load = || load().map_ok(CachedList::new);
         let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);
         let if_error = (!is_strict).then_some(Need::Recent);
         self.read(self.lists_of(key), key, freshness, if_error, load)

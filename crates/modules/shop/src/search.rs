@@ -42,8 +42,6 @@ struct Inner {
     /// Callers of [`Search::catch_up`]. The follower drops them if it cannot read the feed.
     waiting: Mutex<Vec<oneshot::Sender<()>>>,
     called: Notify,
-    /// Whether a search has failed in the index.
-    is_damaged: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -59,6 +57,8 @@ struct State {
 #[derive(Debug)]
 pub(crate) struct Index {
     snapshot: Snapshot,
+    /// Whether a search has failed. All states of one index share it.
+    is_damaged: Arc<AtomicBool>,
     /// Label of each category.
     pub(crate) labels: Arc<BTreeMap<String, String>>,
 }
@@ -99,7 +99,6 @@ impl Search {
             }),
             waiting: Mutex::default(),
             called: Notify::new(),
-            is_damaged: AtomicBool::new(false),
         })))
     }
 
@@ -176,7 +175,7 @@ impl Search {
         cursor: Option<&str>,
         permit: P,
     ) -> Result<(Results, Option<String>), ShopError> {
-        let (index, cursors, fingerprint) =
+        let (shared, cursors, fingerprint) =
             (Arc::clone(index), &self.0.cursors, query.fingerprint());
         let after = cursor.map(|text| {
             cursors
@@ -184,7 +183,8 @@ impl Search {
                 .ok_or(CatalogError::InvalidCursor)
         });
         query.after = after.transpose()?;
-        let search = tokio::task::spawn_blocking(move || (index.snapshot.search(&query), permit).0);
+        let search =
+            tokio::task::spawn_blocking(move || (shared.snapshot.search(&query), permit).0);
         let error = match search.await {
             Ok(Ok(results)) => {
                 let next = results
@@ -199,7 +199,7 @@ impl Search {
             Ok(Err(error)) => error.to_string(),
             Err(panic) => panic.to_string(),
         };
-        if !self.0.is_damaged.swap(true, Ordering::Relaxed) {
+        if !index.is_damaged.swap(true, Ordering::Relaxed) {
             tracing::warn!(error, "a search has failed in the index");
         }
         Err(ShopError::SearchUnavailable(

@@ -172,6 +172,22 @@ async fn images_have_an_alternative_text_a_position_and_the_current_public_url()
     assert_eq!(renamed["images"][1], moved);
     let listed = client.get("/v1/products").await;
     assert_eq!(listed["items"][0]["images"][1], moved);
+    let found = client.get("/v1/products?q=lamp").await;
+    assert_eq!(found["items"][0]["images"][1], moved);
+
+    // A variant without an image shows that of its group, as long as it has one.
+    let sibling = format!("/v1/products/{}", client.product("A-2").await);
+    patch(&sibling, json!({"slug": "lamp"})).await;
+    for (slug, has_image) in [("lamp", true), ("other", false)] {
+        assert_eq!(patch(&product, json!({"slug": slug})).await.0, 200);
+        let item = &client.get("/v1/search?q=A-2").await["items"][0];
+        let url = item["image"]["renditions"][0]["url"].as_str();
+        assert_eq!(
+            url.map(|url| url.starts_with(cdn)),
+            has_image.then_some(true),
+            "{item}"
+        );
+    }
 
     // The first rendition was read and written again when the others were added.
     let url = moved["renditions"][0]["url"].as_str().expect("a URL");

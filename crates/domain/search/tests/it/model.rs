@@ -146,17 +146,16 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
     );
     for (name, values) in [("category", CATEGORIES), ("color", COLORS), ("size", SIZES)] {
         let total = |value: &&str| {
-            let mut query = query.clone();
-            match name {
-                "category" => query.category = Some((*value).to_owned()),
-                _ => drop(
-                    query
-                        .attributes
-                        .insert(name.to_owned(), [(*value).to_owned()].into()),
-                ),
-            }
-            Some(((*value).to_owned(), expected(catalog, &query).len()))
-                .filter(|(_, total)| *total > 0)
+            let (mut only, value) = (query.clone(), (*value).to_owned());
+            let was_selected = match name {
+                "category" => only.category.replace(value.clone()) == Some(value.clone()),
+                _ => only
+                    .attributes
+                    .insert(name.to_owned(), [value.clone()].into())
+                    .is_some_and(|it| it.contains(&value)),
+            };
+            Some((value, expected(catalog, &only).len()))
+                .filter(|(_, total)| *total > 0 || was_selected)
         };
         let facets = results.facets.iter().filter(|facet| facet.name == name);
         let counted: BTreeMap<_, _> = facets.flat_map(|facet| facet.values.clone()).collect();

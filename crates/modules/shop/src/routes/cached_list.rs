@@ -1,5 +1,7 @@
 //! Responses with lists from the cache of the server.
 
+use std::sync::Arc;
+
 use axum::response::Response;
 use bytes::Bytes;
 use stanchion_guard::Switch;
@@ -8,7 +10,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::sees_everything;
-use crate::{Cached, Freshness, ListKey, Shop, ShopError};
+use crate::{Cached, CachedList, Freshness, ListKey, Shop, ShopError};
 
 /// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
 ///
@@ -30,20 +32,26 @@ where
             .cache()
             .list(key, freshness, Some(caller), load),
     );
-    let Cached {
-        value: list,
-        source,
-    } = list.await?;
+    respond(shop, request, &list.await?)
+}
+
+/// Responds with a list from the cache.
+pub(super) fn respond(
+    shop: &Shop,
+    request: &CacheHeaders,
+    found: &Cached<Arc<CachedList>>,
+) -> Result<Response, Problem> {
+    let list = &found.value;
     if list.json.is_empty() {
         return Err(ProblemKind::NOT_FOUND.into());
     }
     let mut response = request.respond_weak(shop, list.hash, list.json.clone());
     response.extensions_mut().insert(list.compressed.clone());
-    Ok(with_status(response, source))
+    Ok(with_status(response, found.source))
 }
 
 /// Callers that write get lists with all changes that this server knows, and never stale ones.
-fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
+pub(super) fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
     let mitigations = &shop.host.guard.mitigations;
     match request.freshness {
         Some(_) if sees_everything(caller) => Freshness::Latest,

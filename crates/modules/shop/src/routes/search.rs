@@ -166,7 +166,11 @@ pub(super) fn needs_latest(caller: &Caller, request: &CacheHeaders) -> bool {
 fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>) -> SearchPage<'a> {
     let facets = results.facets.iter().map(|facet| {
         let values = facet.values.iter().map(|(value, count)| {
-            let label = index.labels.get(value).filter(|_| facet.name == "category");
+            // A selected category without matches may be hidden.
+            let label = index
+                .labels
+                .get(value)
+                .filter(|_| facet.name == "category" && *count > 0);
             FacetValue {
                 value,
                 label: label.map(String::as_str),

@@ -1,11 +1,11 @@
 //! Products as documents of the index.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::{
     Attributes, AttributesJson, Image, ImageState, Price, Product, Scalar, sort_key,
 };
 use stanchion_kernel::Uuid;
-use stanchion_search::{Attribute, SearchError, Variant, Writer};
+use stanchion_search::{Attribute, SearchError, Snapshot, Variant, Writer};
 use utoipa::ToSchema;
 
 use crate::availability::Availability;
@@ -42,6 +42,17 @@ pub(crate) struct SearchVariant {
     /// Its first image that is ready, or else that of another active variant.
     #[serde(skip_serializing_if = "Option::is_none")]
     image: Option<Image>,
+}
+
+/// Lists the slugs that these products have in the index.
+pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<String>, SearchError> {
+    #[derive(Deserialize)]
+    struct Grouped {
+        slug: String,
+    }
+    let items = snapshot.items(ids)?.into_iter();
+    let grouped = items.filter_map(|item| serde_json::from_slice::<Grouped>(&item).ok());
+    Ok(grouped.map(|it| it.slug).collect())
 }
 
 /// Adds whole groups, whose variants follow each other, and products without a slug.

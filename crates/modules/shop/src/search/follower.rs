@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ const DAMAGE_INTERVAL: Duration = Duration::from_secs(10);
 const PAGE: usize = 5_000;
 /// Number of products, and of groups, that are read at once.
 const PRODUCTS: usize = 500;
-const GROUPS: usize = 50;
+const GROUPS: usize = 10;
 /// Number of products between two log lines of a build.
 const PROGRESS: usize = 20_000;
 
@@ -119,6 +119,7 @@ struct Follower<'a> {
     /// All changes up to this position are applied.
     position: ClientPosition,
     labels: Arc<BTreeMap<String, String>>,
+    is_damaged: Arc<AtomicBool>,
     /// Monotonic time of the last commit.
     saved_at: Duration,
 }
@@ -160,7 +161,6 @@ impl<'a> Follower<'a> {
         }
         follower.commit(&position).await?;
         follower.load_side_data().await?;
-        search.is_damaged.store(false, Ordering::Relaxed);
         tracing::info!(products = built, "built the search index");
         Ok(follower)
     }
@@ -171,6 +171,7 @@ impl<'a> Follower<'a> {
             writer: Arc::new(Mutex::new(writer)),
             position,
             labels: Arc::default(),
+            is_damaged: Arc::default(),
             saved_at: search.products.host().clock.monotonic(),
         }
     }
@@ -204,7 +205,7 @@ impl<'a> Follower<'a> {
                 }
             }
             is_failing = was_interrupted;
-            if search.is_damaged.load(Ordering::Relaxed) && self.now() > began + DAMAGE_INTERVAL {
+            if self.is_damaged.load(Ordering::Relaxed) && self.now() > began + DAMAGE_INTERVAL {
                 return Failure::Outdated("damage");
             }
             let _called_or_due = tokio::time::timeout(INTERVAL, search.called.notified()).await;
@@ -281,17 +282,21 @@ impl<'a> Follower<'a> {
             products.retain_mut(|product: &mut Product| {
                 product.slug.take().map(|slug| slugs.insert(slug)).is_none()
             });
-            self.write(move |writer| {
-                ids.into_iter().for_each(|id| writer.remove(id));
-                documents::add(writer, &products)
-            })
-            .await?;
+            let earlier = self.write(move |writer| {
+                ids.iter().for_each(|id| writer.remove(*id));
+                documents::add(writer, &products)?;
+                documents::slugs(&writer.snapshot(), &ids)
+            });
+            // The group that a variant has left may show its image.
+            slugs.extend(earlier.await?);
         }
         for slugs in Vec::from_iter(slugs).chunks(GROUPS).map(<[_]>::to_vec) {
             let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
             let variants = catalog.variants(&names).await?;
             self.write(move |writer| {
                 slugs.iter().for_each(|slug| writer.remove_group(slug));
+                // A variant may have come from another group, with a change on a later page.
+                variants.iter().for_each(|it| writer.remove(it.id));
                 documents::add(writer, &variants)
             })
             .await?;
@@ -371,17 +376,21 @@ impl<'a> Follower<'a> {
             .unwrap_or_else(PoisonError::into_inner)
             .snapshot();
         gauge!("stanchion_search_indexed_products").set(snapshot.variants() as f64);
-        let labels = Arc::clone(&self.labels);
+        let index = Index {
+            snapshot,
+            labels: Arc::clone(&self.labels),
+            is_damaged: Arc::clone(&self.is_damaged),
+        };
         self.search.state.send_modify(|state| {
-            state.index = Some(Arc::new(Index { snapshot, labels }));
+            state.index = Some(Arc::new(index));
             state.read_at = read_at.unwrap_or(state.read_at);
         });
     }
 
-    async fn write(
+    async fn write<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&mut Writer) -> Result<(), SearchError> + Send + 'static,
-    ) -> Result<(), Failure> {
+        work: impl FnOnce(&mut Writer) -> Result<T, SearchError> + Send + 'static,
+    ) -> Result<T, Failure> {
         let writer = Arc::clone(&self.writer);
         blocking(move || work(&mut writer.lock().unwrap_or_else(PoisonError::into_inner))).await
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
+use futures_util::TryFutureExt as _;
 use serde::Serialize;
 use stanchion_catalog::{ListQuery, Product, Sort, Status};
 use stanchion_guard::Class;
@@ -13,7 +14,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use crate::problems::{SearchProblems, to_problem};
-use crate::routes::cached_list::cached_list;
+use crate::routes::cached_list::{cached_list, freshness, respond};
 use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::search::{NEEDED, SearchParameters, SortName, needs_latest};
 use crate::routes::visibility::sees;
@@ -120,16 +121,19 @@ async fn search(
     parameters: &SearchParameters,
 ) -> Result<Response, Problem> {
     let lag = shop.search.lag().filter(|_| !needs_latest(caller, request));
+    let cache = shop.products.cache();
+    let read = || {
+        let hits = read_hits(Arc::clone(shop), parameters.clone());
+        cache.admitted(Class::Lists, Some(caller), hits.map_err(Problem::from))
+    };
+    // The wait for the index needs no database, so it must not hold a slot.
     let load = || {
-        let (shop, parameters) = (Arc::clone(shop), parameters.clone());
+        let (search, read) = (shop.search.clone(), read());
         async move {
-            let timeout = if lag.is_some() {
-                Duration::ZERO
-            } else {
-                NEEDED
-            };
-            shop.search.catch_up(timeout).await?;
-            read_hits(&shop, parameters).await
+            search
+                .catch_up(lag.map_or(NEEDED, |_| Duration::ZERO))
+                .await?;
+            read.await
         }
     };
     let key = ListKey::Search {
@@ -137,22 +141,26 @@ async fn search(
         limit: parameters.query.limit,
         cursor: parameters.cursor.clone(),
     };
-    match (cached_list(shop, caller, request, &key, load).await, lag) {
+    let found = Box::pin(cache.list_with(&key, freshness(shop, caller, request), load)).await;
+    let max_lag = Duration::from_secs(shop.settings.cache.stale_if_error_seconds);
+    match (found, lag) {
         // During a large import, shoppers get the products that the index has so far.
-        (Err(problem), Some(lag)) if problem.kind() == ProblemKind::UNAVAILABLE => {
-            let _slot = shop.host.guard.admit(Class::Lists, caller).await?;
-            let page = read_hits(shop, parameters.clone()).await?;
+        (Err(problem), Some(lag))
+            if problem.kind() == ProblemKind::UNAVAILABLE && lag <= max_lag =>
+        {
+            // A task keeps its slot if the client disconnects.
+            let page = tokio::spawn(read()).await.map_err(|_| problem)??;
             Ok(with_status(
                 request.respond_uncached(shop, page),
                 Source::Stale(lag),
             ))
         }
-        (response, _) => response,
+        (found, _) => respond(shop, request, &found?),
     }
 }
 
 /// Reads the hits of a search from the database, without those that have been deleted or hidden since.
-async fn read_hits(shop: &Shop, parameters: SearchParameters) -> Result<Bytes, ShopError> {
+async fn read_hits(shop: Arc<Shop>, parameters: SearchParameters) -> Result<Bytes, ShopError> {
     let SearchParameters { mut query, cursor } = parameters;
     let (search, cursor) = (&shop.search, cursor.as_deref());
     let index = search.index().await?;
