@@ -132,8 +132,8 @@ impl Shedder {
     /// Creates a shedder. Install the metrics recorder before.
     #[must_use]
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
-        // A second search for each CPU uses the time in which a result is handed over.
-        let searches = 2 * std::thread::available_parallelism().map_or(1, usize::from);
+        // More searches than CPUs would interrupt each other, which only lengthens the slowest ones.
+        let searches = std::thread::available_parallelism().map_or(1, usize::from);
         let queue = |class: Class| {
             // The queue must be full before the upper bound is reached, because only the queue distinguishes clients.
             let percent = if class == Class::Lists { 90 } else { 75 };

@@ -4,6 +4,7 @@ mod directory;
 mod facets;
 mod matching;
 mod model;
+mod postings;
 mod schema;
 mod searcher;
 mod snapshot;

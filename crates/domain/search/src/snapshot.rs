@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 use std::sync::Arc;
 
-use fixedbitset::FixedBitSet;
+use fixedbitset::{Block, FixedBitSet};
 use foldhash::HashMap;
 use stanchion_kernel::Uuid;
 use tantivy::columnar::StrColumn;
-use tantivy::postings::TermInfo;
-use tantivy::schema::{Field, IndexRecordOption, Value as _};
-use tantivy::{DocAddress, InvertedIndexReader, Searcher, SegmentReader, TantivyDocument};
+use tantivy::schema::{Field, Value as _};
+use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::SearchError;
+use crate::postings::{BITS, Postings};
 use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text};
 use crate::terms::Analyzer;
 
@@ -37,9 +37,10 @@ pub struct Snapshot {
 }
 
 pub(crate) struct Segment {
-    /// Number of its first document.
+    /// Number of its first document, at the start of a block of a set.
     pub(crate) base: usize,
     pub(crate) columns: Arc<Columns>,
+    postings: Arc<Postings>,
     reader: SegmentReader,
 }
 
@@ -118,18 +119,22 @@ impl Snapshot {
         let (mut segments, mut base) = (Vec::new(), 0);
         for reader in searcher.segment_readers() {
             let mut known = self.segments.iter();
-            let columns = match known.find(|it| it.reader.segment_id() == reader.segment_id()) {
-                Some(segment) => Arc::clone(&segment.columns),
-                None => Arc::new(Columns::read(reader, &self.parents)?),
-            };
-            let reader = reader.clone();
-            let end = base + columns.rows.len();
+            let (columns, postings) =
+                match known.find(|it| it.reader.segment_id() == reader.segment_id()) {
+                    Some(segment) => (Arc::clone(&segment.columns), Arc::clone(&segment.postings)),
+                    None => (
+                        Arc::new(Columns::read(reader, &self.parents)?),
+                        Arc::new(Postings::new(reader.clone())),
+                    ),
+                };
+            let (reader, end) = (reader.clone(), base + columns.rows.len());
             segments.push(Segment {
                 base,
                 columns,
+                postings,
                 reader,
             });
-            base = end;
+            base = end.next_multiple_of(BITS);
         }
         (self.segments, self.searcher) = (segments.into(), Some(searcher));
         let mut deleted = self.none();
@@ -140,10 +145,15 @@ impl Snapshot {
             deleted.extend(docs.map(|doc| base + doc as usize));
         }
         let mut statuses = BTreeMap::new();
-        self.walk(FIELDS.tags, &Tag::Status.text(""), |term, postings| {
-            let status = String::from_utf8_lossy(&term[1..]).into_owned();
-            postings.add_to(statuses.entry(status).or_insert_with(|| self.none()))
-        })?;
+        for segment in self.segments.iter() {
+            for status in segment.postings.terms(FIELDS.tags, &Tag::Status.text(""))? {
+                let term = Tag::Status.text(&status);
+                let docs = statuses.entry(status).or_insert_with(|| self.none());
+                segment
+                    .postings
+                    .add_term(FIELDS.tags, &term, segment.part_of(docs))?;
+            }
+        }
         statuses
             .values_mut()
             .for_each(|docs| docs.difference_with(&deleted));
@@ -190,12 +200,11 @@ impl Snapshot {
     /// Finds the documents with one of the terms, including deleted ones.
     pub(crate) fn with_any(&self, field: Field, terms: &[String]) -> Result<Docs, SearchError> {
         let mut docs = self.none();
-        for Segment { base, reader, .. } in self.segments.iter() {
-            let (index, base) = (&*reader.inverted_index(field)?, *base);
+        for segment in self.segments.iter() {
             for term in terms {
-                if let Some(info) = &index.terms().get(term)? {
-                    Postings { index, info, base }.add_to(&mut docs)?;
-                }
+                segment
+                    .postings
+                    .add_term(field, term, segment.part_of(&mut docs))?;
             }
         }
         Ok(docs)
@@ -204,26 +213,12 @@ impl Snapshot {
     /// Finds the documents with a term that starts with `prefix`, including deleted ones.
     pub(crate) fn with_prefix(&self, field: Field, prefix: &str) -> Result<Docs, SearchError> {
         let mut docs = self.none();
-        self.walk(field, prefix, |_, postings| postings.add_to(&mut docs))?;
-        Ok(docs)
-    }
-
-    /// Visits the terms that start with `prefix` in each segment.
-    fn walk(
-        &self,
-        field: Field,
-        prefix: &str,
-        mut visit: impl FnMut(&[u8], Postings<'_>) -> Result<(), SearchError>,
-    ) -> Result<(), SearchError> {
-        for Segment { base, reader, .. } in self.segments.iter() {
-            let (index, base) = (&*reader.inverted_index(field)?, *base);
-            let mut terms = index.terms().range().ge(prefix).into_stream()?;
-            while terms.advance() && terms.key().starts_with(prefix.as_bytes()) {
-                let info = terms.value();
-                visit(terms.key(), Postings { index, info, base })?;
-            }
+        for segment in self.segments.iter() {
+            segment
+                .postings
+                .add_prefix(field, prefix, segment.part_of(&mut docs))?;
         }
-        Ok(())
+        Ok(docs)
     }
 
     /// Lists the terms of names and bodies within `edits` of a word, with repetitions. Swapping two letters is one edit.
@@ -292,6 +287,11 @@ impl Snapshot {
 }
 
 impl Segment {
+    /// Returns the bits of a set from the first document of this segment on.
+    fn part_of<'a>(&self, docs: &'a mut Docs) -> &'a mut [Block] {
+        &mut docs.as_mut_slice()[self.base / BITS..]
+    }
+
     pub(crate) fn doc(&self, number: usize) -> Doc<'_> {
         let row = &self.columns.rows[number - self.base];
         Doc {
@@ -299,28 +299,6 @@ impl Segment {
             row,
             segment: self,
         }
-    }
-}
-
-/// The documents of a segment that have a term.
-struct Postings<'a> {
-    index: &'a InvertedIndexReader,
-    info: &'a TermInfo,
-    base: usize,
-}
-
-impl Postings<'_> {
-    fn add_to(&self, docs: &mut Docs) -> Result<(), SearchError> {
-        let mut blocks = self
-            .index
-            .read_block_postings_from_terminfo(self.info, IndexRecordOption::Basic)?;
-        while !blocks.docs().is_empty() {
-            for doc in blocks.docs() {
-                docs.insert(self.base + *doc as usize);
-            }
-            blocks.advance();
-        }
-        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Options, Pending as _, SOON, World, problem, product};
 
-on_both_databases! { groups_follow_changes_of_products_stock_and_categories }
+on_both_databases! { a_page_has_groups_facets_and_corrections groups_follow_changes_of_products_stock_and_categories }
 
 /// A server with a key for all writes.
 struct Shop(World, String);
@@ -66,7 +66,7 @@ impl Shop {
     }
 }
 
-async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
+async fn a_page_has_groups_facets_and_corrections(world: World) {
     let shop = Shop::fill(world).await;
     let page = shop
         .search("q=hodie+for+skiing&facet=color&facet=category&sort=price")
@@ -113,7 +113,11 @@ async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
     ] {
         assert_eq!(shop.search(hidden).await["total"], 0, "{hidden}");
     }
+}
 
+async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
+    let shop = Shop::fill(world).await;
+    let id = &shop.search("sort=price").await["items"][0]["id"];
     let adjust = shop.0.post_as(&shop.1, "/v1/stock/A-2/adjustments");
     assert!(
         adjust

@@ -175,10 +175,12 @@ impl Wanted {
         // The index contains two parts as a joined form, so that `a4` does not match each text with `a` and `4`.
         let parts = Some(parts).filter(|parts| parts.len() > 2);
         let terms = |part: &str| with_derived(vec![part.to_owned()]);
+        let mut forms = with_derived(forms);
+        forms.retain(|form| form != text);
         Self {
             text: text.clone(),
             exact: vec![text.clone()],
-            forms: with_derived(forms),
+            forms,
             phrases: parts
                 .into_iter()
                 .map(|parts| parts.into_iter().map(terms).collect())
