@@ -297,7 +297,9 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     for path in &paths {
         assert_eq!(world.get_as(&reader, path).status().await, StatusCode::OK);
     }
-    assert_eq!(world.get_as(&writer, "/v1/categories").status().await, 200);
+    for key in [&reader, &writer] {
+        assert_eq!(world.get_as(key, "/v1/categories").status().await, 200);
+    }
 
     postgres.stop().await;
     let is_stale = || async { status_of(&world, &paths[0]).await.ends_with("detail=stale") };

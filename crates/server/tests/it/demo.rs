@@ -113,9 +113,11 @@ fn a_product_serializes_to_an_import_line() {
         .collect();
     let mut expected = [
         "sku",
+        "slug",
         "name",
         "description",
         "category",
+        "position",
         "price",
         "attributes",
         "status",

@@ -77,6 +77,10 @@ fn variants(text: String) -> Vec<&'static str> {
     };
     (0..1_usize << features.len())
         .map(|set| statement.sqlite(&chosen(set)).sql)
+        .filter(|sql| {
+            !sql.lines()
+                .all(|line| line.trim().is_empty() || line.starts_with("--"))
+        })
         .collect()
 }
 
