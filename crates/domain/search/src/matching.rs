@@ -19,6 +19,8 @@ const TIERS: usize = 5;
 /// The visible documents that match a text, before any filter.
 pub(crate) struct Matches {
     pub(crate) docs: Docs,
+    /// Those of them that contain all words; `None` if all do.
+    pub(crate) complete: Option<Docs>,
     pub(crate) plan: Plan,
     words: Vec<Word>,
     /// Documents whose name, SKU or barcode is the text.
@@ -120,6 +122,7 @@ impl Matches {
             (None, _) => Vec::new(),
         };
         matches.plan.required = required;
+        matches.complete = (required < all).then(|| &at_least[all] | &matches.whole);
         Ok(matches)
     }
 
@@ -142,6 +145,7 @@ impl Matches {
         let words = words.map(|(at, wanted)| Word::find(index, wanted, at < finished, visible));
         let matches = Self {
             docs: whole.clone(),
+            complete: None,
             plan: Plan {
                 corrected,
                 ..Plan::default()

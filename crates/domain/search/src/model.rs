@@ -166,6 +166,8 @@ pub struct Results {
     pub hits: Vec<Hit>,
     /// Number of hits on all pages.
     pub total: usize,
+    /// Number of these hits that contain all words.
+    pub complete: usize,
     /// Requested facets, in order.
     pub facets: Vec<Facet>,
     /// Prices of all matches without the price filter; `None` without a match, or if they have several currencies.

@@ -65,6 +65,9 @@ impl Snapshot {
         Ok(Results {
             hits: hits.collect::<Result<_, _>>()?,
             total,
+            complete: matches
+                .complete
+                .map_or(total, |docs| self.groups(&(&docs & &selection.docs), total)),
             facets: facets(self, query, &selection, total)?,
             prices: prices(self.docs(any_price.as_ref().unwrap_or(&selection.docs))),
             corrected: matches.plan.corrected,

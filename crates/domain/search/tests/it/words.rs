@@ -230,7 +230,8 @@ fn words_are_dropped_until_ten_products_match() {
         (results.total, results.dropped),
         (12, vec!["for".to_owned()])
     );
-    assert_eq!(search(9, "running shorts for men").total, 11);
+    let results = search(9, "running shorts for men");
+    assert_eq!((results.total, results.complete), (11, 9));
     let results = search(10, "running shorts for men");
     assert_eq!((results.total, results.dropped.len()), (10, 0));
     assert_eq!(items(&search(0, "men-1")), ["MEN-1"]);

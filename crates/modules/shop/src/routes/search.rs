@@ -34,6 +34,8 @@ pub(crate) struct SearchPage<'a> {
     items: Vec<Box<RawValue>>,
     /// Number of items on all pages.
     total: usize,
+    /// Number of these items that contain all words of `q`. They come first by relevance, and the others are only similar.
+    total_with_all_words: usize,
     /// The requested facets.
     facets: Vec<Facet<'a>>,
     /// Prices of all matches without `price_min` and `price_max`; `null` without a match, or if they have several currencies.
@@ -187,6 +189,7 @@ fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>)
     SearchPage {
         items: results.hits.iter().filter_map(item).collect(),
         total: results.total,
+        total_with_all_words: results.complete,
         facets: facets.collect(),
         price_range: results.prices.as_ref().map(PriceRange::of),
         corrected_words: corrected
