@@ -74,7 +74,7 @@ impl Catalog {
     }
 
     /// Reads all products of any status in chunks that contain only whole groups, in the order of
-    /// [`variants`](crate::backend::CatalogStore::variants). A chunk has at most 1,000 products plus one group.
+    /// [`variants`](crate::backend::GroupStore::variants). A chunk has at most 1,000 products plus one group.
     ///
     /// A product that changes during the scan can be missing or occur twice. Follow the change feed from before the scan to correct this.
     pub fn scan(&self) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
