@@ -114,13 +114,17 @@ impl Authenticator {
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
     ) -> (Caller, Option<Problem>) {
-        let Some(scope) = access.scope() else {
+        if access == Access::Open {
             return (Caller::anonymous(client), None);
-        };
+        }
         let anonymous_allowed = self.anonymous_read && matches!(access, Access::AnonymousRead(_));
         match self.identify(headers, client, limits, access).await {
-            Ok(Some(caller)) if anonymous_allowed || caller.scopes.allows(scope) => (caller, None),
-            Ok(Some(caller)) => (caller, Some(forbidden(scope))),
+            Ok(Some(caller)) => {
+                let is_missing =
+                    |scope: &Scope| !anonymous_allowed && !caller.scopes.allows(*scope);
+                let refusal = access.scope().filter(is_missing).map(forbidden);
+                (caller, refusal)
+            }
             Ok(None) if anonymous_allowed => (Caller::anonymous(client), None),
             Ok(None) => {
                 let problem = unauthenticated("Bearer realm=\"stanchion\"");
@@ -182,7 +186,9 @@ impl Authenticator {
             return Err(Problem::new(ProblemKind::QUOTA_EXCEEDED).retry_after(1));
         }
         let record = match access {
-            Access::Operator => self.keys.verify_operator(key.id, &key.secret).await?,
+            Access::Operator | Access::AnyKey => {
+                self.keys.verify_operator(key.id, &key.secret).await?
+            }
             Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,
             Access::Open | Access::Key(_) => self.keys.verify(key.id, &key.secret).await?,
         };
@@ -194,6 +200,7 @@ impl Authenticator {
         Ok(record.map(|record| Caller {
             identity: Identity::Key(record.id),
             scopes: ScopeSet::known(record.scopes.iter().map(String::as_str)),
+            record: Some(record),
             ..Caller::anonymous(client)
         }))
     }

@@ -87,6 +87,7 @@ fn security(access: Access) -> Vec<SecurityRequirement> {
     match access {
         Access::Open => Vec::new(),
         Access::AnonymousRead(scope) => vec![SecurityRequirement::default(), needed(scope)],
+        Access::AnyKey => vec![SecurityRequirement::new(SCHEME, [""; 0])],
         Access::Key(scope) => vec![needed(scope)],
         Access::Operator => vec![needed(crate::auth::Scope::Ops)],
     }

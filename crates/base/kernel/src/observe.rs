@@ -1,5 +1,6 @@
 //! Metrics and log lines for the services that a process depends on.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, PoisonError};
 
@@ -7,6 +8,8 @@ use metrics::{counter, gauge};
 
 use crate::breaker::{Breaker, BreakerConfig, Event, Reason, State};
 use crate::{Clock, Entropy};
+
+static ERRORS: Mutex<BTreeMap<&str, Option<String>>> = Mutex::new(BTreeMap::new());
 
 /// State of a service that this process depends on, as `stanchion_dependency_up`. Each change is logged once.
 #[derive(Debug)]
@@ -25,6 +28,15 @@ impl Dependency {
         }
     }
 
+    /// Returns all dependencies that this process has checked, each with the error that made it unreachable.
+    #[must_use]
+    pub fn errors() -> BTreeMap<&'static str, Option<String>> {
+        ERRORS
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
     /// Records the result of a check. An error means that the service is unreachable.
     pub fn record(&self, checked: Result<(), &dyn Display>) {
         let is_up = checked.is_ok();
@@ -33,6 +45,9 @@ impl Dependency {
         if before == Some(is_up) {
             return;
         }
+        let error = checked.err().map(ToString::to_string);
+        let mut errors = ERRORS.lock().unwrap_or_else(PoisonError::into_inner);
+        errors.insert(self.name, error);
         gauge!("stanchion_dependency_up", "dependency" => self.name)
             .set(f64::from(u8::from(is_up)));
         match checked {

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod activity;
 pub mod backend;
 mod cause;
 mod detect;
@@ -17,6 +18,7 @@ mod suggest;
 mod verify;
 mod window;
 
+pub use activity::Activity;
 pub use backend::MIGRATIONS;
 pub use detect::Detector;
 pub use error::{FileError, InvalidOtlp, InvalidRecording};

@@ -16,7 +16,7 @@ use stanchion_store::{StoreError, Transaction};
 use crate::audit::{Breach, Finding};
 use crate::command::Batch;
 use crate::decide::{Plan, View};
-use crate::model::{Outcome, Reservation, StockRow};
+use crate::model::{LedgerEntry, MovementKind, Outcome, Reservation, StockRow};
 
 pub use crate::decide::Known;
 pub use sticky_connection::StickyConnection;
@@ -78,9 +78,22 @@ pub trait StockStore: Send + Sync + fmt::Debug {
 
     /// Reads up to `limit` rows after a SKU, in the order of their SKUs. The default is an error.
     async fn rows_after(&self, _sku: &str, _limit: u32) -> Result<Vec<StockRow>, StoreError> {
-        Err(StoreError::Config(
-            "this database cannot list its stock".to_owned(),
-        ))
+        Err(cannot_list())
+    }
+
+    /// Reads up to `limit` movements of a SKU below a version, newest first. The default is an error.
+    async fn movements(
+        &self,
+        _sku: &str,
+        _before: i64,
+        _limit: u32,
+    ) -> Result<Vec<LedgerEntry>, StoreError> {
+        Err(cannot_list())
+    }
+
+    /// Reads reservations without locks. The default is an error.
+    async fn reservations(&self, _scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+        Err(cannot_list())
     }
 
     /// Waits for the locks of rows, and reads the rows under them.
@@ -139,6 +152,22 @@ pub struct DueSearch {
     pub except: Vec<String>,
 }
 
+/// A bounded set of reservations that an existing index finds.
+#[derive(Clone, Debug)]
+pub enum ReservationScan {
+    /// The reservations with these ids, in any order.
+    Ids(Vec<Uuid>),
+    /// A range of all reservations by descending id, or of the held ones by descending expiry and id.
+    Range {
+        /// Whether the range contains only held reservations.
+        only_held: bool,
+        /// The last reservation before the range. The largest id starts at the beginning.
+        cursor: Uuid,
+        /// Largest number of reservations.
+        limit: u32,
+    },
+}
+
 /// A row lock of another transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RowLock {
@@ -152,6 +181,14 @@ pub struct RowLock {
 /// A row or a reservation is not in the state that the plan expects.
 fn conflict() -> StoreError {
     StoreError::Conflict("a concurrent writer changed the row".to_owned())
+}
+
+fn cannot_list() -> StoreError {
+    StoreError::Config("this database cannot list its stock".to_owned())
+}
+
+fn movement_kind(name: String) -> Result<MovementKind, StoreError> {
+    serde_json::from_value(name.into()).map_err(corrupt)
 }
 
 fn known_key() -> StoreError {

@@ -25,12 +25,12 @@ pub use config::StockConfig;
 pub use decide::{RESERVATION_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use model::{
-    HeldLine, Line, Lines, LinesError, MAX_LINES, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement,
-    MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
+    HeldLine, LedgerEntry, Line, Lines, LinesError, MAX_LINES, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU,
+    Movement, MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
 };
 pub use request::{Adjust, MAX_REASON, Reserve, SetLowStock};
 pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;
 pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};
-pub use stock::{MIGRATIONS, Stock};
+pub use stock::{MIGRATIONS, Page, Stock};
 pub use strategy::Strategy;

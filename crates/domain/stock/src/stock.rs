@@ -5,6 +5,7 @@ use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, Transaction};
 
+mod lists;
 mod replay;
 mod transfer;
 mod upkeep;
@@ -21,6 +22,8 @@ use crate::observe;
 use crate::request::{Adjust, Reserve, SetLowStock, check_key};
 use crate::strategy::batched::{self, Queues};
 use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
+
+pub use lists::Page;
 
 /// The tables of this crate. They need the tables of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {

@@ -10,8 +10,8 @@ use metrics::{counter, gauge};
 use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Tap;
 use stanchion_incident::{
-    Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator, InvestigatorConfig, Window,
-    WindowConfig, backend, report,
+    Activity, Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator, InvestigatorConfig,
+    Window, WindowConfig, backend, report,
 };
 use stanchion_kernel::{Ids, Uuid};
 use stanchion_store::{Store, StoreError};
@@ -190,6 +190,16 @@ impl Incidents {
             || Ok(list.items.into_iter().find(|incident| incident.id == id)),
             Err,
         )
+    }
+
+    /// Returns the activity of a service in the last five minutes.
+    pub async fn activity(&self, service: &str) -> Vec<Activity> {
+        let (inner, service) = (Arc::clone(&self.0), service.into());
+        let read = move || {
+            let (window, _) = &*lock(&inner.analysis);
+            window.activity(&service, inner.store.clock().now().as_micros())
+        };
+        tokio::task::spawn_blocking(read).await.unwrap_or_default()
     }
 
     /// Returns the burn rates of the error budget; none before the first step.

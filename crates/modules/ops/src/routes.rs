@@ -8,6 +8,7 @@ mod keys;
 mod metrics;
 mod mitigations;
 mod openapi;
+mod overview;
 mod problems;
 mod readyz;
 mod switches;
@@ -15,7 +16,7 @@ mod switches;
 use std::sync::Arc;
 
 use stanchion_guard::Class::{Bulk, Control, Lists};
-use stanchion_web::auth::Access::{Key, Open, Operator};
+use stanchion_web::auth::Access::{AnyKey, Key, Open, Operator};
 use stanchion_web::auth::Scope::{self, MetricsRead};
 use stanchion_web::{Route, RouteKind};
 use utoipa_axum::routes;
@@ -50,6 +51,8 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(incidents::get_incident), Operator, Control),
         Route::new(routes!(incidents::get_incident_report), Operator, Control),
         Route::new(routes!(drill::start_drill), Operator, Control),
+        Route::new(routes!(overview::get_overview), Operator, Control).compressed(),
+        Route::new(routes!(keys::current::get_current_key), AnyKey, Control),
         Route::new(routes!(keys::list::list_keys), Key(Scope::Ops), Control).compressed(),
         Route::new(routes!(keys::revoke::revoke_key), Key(Scope::Ops), Control),
         Route::new(routes!(keys::create::create_key), Key(Scope::Ops), Bulk),

@@ -1,13 +1,13 @@
 use std::collections::HashMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::Product;
 use stanchion_stock::{Stock, StockRow};
 use stanchion_store::StoreError;
 use utoipa::ToSchema;
 
 /// Stock level of a SKU as shoppers see it, without counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
     /// More units are available than the threshold `low_stock`.

@@ -108,6 +108,19 @@ fn of_images() -> Vec<Route<Arc<Shop>>> {
 
 fn of_stock() -> Vec<Route<Arc<Shop>>> {
     vec![
+        Route::new(routes!(stock::list::list_stock), Key(StockRead), Lists).compressed(),
+        Route::new(
+            routes!(stock::movements::list_movements),
+            Key(StockRead),
+            Lists,
+        )
+        .compressed(),
+        Route::new(
+            routes!(reservations::list::list_reservations),
+            Key(StockRead),
+            Lists,
+        )
+        .compressed(),
         Route::new(routes!(stock::get::get_stock), Key(StockRead), Reads),
         Route::new(routes!(stock::adjust::adjust_stock), SELL, Writes),
         Route::new(

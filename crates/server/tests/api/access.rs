@@ -63,6 +63,8 @@ async fn only_the_allowed_routes_need_no_credentials() {
     assert_eq!(open, expected);
     let anonymous = with(|access| matches!(access, Access::AnonymousRead(_)));
     assert_eq!(anonymous, ANONYMOUS.map(str::to_owned).into());
+    let without_scope = with(|access| access == Access::AnyKey);
+    assert_eq!(without_scope, ["GET /v1/keys/current".to_owned()].into());
 }
 
 #[tokio::test]
@@ -105,7 +107,10 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             refusals.windows(2).all(|pair| pair[0] == pair[1]),
             "{name}: the responses differ"
         );
-        let needed = route.access.scope().unwrap();
+        checked += 1;
+        let Some(needed) = route.access.scope() else {
+            continue;
+        };
         let others = Scope::ALL
             .into_iter()
             .filter(|scope| !ScopeSet::from_iter([*scope]).allows(needed));
@@ -121,12 +126,8 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
         let refused =
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
-        checked += 1;
     }
-    assert_eq!(
-        checked, 66,
-        "a route was added or removed: check its access"
-    );
+    assert_eq!(checked, 71, "check the access of the new route");
 }
 
 #[tokio::test]

@@ -18,6 +18,21 @@ fn secret(key: &Value) -> &str {
     key["key"].as_str().unwrap()
 }
 
+#[tokio::test]
+async fn any_key_can_read_its_own_name_and_scopes() {
+    let world = World::start().await;
+    let body = json!({"name": "warehouse", "scopes": ["stock:write"]});
+    let made = make(&world, &world.key(&Scope::ALL).await, &body)
+        .created()
+        .await;
+    let own = world.get_as(secret(&made), "/v1/keys/current").fetch();
+    let scopes = ["stock:read", "stock:write"];
+    assert_eq!(
+        own.ok().await,
+        json!({"id": made["id"], "name": "warehouse", "scopes": scopes})
+    );
+}
+
 on_both_databases! {
     the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected
     a_new_key_expires_with_its_creator_and_shows_it

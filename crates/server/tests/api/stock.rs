@@ -69,6 +69,25 @@ impl Shop {
         location
     }
 
+    /// Reads a list in pages of one item, and returns one field of each item.
+    async fn listed(&self, path: &str, field: &str) -> Value {
+        let (mut all, mut cursor) = (Vec::new(), String::new());
+        loop {
+            let page = self.get(&format!("{path}&limit=1{cursor}")).ok().await;
+            all.extend(
+                page["items"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|item| item[field].clone()),
+            );
+            match page["next_cursor"].as_str() {
+                Some(next) => cursor = format!("&cursor={next}"),
+                None => return all.into(),
+            }
+        }
+    }
+
     async fn levels(&self, sku: &str) -> (i64, i64, i64) {
         let stock = self.get(&format!("/v1/stock/{sku}")).ok().await;
         let of = |name: &str| stock[name].as_i64().unwrap();
@@ -82,6 +101,8 @@ fn line(sku: &str, quantity: i64) -> Value {
 }
 
 on_both_databases! {
+    stock_is_listed_by_availability_and_hides_inactive_products
+    movements_and_reservations_are_listed_newest_first
     a_retry_shows_the_present_state_of_its_reservation
     all_but_the_first_response_are_marked_as_replayed
     a_key_covers_the_parsed_body_and_if_match
@@ -346,4 +367,76 @@ async fn a_low_stock_threshold_is_set() {
     let response: Value = response.read_json().await;
     assert_eq!(response["low_stock"], 5);
     assert_eq!(response["version"], 2);
+}
+
+async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop) {
+    shop.receive("LAMP", 5).await;
+    shop.receive("VASE", 5).await;
+    let low = shop.world.request(Method::PUT, "/v1/stock/VASE/low-stock");
+    low.bearer_auth(&shop.key)
+        .json(&json!({"threshold": 5}))
+        .fetch()
+        .ok()
+        .await;
+    for (query, skus) in [
+        ("", json!(["LAMP", "OLD", "VASE"])),
+        ("state=low", json!(["VASE"])),
+        ("state=sold_out", json!(["OLD"])),
+    ] {
+        assert_eq!(
+            shop.listed(&format!("/v1/stock?{query}"), "sku").await,
+            skus
+        );
+    }
+    shop.get("/v1/stock?state=gone")
+        .refused(400, "bad-request")
+        .await;
+    let key = shop.world.key(&[Scope::StockRead]).await;
+    let reader = Shop { key, ..shop };
+    assert_eq!(
+        reader.listed("/v1/stock?", "sku").await,
+        json!(["LAMP", "VASE"])
+    );
+}
+
+async fn movements_and_reservations_are_listed_newest_first(shop: Shop) {
+    shop.receive("LAMP", 5).await;
+    shop.receive("VASE", 5).await;
+    let mut made = Vec::new();
+    for sku in ["LAMP", "VASE", "LAMP"] {
+        made.push(shop.held(sku, 2).await);
+    }
+    shop.settle(&made[0], "commit").ok().await;
+
+    let ledger = "/v1/stock/LAMP/movements?";
+    assert_eq!(
+        shop.listed(ledger, "kind").await,
+        json!(["committed", "reserved", "reserved", "received"])
+    );
+    assert_eq!(
+        shop.listed(ledger, "on_hand_delta").await,
+        json!([-2, 0, 0, 5])
+    );
+    for (query, expected) in [
+        ("", &[2, 1, 0][..]),
+        ("state=held", &[2, 1]),
+        ("state=committed", &[0]),
+        ("sku=LAMP", &[2, 0]),
+        ("sku=LAMP&state=held", &[2]),
+        ("sku=NONE", &[]),
+    ] {
+        let ids: Value = expected
+            .iter()
+            .map(|n| made[*n].rsplit('/').next())
+            .collect();
+        assert_eq!(
+            shop.listed(&format!("/v1/reservations?{query}"), "id")
+                .await,
+            ids,
+            "{query}"
+        );
+    }
+    shop.get("/v1/reservations?cursor=7")
+        .refused(400, "invalid-cursor")
+        .await;
 }

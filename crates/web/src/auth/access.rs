@@ -10,6 +10,8 @@ pub enum Access {
     Open,
     /// Credentials with the scope, unless the configuration allows anonymous reads. The route that counts views has this access, too.
     AnonymousRead(Scope),
+    /// Valid credentials with any scopes. They are accepted without the database.
+    AnyKey,
     /// Credentials with the scope.
     Key(Scope),
     /// Credentials with the scope `ops`. They are accepted without the database, and have no rate limits.
@@ -21,7 +23,7 @@ impl Access {
     #[must_use]
     pub const fn scope(self) -> Option<Scope> {
         match self {
-            Self::Open => None,
+            Self::Open | Self::AnyKey => None,
             Self::AnonymousRead(scope) | Self::Key(scope) => Some(scope),
             Self::Operator => Some(Scope::Ops),
         }
@@ -32,6 +34,7 @@ impl fmt::Display for Access {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Open => f.write_str("open"),
+            Self::AnyKey => f.write_str("any key"),
             Self::AnonymousRead(scope) => write!(f, "anonymous or {scope}"),
             Self::Key(scope) => write!(f, "{scope}"),
             Self::Operator => Scope::Ops.fmt(f),

@@ -8,7 +8,7 @@ use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
 
 use super::ScopeSet;
-use crate::keys::KeyCreator;
+use crate::keys::{KeyCreator, KeyRecord};
 
 /// Sender of a request.
 #[derive(Clone, Debug)]
@@ -19,6 +19,8 @@ pub struct Caller {
     pub scopes: ScopeSet,
     /// Client address, as reported by trusted proxies.
     pub client: IpAddr,
+    /// The API key of the credentials.
+    pub(crate) record: Option<Arc<KeyRecord>>,
     /// Identity for load shedding. The middleware sets it.
     pub(crate) id: ClientId,
     /// Whether the request exceeds `server.max_in_flight`, and was admitted because a cache may serve it.
@@ -53,8 +55,20 @@ impl Caller {
             identity: Identity::Anonymous,
             scopes: ScopeSet::default(),
             client,
+            record: None,
             id: ClientId::default(),
             is_excess: false,
+        }
+    }
+
+    /// Returns the name of the API key, or the subject of the token. It is empty for an anonymous caller.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        match &self.identity {
+            Identity::Token(subject) => subject,
+            Identity::Key(_) | Identity::Anonymous => {
+                self.record.as_ref().map_or("", |key| &key.name)
+            }
         }
     }
 

@@ -9,11 +9,11 @@ use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Postgres, Reserved, Store, StoreError, Transaction};
 
-use super::{DueSearch, RowLock, StickyConnection, StockStore, finding};
+use super::{DueSearch, ReservationScan, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::decide::{Plan, View, decide};
-use crate::model::{Outcome, Reservation, StockRow};
+use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
 const UNBOUNDED: &str = include_str!("postgres/unbounded.sql");
@@ -188,6 +188,23 @@ impl StockStore for PostgresLedger {
         let mut connection = self.postgres.acquire().await?;
         let rows = read::rows_after(&mut connection, sku, limit);
         self.postgres.timed("stock_rows_after", rows).await
+    }
+
+    async fn movements(
+        &self,
+        sku: &str,
+        before: i64,
+        limit: u32,
+    ) -> Result<Vec<LedgerEntry>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let entries = read::movements(&mut connection, sku, before, limit);
+        self.postgres.timed("stock_movements", entries).await
+    }
+
+    async fn reservations(&self, scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+        let mut connection = self.postgres.acquire().await?;
+        let found = read::scan(&mut connection, scan);
+        self.postgres.timed("stock_reservations", found).await
     }
 
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {

@@ -12,11 +12,11 @@ use rusqlite::Connection;
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Reserved, Sqlite, Store, StoreError, Transaction};
 
-use super::{DueSearch, RowLock, StockStore, finding};
+use super::{DueSearch, ReservationScan, RowLock, StockStore, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::decide::{Plan, View, decide};
-use crate::model::{Outcome, Reservation, StockRow};
+use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("sqlite/prune.sql");
 const AUDIT: &str = include_str!("sqlite/audit.sql");
@@ -138,6 +138,22 @@ impl StockStore for SqliteLedger {
         let sku = sku.to_owned();
         let read = move |connection: &Connection| read::rows_after(connection, &sku, limit);
         self.sqlite.read("stock_rows_after", read).await
+    }
+
+    async fn movements(
+        &self,
+        sku: &str,
+        before: i64,
+        limit: u32,
+    ) -> Result<Vec<LedgerEntry>, StoreError> {
+        let sku = sku.to_owned();
+        let read = move |connection: &Connection| read::movements(connection, &sku, before, limit);
+        self.sqlite.read("stock_movements", read).await
+    }
+
+    async fn reservations(&self, scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+        let read = move |connection: &Connection| read::scan(connection, scan);
+        self.sqlite.read("stock_reservations", read).await
     }
 
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {

@@ -1,7 +1,10 @@
-use stanchion_kernel::Uuid;
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::{Timestamp, Uuid};
+use utoipa::ToSchema;
 
 /// The kinds of movements.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum MovementKind {
     /// Units were received.
     Received,
@@ -52,4 +55,24 @@ pub struct Movement {
     pub reservation: Option<Uuid>,
     /// The reason of a receipt or an adjustment, for people.
     pub reason: Option<String>,
+}
+
+/// A stored movement of a SKU.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct LedgerEntry {
+    /// The version of the stock level after the movement.
+    pub version: i64,
+    /// The kind of the movement.
+    pub kind: MovementKind,
+    /// The change of `on_hand`.
+    pub on_hand_delta: i64,
+    /// The change of `reserved`.
+    pub reserved_delta: i64,
+    /// The reservation that caused the movement.
+    pub reservation_id: Option<Uuid>,
+    /// The reason of a receipt or an adjustment, for people.
+    pub reason: Option<String>,
+    /// Time of the movement, by the database's clock.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
 }

@@ -9,12 +9,11 @@ use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use stanchion_incident::{BurnRate, Incident, IncidentCause, IncidentStatus, report};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_web::extract::{Id, Parameters, once, unknown};
+use stanchion_web::extract::{Id, PageRequest, Parameters, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
 use utoipa::ToSchema;
 
 use crate::Ops;
-use crate::routes::keys::list::read_page;
 
 /// Policy of a report, which has inline styles and no scripts.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
@@ -61,7 +60,7 @@ pub(crate) async fn list_incidents(
     State(ops): State<Arc<Ops>>,
     parameters: Parameters,
 ) -> Result<Json<IncidentPage>, Problem> {
-    let (limit, cursor) = read_page(parameters)?;
+    let PageRequest { limit, cursor } = parameters.page()?;
     let list = ops
         .incidents
         .list(cursor.unwrap_or(Uuid::max()), limit)

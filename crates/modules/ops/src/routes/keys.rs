@@ -1,6 +1,7 @@
 //! Endpoints of `/v1/keys`.
 
 pub(crate) mod create;
+pub(crate) mod current;
 pub(crate) mod list;
 pub(crate) mod revoke;
 mod view;

@@ -2,5 +2,7 @@
 
 pub(crate) mod adjust;
 pub(crate) mod get;
+pub(crate) mod list;
 pub(crate) mod low_stock;
+pub(crate) mod movements;
 mod representation;

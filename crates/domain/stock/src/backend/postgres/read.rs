@@ -5,15 +5,18 @@ use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Statement, StoreError};
 
 use crate::backend::stored::Stored;
-use crate::backend::{DueSearch, RowLock, corrupt};
+use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
 use crate::command::Batch;
 use crate::decide::{Known, View};
-use crate::model::{HeldLine, Reservation, StockRow};
+use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
 pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
 pub(super) const ROW: &str = include_str!("row.sql");
 pub(super) const RESERVATIONS: &str = include_str!("reservations.sql");
 pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
+pub(super) const MOVEMENTS: &str = include_str!("movements.sql");
+pub(super) const NEWEST: &str = include_str!("newest.sql");
+pub(super) const HELD: &str = include_str!("held.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
@@ -122,6 +125,51 @@ pub(super) async fn reservations(
     let now = rows.last().map(|row| row.try_get(0)).transpose()?;
     let found: Result<Vec<Reservation>, StoreError> = rows.iter().map(reservation).collect();
     Ok((now.map(Timestamp::from_datetime), found?))
+}
+
+pub(super) async fn scan(
+    connection: &mut PgConnection,
+    scan: ReservationScan,
+) -> Result<Vec<Reservation>, StoreError> {
+    let query = match scan {
+        ReservationScan::Ids(ids) => sqlx::query(RESERVATIONS).bind(ids),
+        ReservationScan::Range {
+            only_held,
+            cursor,
+            limit,
+        } => {
+            let query = sqlx::query(if only_held { HELD } else { NEWEST });
+            query.bind(cursor).bind(i64::from(limit))
+        }
+    };
+    query
+        .fetch_all(connection)
+        .await?
+        .iter()
+        .map(reservation)
+        .collect()
+}
+
+pub(super) async fn movements(
+    connection: &mut PgConnection,
+    sku: &str,
+    before: i64,
+    limit: u32,
+) -> Result<Vec<LedgerEntry>, StoreError> {
+    let query = sqlx::query(MOVEMENTS).bind(sku).bind(before);
+    let rows = query.bind(i64::from(limit)).fetch_all(connection).await?;
+    let entry = |row: &PgRow| {
+        Ok(LedgerEntry {
+            version: row.try_get(0)?,
+            kind: movement_kind(row.try_get(1)?)?,
+            on_hand_delta: row.try_get(2)?,
+            reserved_delta: row.try_get(3)?,
+            reservation_id: row.try_get(4)?,
+            reason: row.try_get(5)?,
+            at: Timestamp::from_datetime(row.try_get(6)?),
+        })
+    };
+    rows.iter().map(entry).collect()
 }
 
 pub(super) async fn due(

@@ -2,7 +2,8 @@ use stanchion_testkit::Postgres as Server;
 
 use super::PRUNE;
 use super::read::{
-    DUE, HELD_UNTIL, LOCKED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
+    DUE, HELD, HELD_UNTIL, LOCKED, MOVEMENTS, NEWEST, REQUESTS, RESERVATIONS, ROW,
+    ROWS as STOCK_ROWS, ROWS_AFTER,
 };
 use super::take::TAKE;
 use super::write::WRITE;
@@ -48,6 +49,9 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (DUE, "reservations_due"),
         (DUE, "(expires_at <= statement_timestamp())"),
         (HELD_UNTIL, "Backward using reservations_due"),
+        (HELD, "Backward using reservations_due"),
+        (NEWEST, "Backward using reservations_pkey"),
+        (MOVEMENTS, "Backward using stock_movements_pkey"),
         (PRUNE, "requests_by_expiry"),
         (TAKE.postgres(&["keyed", "limited"]).sql, "stock_pkey"),
         (WRITE.postgres(&all).sql, "stock_pkey"),

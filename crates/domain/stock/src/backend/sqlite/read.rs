@@ -4,15 +4,18 @@ use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::backend::stored::Stored;
-use crate::backend::{DueSearch, corrupt};
+use crate::backend::{DueSearch, ReservationScan, corrupt, movement_kind};
 use crate::command::Batch;
 use crate::decide::{Known, View};
-use crate::model::{HeldLine, Reservation, StockRow};
+use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
 pub(super) const ROW: &str = include_str!("row.sql");
 pub(super) const RESERVATION: &str = include_str!("reservation.sql");
 pub(super) const REQUEST: &str = include_str!("request.sql");
 pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
+pub(super) const MOVEMENTS: &str = include_str!("movements.sql");
+pub(super) const NEWEST: &str = include_str!("newest.sql");
+pub(super) const HELD: &str = include_str!("held.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 
@@ -75,6 +78,48 @@ pub(super) fn reservation(
     let mut statement = connection.prepare_cached(RESERVATION)?;
     let mut rows = statement.query([id.as_bytes()])?;
     rows.next()?.map(read_reservation).transpose()
+}
+
+pub(super) fn scan(
+    connection: &Connection,
+    scan: ReservationScan,
+) -> Result<Vec<Reservation>, StoreError> {
+    match scan {
+        ReservationScan::Ids(ids) => {
+            let found = ids.into_iter().map(|id| reservation(connection, id));
+            found.filter_map(Result::transpose).collect()
+        }
+        ReservationScan::Range {
+            only_held,
+            cursor,
+            limit,
+        } => {
+            let mut statement = connection.prepare_cached(if only_held { HELD } else { NEWEST })?;
+            let found = statement.query_and_then((cursor.as_bytes(), limit), read_reservation)?;
+            found.collect()
+        }
+    }
+}
+
+pub(super) fn movements(
+    connection: &Connection,
+    sku: &str,
+    before: i64,
+    limit: u32,
+) -> Result<Vec<LedgerEntry>, StoreError> {
+    let mut statement = connection.prepare_cached(MOVEMENTS)?;
+    let entries = statement.query_and_then((sku, before, limit), |row| {
+        Ok(LedgerEntry {
+            version: row.get(0)?,
+            kind: movement_kind(row.get(1)?)?,
+            on_hand_delta: row.get(2)?,
+            reserved_delta: row.get(3)?,
+            reservation_id: row.get::<_, Option<_>>(4)?.map(Uuid::from_bytes),
+            reason: row.get(5)?,
+            at: Timestamp::from_micros(row.get(6)?),
+        })
+    })?;
+    entries.collect()
 }
 
 pub(super) fn due(

@@ -1,6 +1,6 @@
 use stanchion_testkit::SqliteFile;
 
-use super::read::{DUE, REQUEST, RESERVATION, ROW, ROWS_AFTER};
+use super::read::{DUE, HELD, MOVEMENTS, NEWEST, REQUEST, RESERVATION, ROW, ROWS_AFTER};
 use super::write::{SETTLE, UPDATE};
 use super::{AUDIT, PRUNE};
 use crate::backend::plans::{ROWS, migrated};
@@ -24,6 +24,9 @@ async fn every_statement_uses_an_index() {
         RESERVATION,
         REQUEST,
         DUE,
+        HELD,
+        NEWEST,
+        MOVEMENTS,
         PRUNE,
         UPDATE,
         SETTLE,

@@ -4,15 +4,12 @@ use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
-use stanchion_web::extract::{Parameters, number, once, unknown};
-use stanchion_web::problem::{Problem, ProblemKind};
+use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::view::KeyView;
 use crate::Ops;
-
-const MAX_LIMIT: u32 = 200;
-const DEFAULT_LIMIT: u32 = 50;
 
 /// Page of API keys.
 #[derive(Serialize, ToSchema)]
@@ -36,7 +33,10 @@ pub(crate) async fn list_keys(
     State(ops): State<Arc<Ops>>,
     parameters: Parameters,
 ) -> Result<Json<KeyPage>, Problem> {
-    let (limit, before) = read_page(parameters)?;
+    let PageRequest {
+        limit,
+        cursor: before,
+    } = parameters.page()?;
     let mut records = ops.auth.keys().list(before, limit + 1).await?;
     let more = records.len() > limit as usize;
     records.truncate(limit as usize);
@@ -45,27 +45,4 @@ pub(crate) async fn list_keys(
         items: records.into_iter().map(KeyView::from).collect(),
         next_cursor,
     }))
-}
-
-/// Reads `limit` and `cursor` of a list that is sorted by id.
-pub(crate) fn read_page(parameters: Parameters) -> Result<(u32, Option<Uuid>), Problem> {
-    let (mut limit, mut cursor) = (None, None);
-    for (name, value) in parameters {
-        match name.as_str() {
-            "limit" => once(&mut limit, &name, number(&name, &value)?)?,
-            "cursor" => {
-                let id: Uuid = value
-                    .parse()
-                    .map_err(|_| Problem::new(ProblemKind::INVALID_CURSOR))?;
-                once(&mut cursor, &name, id)?;
-            }
-            _ => return Err(unknown(&name)),
-        }
-    }
-    let limit = limit.unwrap_or(DEFAULT_LIMIT);
-    if !(1..=MAX_LIMIT).contains(&limit) {
-        let problem = Problem::new(ProblemKind::BAD_REQUEST);
-        return Err(problem.detail(format!("limit must be from 1 to {MAX_LIMIT}")));
-    }
-    Ok((limit, cursor))
 }

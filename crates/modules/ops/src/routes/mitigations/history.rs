@@ -4,13 +4,12 @@ use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
-use stanchion_web::extract::Parameters;
+use stanchion_web::extract::{PageRequest, Parameters};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::representation::GuardChange;
 use crate::Ops;
-use crate::routes::keys::list::read_page;
 
 /// A page of the audit trail.
 #[derive(Serialize, ToSchema)]
@@ -32,7 +31,10 @@ pub(crate) async fn list_audit_trail(
     State(ops): State<Arc<Ops>>,
     parameters: Parameters,
 ) -> Result<Json<GuardChangePage>, Problem> {
-    let (limit, before) = read_page(parameters)?;
+    let PageRequest {
+        limit,
+        cursor: before,
+    } = parameters.page()?;
     let mut entries = ops
         .host
         .guard

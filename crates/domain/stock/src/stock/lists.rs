@@ -1,0 +1,144 @@
+//! Lists for a back office. They read bounded ranges of the existing indexes, because another index would slow every sale.
+
+use std::collections::HashMap;
+
+use stanchion_kernel::Uuid;
+
+use super::Stock;
+use crate::backend::ReservationScan;
+use crate::error::StockError;
+use crate::model::{LedgerEntry, MovementKind, Reservation, State};
+
+/// Number of rows that a filtered page examines.
+const SCAN: u32 = 1_000;
+
+/// A page of a list. A filtered page can be short or empty although more pages follow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page<T, C> {
+    /// The items.
+    pub items: Vec<T>,
+    /// The cursor of the next page; `None` after the last page.
+    pub next: Option<C>,
+}
+
+impl<T, C> Page<T, C> {
+    /// Keeps the first `limit` items of a range of rows. Each row has its cursor, and its item unless a filter rejects it.
+    pub fn of(rows: impl IntoIterator<Item = (C, Option<T>)>, limit: u32, has_more: bool) -> Self {
+        let mut page = Self {
+            items: Vec::new(),
+            next: None,
+        };
+        for (cursor, item) in rows {
+            if item.is_some() && page.items.len() >= limit as usize {
+                return page;
+            }
+            page.items.extend(item);
+            page.next = Some(cursor);
+        }
+        page.next.take_if(|_| !has_more);
+        page
+    }
+}
+
+impl Stock {
+    /// Lists up to `limit` movements of a SKU, newest first. The cursor is a version.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn movements(
+        &self,
+        sku: &str,
+        cursor: Option<i64>,
+        limit: u32,
+    ) -> Result<Page<LedgerEntry, i64>, StockError> {
+        let (before, most) = (cursor.unwrap_or(i64::MAX), limit.saturating_add(1));
+        let entries = self.engine.backend.movements(sku, before, most).await?;
+        let rows = entries
+            .into_iter()
+            .map(|entry| (entry.version, Some(entry)));
+        Ok(Page::of(rows, limit, false))
+    }
+
+    /// Lists up to `limit` reservations, newest first. Held reservations alone are listed by their expiry, the latest first.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn reservations(
+        &self,
+        state: Option<State>,
+        cursor: Option<Uuid>,
+        limit: u32,
+    ) -> Result<Page<Reservation, Uuid>, StockError> {
+        let only_held = state == Some(State::Held);
+        let most = if only_held || state.is_none() {
+            limit.saturating_add(1)
+        } else {
+            SCAN
+        };
+        let cursor = cursor.unwrap_or(Uuid::max());
+        let scan = ReservationScan::Range {
+            only_held,
+            cursor,
+            limit: most,
+        };
+        let found = self.engine.backend.reservations(scan).await?;
+        let has_more = found.len() == most as usize;
+        let rows = found
+            .into_iter()
+            .map(|found| (found.id, in_state(found, state)));
+        Ok(Page::of(rows, limit, has_more))
+    }
+
+    /// Lists up to `limit` reservations with a line of a SKU, newest first. They are found in its ledger, so the cursor is a version.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn reservations_of(
+        &self,
+        sku: &str,
+        state: Option<State>,
+        cursor: Option<i64>,
+        limit: u32,
+    ) -> Result<Page<Reservation, i64>, StockError> {
+        let ledger = self.movements(sku, cursor, SCAN).await?;
+        let made = |entry: &LedgerEntry| {
+            entry
+                .reservation_id
+                .filter(|_| entry.kind == MovementKind::Reserved)
+        };
+        let ids = ReservationScan::Ids(ledger.items.iter().filter_map(made).collect());
+        let found = self.engine.backend.reservations(ids).await?.into_iter();
+        let mut found: HashMap<_, _> = found.map(|found| (found.id, found)).collect();
+        let rows = ledger.items.iter().map(|entry| {
+            let item = made(entry).and_then(|id| in_state(found.remove(&id)?, state));
+            (entry.version, item)
+        });
+        Ok(Page::of(rows, limit, ledger.next.is_some()))
+    }
+}
+
+fn in_state(reservation: Reservation, state: Option<State>) -> Option<Reservation> {
+    state
+        .is_none_or(|state| state == reservation.state)
+        .then_some(reservation)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Page;
+
+    #[test]
+    fn a_page_continues_after_the_last_examined_row() {
+        let page = |limit, has_more| {
+            let page = Page::of(
+                [(1, Some('a')), (2, None), (3, Some('c')), (4, None)],
+                limit,
+                has_more,
+            );
+            (String::from_iter(page.items), page.next)
+        };
+        assert_eq!(page(1, false), ("a".to_owned(), Some(2)));
+        assert_eq!(page(2, false), ("ac".to_owned(), None));
+        assert_eq!(page(9, true), ("ac".to_owned(), Some(4)));
+    }
+}

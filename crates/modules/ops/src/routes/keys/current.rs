@@ -1,0 +1,36 @@
+use axum::Json;
+use serde::Serialize;
+use stanchion_kernel::Uuid;
+use stanchion_web::auth::{Caller, Identity, Scope};
+use utoipa::ToSchema;
+
+/// The credentials of the request.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct CurrentKey {
+    /// Id of the API key; `null` for a token.
+    id: Option<Uuid>,
+    /// Name of the API key, or subject of the token.
+    name: String,
+    /// Scopes, with those that they include: `catalog:write` includes `catalog:read`.
+    #[schema(example = json!(["catalog:read"]))]
+    scopes: Vec<&'static str>,
+}
+
+/// Get the name and the scopes of your own key
+///
+/// A client can use them to hide actions that would be refused.
+#[utoipa::path(get, path = "/v1/keys/current", tag = "keys",
+    responses((status = 200, description = "The key", body = CurrentKey)))]
+pub(crate) async fn get_current_key(caller: Caller) -> Json<CurrentKey> {
+    let scopes = Scope::ALL
+        .into_iter()
+        .filter(|scope| caller.scopes.allows(*scope));
+    Json(CurrentKey {
+        id: match caller.identity {
+            Identity::Key(id) => Some(id),
+            Identity::Token(_) | Identity::Anonymous => None,
+        },
+        name: caller.name().to_owned(),
+        scopes: scopes.map(Scope::as_str).collect(),
+    })
+}

@@ -1,0 +1,50 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Serialize;
+use stanchion_stock::LedgerEntry;
+use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use crate::Shop;
+use crate::problems::to_problem;
+use crate::routes::extract::Sku;
+
+/// Page of the ledger of a SKU.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct MovementPage {
+    /// Movements, newest first.
+    items: Vec<LedgerEntry>,
+    /// Value of `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<String>,
+}
+
+/// List the movements of a SKU
+///
+/// The movements add up to the stock level. They remain after the product is deleted, and an unknown SKU has none.
+#[utoipa::path(get, path = "/v1/stock/{sku}/movements", tag = "stock",
+    params(
+        ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
+        ("limit" = Option<u32>, Query, description = "Maximum number of movements; default 50", minimum = 1, maximum = 200),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+    ),
+    responses(
+        (status = 200, description = "Page of results", body = MovementPage),
+        (status = 404, description = "The SKU is invalid (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+            content_type = "application/problem+json"),
+    ))]
+pub(crate) async fn list_movements(
+    State(shop): State<Arc<Shop>>,
+    Sku(sku): Sku,
+    parameters: Parameters,
+) -> Result<Json<MovementPage>, Problem> {
+    let PageRequest { limit, cursor } = parameters.page()?;
+    let page = shop.products.stock().movements(&sku, cursor, limit).await;
+    let page = page.map_err(to_problem)?;
+    Ok(Json(MovementPage {
+        items: page.items,
+        next_cursor: page.next.map(|version| version.to_string()),
+    }))
+}
