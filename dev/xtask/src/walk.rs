@@ -1,5 +1,6 @@
-//! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README and two scripts.
+//! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README, those of the handbook, and two scripts.
 //!
+//! The marked blocks of a page share one shell, as they do for a reader. All pages except the tutorial share one demo server.
 //! The scripts run twice, because their commands must also work on data that they created before.
 
 mod blocks;
@@ -17,12 +18,18 @@ use crate::dist::{PROFILE, Release};
 use crate::metadata::Metadata;
 use crate::shell;
 
-/// Address in the README. The walk uses a free one instead, because another server may run on this machine.
-const README_ADDRESS: &str = "127.0.0.1:8080";
-/// Port of the webhook receiver in the README. The walk replaces it too.
-const README_WEBHOOK_PORT: &str = "8099";
-/// Image that an example of the README uploads.
-const IMAGE: &str = "docs/images/demo-product.jpg";
+/// Address in the examples. The walk uses a free one instead, because another server may run on this machine.
+const ADDRESS: &str = "127.0.0.1:8080";
+/// Port of a second server in the examples, such as a webhook receiver. The walk replaces it too.
+const SECOND_PORT: &str = "8099";
+/// Page that starts its own server, on an empty database.
+const TUTORIAL: &str = "docs/tutorial.md";
+/// Directories of the repository with files that the examples read.
+const LINKED: [&str; 2] = ["docs", "examples"];
+/// Ends the servers of a page that has failed.
+const CLEANUP: &str = "trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n";
+/// Line between the outputs of two blocks.
+const SEPARATOR: &str = "-- end of the block --";
 /// Commands against the demo server.
 const SERVICE: &str = include_str!("../walk/service.sh");
 /// Commands that start servers and workers themselves.
@@ -35,7 +42,7 @@ pub(crate) struct Options {
     archive: bool,
 }
 
-/// A copy of the binary, and a working directory that contains only [`IMAGE`].
+/// A copy of the binary, and a working directory that contains only links to [`LINKED`].
 struct Walk {
     _directory: tempfile::TempDir,
     binary: PathBuf,
@@ -44,30 +51,28 @@ struct Walk {
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    let readme = fs::read_to_string(shell::root().join("README.md"))?;
-    let blocks = blocks::marked(&readme)?;
-    let mark = blocks::MARK;
-    ensure!(
-        !blocks.is_empty(),
-        "README.md has no block marked with {mark}"
-    );
-
     let walk = Walk::prepare(options)?;
     let server = Server::start(&walk.binary, &walk.empty)?;
-    let webhook_port = free_address()?.replace("127.0.0.1:", "");
-    for block in &blocks {
-        let script = block.script.replace(README_WEBHOOK_PORT, &webhook_port);
-        let script = script.replace(README_ADDRESS, &server.address);
-        let name = format!("README.md:{}", block.line);
-        let output = walk.script(&name, &script, &server, "1")?;
-        block.check(&output).context(name)?;
+    for page in pages()? {
+        walk.page(&page, &server)?;
     }
-    // The examples of the README are run 1.
+    // The examples of the pages are run 1.
     for run in ["2", "3"] {
         walk.script("service.sh", SERVICE, &server, run)?;
         walk.script("processes.sh", PROCESSES, &server, run)?;
     }
     server.stop()
+}
+
+/// Returns the README and the chapters of the handbook, relative to the root of the repository.
+fn pages() -> anyhow::Result<Vec<String>> {
+    let mut pages = vec!["README.md".to_owned()];
+    for entry in fs::read_dir(shell::root().join("docs"))? {
+        pages.push(format!("docs/{}", entry?.file_name().display()));
+    }
+    pages.retain(|page| Path::new(page).extension() == Some("md".as_ref()));
+    pages.sort();
+    Ok(pages)
 }
 
 impl Walk {
@@ -78,15 +83,44 @@ impl Walk {
             false => copy_debug_binary(&metadata, directory.path())?,
         };
         let empty = directory.path().join("empty");
-        let image = empty.join(IMAGE);
-        fs::create_dir_all(image.with_file_name(""))?;
-        fs::copy(shell::root().join(IMAGE), image)?;
+        fs::create_dir(&empty)?;
+        for name in LINKED {
+            std::os::unix::fs::symlink(shell::root().join(name), empty.join(name))?;
+        }
         Ok(Self {
             binary: unpacked.join("stanchion"),
             path: path_with(unpacked)?,
             empty,
             _directory: directory,
         })
+    }
+
+    /// Runs the marked blocks of a page, and compares their outputs with the documented ones.
+    fn page(&self, page: &str, server: &Server) -> anyhow::Result<()> {
+        let address = match page {
+            TUTORIAL => free_address()?,
+            _ => server.address.clone(),
+        };
+        let port = free_address()?.replace("127.0.0.1:", "");
+        let text = fs::read_to_string(shell::root().join(page))?;
+        let text = text.replace(SECOND_PORT, &port).replace(ADDRESS, &address);
+        let blocks = blocks::marked(&text).context(page.to_owned())?;
+        if blocks.is_empty() {
+            let (mark, is_optional) = (blocks::MARK, !["README.md", TUTORIAL].contains(&page));
+            ensure!(is_optional, "{page} has no block marked with {mark}");
+            return Ok(());
+        }
+        let mut script = CLEANUP.to_owned();
+        for block in &blocks {
+            script.extend([&block.script, "echo; echo ", SEPARATOR, "\n"]);
+        }
+        let output = self.script(page, &script, server, "1")?;
+        let mut outputs = output.split(SEPARATOR);
+        for block in &blocks {
+            let checked = block.check(outputs.next().unwrap_or_default());
+            checked.with_context(|| format!("{page}:{}", block.line))?;
+        }
+        Ok(())
     }
 
     /// Runs commands in bash and returns their output. The first failing command is an error.
@@ -102,6 +136,7 @@ impl Walk {
             .args(["-euo", "pipefail", "-c", script])
             .current_dir(&self.empty)
             .env("PATH", &self.path)
+            .env("TMPDIR", &self.empty)
             .env("BASE", format!("http://{}", server.address))
             .env("KEY", &server.key)
             .env("RUN", run)

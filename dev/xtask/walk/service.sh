@@ -9,7 +9,7 @@ wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep
 # Reads the whole input, unlike `grep -q`, which can end `curl` with an error.
 has() { grep "$@" > found.txt; }
 
-# Administration is rejected for a second after the overload of the README.
+# Administration is rejected for a second after the example of `docs/overload.md`.
 wait_for call "$BASE/v1/limits"
 
 echo "== read without a key"

@@ -1,4 +1,4 @@
-//! The runbook in the chapter on operations names only log lines, panels and settings that exist.
+//! The runbook names only log lines, panels and settings that exist.
 
 use std::path::Path;
 
@@ -95,13 +95,8 @@ fn no_log_line_contains_a_value_in_debug_form() {
     }
 }
 
-/// The first part of the chapter.
 fn runbook() -> String {
-    let page = read("docs/operations.md");
-    let (runbook, _) = page
-        .split_once("\n## Start and stop")
-        .expect("the next part");
-    runbook.to_owned()
+    read("docs/operations.md")
 }
 
 /// Strings between two marks.

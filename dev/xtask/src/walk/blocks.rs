@@ -1,4 +1,4 @@
-//! Executable code blocks of the README, with their expected output.
+//! Executable code blocks of a page, with their expected output.
 
 use anyhow::{Context as _, bail, ensure};
 
