@@ -70,6 +70,26 @@ async fn the_document_contains_the_access_of_every_route() {
 }
 
 #[test]
+fn docs_http_api_contains_the_generated_reference() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let mut rows = Vec::new();
+    for (route, operation) in operations(&document) {
+        let [scope, summary] = ["x-access", "summary"].map(|it| operation[it].as_str().unwrap());
+        rows.push(format!("| `{route}` | {scope} | {summary} |\n"));
+    }
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/http-api.md");
+    let page = std::fs::read_to_string(&file).unwrap();
+    let header = "| route | scope | purpose |\n|---|---|---|\n";
+    let (head, _) = page.split_once(header).unwrap();
+    let fresh = format!("{head}{header}{}", rows.concat());
+    if std::env::var_os("STANCHION_BLESS").is_some() {
+        std::fs::write(file, fresh).unwrap();
+    } else {
+        assert_eq!(page, fresh, "run cargo xtask openapi");
+    }
+}
+
+#[test]
 fn every_problem_is_documented_by_an_operation() {
     let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
     let operations = operations(&document);
