@@ -1,5 +1,6 @@
 //! Development tasks of the workspace, each a subcommand of `cargo xtask`.
 
+mod book;
 mod deny;
 mod dist;
 mod fuzz;
@@ -34,6 +35,8 @@ enum Task {
     Test(test::Options),
     /// Check the project rules that no lint can check
     Tidy,
+    /// Build the handbook into target/book, and check its links
+    Book,
     /// Check the licenses and sources of the dependencies
     Deny,
     /// Check the dependencies for known vulnerabilities, before a release; needs internet access
@@ -60,6 +63,7 @@ fn main() -> ExitCode {
     let outcome = match Arguments::parse().task {
         Task::Test(options) => test::run(&options),
         Task::Tidy => tidy::run(),
+        Task::Book => book::run(),
         Task::Deny => deny::run(),
         Task::Advisories => deny::advisories(),
         Task::Dist => dist::run(),

@@ -1,7 +1,6 @@
 //! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README, those of the handbook, and two scripts.
 //!
 //! The marked blocks of a page share one shell, as they do for a reader. All pages except the tutorial share one demo server.
-//! The scripts run twice, because their commands must also work on data that they created before.
 
 mod blocks;
 mod server;

@@ -9,6 +9,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, bail};
 
+pub(crate) use self::brokers::provide_conda;
 use crate::shell;
 use Need::*;
 
