@@ -165,7 +165,12 @@ mod tests {
             .map(|(from, event, to)| (from.as_str(), event.as_str(), to.as_str()));
         let table = sorted(table.collect());
         assert_eq!(sorted(drawn(README)), table);
-        assert_eq!(sorted(drawn(HANDBOOK)), table);
+        let rows = TRANSITIONS.iter().map(|(from, event, to)| {
+            let (from, event, to) = (from.as_str(), event.as_str(), to.as_str());
+            format!("| `{from}` | {event} | `{to}` |\n")
+        });
+        let rows = rows.collect::<Vec<_>>().concat();
+        assert!(HANDBOOK.contains(&format!("---|\n{rows}\n")), "{rows}");
     }
 
     #[test]
