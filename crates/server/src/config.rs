@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use stanchion_console::ConsoleSection;
 use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection};
 use stanchion_jobs_api::{JobsSection, OwnKinds};
 use stanchion_kernel::settings::{Key, ServerUrl, redact};
@@ -68,6 +69,8 @@ pub struct Config {
     pub jobs: JobsSection,
     /// Images.
     pub media: MediaSection,
+    /// The web console.
+    pub console: ConsoleSection,
     /// Brokers whose messages become jobs, by name.
     pub sources: BTreeMap<String, SourceSection>,
     /// Destinations of events, by name.
@@ -154,6 +157,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         StockSection::KEYS,
         JobsSection::KEYS,
         MediaSection::KEYS,
+        ConsoleSection::KEYS,
         SourceSection::KEYS,
         SubscriptionSection::KEYS,
         TelemetrySection::KEYS,

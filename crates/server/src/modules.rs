@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use futures_util::future::join_all;
 use metrics_exporter_prometheus::PrometheusHandle;
+use stanchion_console::Console;
 use stanchion_events::{Events, Plan};
 use stanchion_guard::Switch;
 use stanchion_incident::ingest::Tap;
@@ -53,6 +54,7 @@ pub fn api(modules: Option<&Modules>) -> Api {
         .with(modules.map(|it| &it.limits))
         .with(modules.map(|it| &it.events))
         .with(modules.map(|it| &it.ops))
+        .with(modules.map(|it| &it.console))
 }
 
 /// The modules of a server.
@@ -67,6 +69,8 @@ pub struct Modules {
     pub events: Arc<Events>,
     /// Health, API keys, mitigations and incidents.
     pub ops: Arc<Ops>,
+    /// The web console.
+    pub console: Arc<Console>,
 }
 
 /// The parts of a server that exist before its database is opened.
@@ -140,22 +144,25 @@ impl Modules {
             progress: Arc::new(move || search.progress()),
         };
         let auth = authenticator(host, config).await?;
+        let console = Console::new(host, &config.console, config.media.base_url()?)?;
         Ok(Self {
             jobs,
             shop: Arc::new(shop),
             limits: Arc::new(limits),
             events: Arc::new(events),
             ops: Arc::new(Ops::new(host, auth, openapi, ops)),
+            console: Arc::new(console),
         })
     }
 
-    fn all(&self) -> [&dyn Module; 5] {
+    fn all(&self) -> [&dyn Module; 6] {
         [
             &*self.jobs,
             &*self.shop,
             &*self.limits,
             &*self.events,
             &*self.ops,
+            &*self.console,
         ]
     }
 

@@ -60,7 +60,6 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(readyz::get_readiness), Open, Control).kind(RouteKind::Probe),
         Route::new(routes!(metrics::get_metrics), Key(MetricsRead), Control).kind(RouteKind::Probe),
         Route::new(routes!(openapi::get_openapi), Open, Lists).kind(RouteKind::Light),
-        Route::page("/", docs::home),
         Route::page("/docs", docs::index),
         Route::page("/docs/{file}", docs::file),
         Route::page("/problems/{name}", problems::page),

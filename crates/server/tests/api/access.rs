@@ -11,8 +11,9 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 8] = [
+const OPEN: [&str; 9] = [
     "GET /",
+    "GET /console/{*path}",
     "GET /docs",
     "GET /docs/{file}",
     "GET /healthz",

@@ -199,7 +199,7 @@ async fn invalid_ids_and_unknown_paths_are_not_found() {
         "/v1/products/..%2f..",
         "/v1/products/0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a1",
         "/v1/products/'--",
-        "/",
+        "/console/",
         "/v1",
         "/v1/products/",
         "/v2/products",

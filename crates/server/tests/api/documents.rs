@@ -12,6 +12,15 @@ use stanchion_web::{MEDIA_TYPE, ProblemKind};
 
 use crate::world::{Fetch as _, World, header};
 
+/// Routes for browsers, which are not part of the document.
+const PAGES: [&str; 5] = [
+    "/",
+    "/console/{*path}",
+    "/docs",
+    "/docs/{file}",
+    "/problems/{name}",
+];
+
 #[test]
 fn the_document_is_the_one_in_the_repository() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/openapi.json");
@@ -53,7 +62,7 @@ async fn the_document_contains_the_access_of_every_route() {
     let described = operations(&document);
     for route in api(None).routes() {
         let name = format!("{} {}", route.method, route.path);
-        if ["/", "/docs", "/docs/{file}", "/problems/{name}"].contains(&&*route.path) {
+        if PAGES.contains(&&*route.path) {
             continue;
         }
         let (_, operation) = described.iter().find(|(known, _)| *known == name).unwrap();
@@ -104,17 +113,6 @@ fn every_problem_is_documented_by_an_operation() {
         let is_exempt = kind.name() == ProblemKind::METHOD_NOT_ALLOWED.name();
         assert!(is_documented || is_exempt, "no operation documents {name}");
     }
-}
-
-#[tokio::test]
-async fn browsers_are_redirected_from_the_root_to_the_documentation() {
-    let world = World::start().await;
-    let browser = world.get("/").header("accept", "text/html,*/*;q=0.8");
-    let redirect = browser.fetch().await;
-    assert_eq!(redirect.status(), StatusCode::TEMPORARY_REDIRECT);
-    assert_eq!(redirect.headers()["location"], "/docs");
-    let other = world.get("/").header("accept", "application/json");
-    assert_eq!(other.status().await, StatusCode::NOT_FOUND);
 }
 
 #[tokio::test]

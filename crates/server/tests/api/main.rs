@@ -29,6 +29,7 @@ mod categories;
 mod changes;
 mod concurrency;
 mod conditional;
+mod console;
 mod cors;
 mod documents;
 mod filters;

@@ -42,6 +42,8 @@ pub(crate) struct Options {
     pub(crate) http: HttpConfig,
     pub(crate) auth: AuthConfig,
     pub(crate) cache: CacheSection,
+    /// Settings of the other sections, as TOML.
+    pub(crate) settings: &'static str,
     pub(crate) on_postgres: bool,
     pub(crate) database: Option<fn(&mut StoreConfig)>,
     /// Rate limits of routes, with the clock of their buckets.
@@ -369,7 +371,7 @@ fn config(options: &Options, media: &TempDir) -> Config {
         server: options.http.clone(),
         auth: options.auth.clone(),
         cache: options.cache.clone(),
-        ..Config::default()
+        ..stanchion::config::parse(options.settings, []).unwrap()
     };
     config.cache.warm_products = 0;
     config.jobs.max_waiting = 2;

@@ -36,6 +36,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-web", Layer::Web),
     ("stanchion-jobs-api", Layer::Jobs),
     ("stanchion-shop", Layer::Shop),
+    ("stanchion-console", Layer::Module),
     ("stanchion-events", Layer::Module),
     ("stanchion-limits-api", Layer::Module),
     ("stanchion-ops", Layer::Module),

@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use axum::extract::Path;
-use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
+use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{Redirect, Response};
 use bytes::Bytes;
@@ -21,16 +21,6 @@ static CONFIG: LazyLock<Arc<Config<'static>>> = LazyLock::new(|| {
         .try_it_out_enabled(true);
     Arc::new(config.query_config_enabled(false))
 });
-
-/// Redirects browsers from `/` to the documentation. Other clients get `not-found`.
-pub(crate) async fn home(headers: HeaderMap) -> Result<Redirect, Problem> {
-    let accept = headers.get(ACCEPT).and_then(|accept| accept.to_str().ok());
-    if accept.is_some_and(|accept| accept.contains("text/html")) {
-        Ok(Redirect::temporary("/docs"))
-    } else {
-        Err(ProblemKind::NOT_FOUND.into())
-    }
-}
 
 pub(crate) async fn index() -> Redirect {
     Redirect::permanent("/docs/index.html")

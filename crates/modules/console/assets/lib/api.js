@@ -1,0 +1,131 @@
+// The client of the public API, and the key that it sends.
+
+const KEY = "stanchion.key";
+
+/** Emits `rejected` when the server refuses the key, and `offline` or `online` after each request. */
+export const connection = new EventTarget();
+
+/** @type {{ name: string, id?: string | null, scopes: string[] } | undefined} The caller, if signed in. */
+export let caller;
+
+/** A failed request, with the problem details of RFC 9457. The status is 0 if no response arrived. */
+export class Problem extends Error {
+  /** @param {number} status @param {Partial<Schemas["Problem"]>} details */
+  constructor(status, details) {
+    super(details.detail ?? details.title ?? `The server responded with status ${status}.`);
+    this.status = status;
+    this.title = details.title;
+    this.errors = details.errors ?? [];
+  }
+}
+
+/** Tells whether an error is a response with this status. @param {unknown} error @param {number} status */
+export const hasStatus = (error, status) => error instanceof Problem && error.status === status;
+
+/** The scope that includes another one. @type {Record<string, string>} */
+const INCLUDED_IN = { "catalog:read": "catalog:write", "stock:read": "stock:write", "jobs:read": "jobs:admin" };
+
+/** Tells whether the key has a scope. @param {Schemas["Scope"]} scope */
+export const can = (scope) => caller?.scopes.some((own) => own === scope || own === INCLUDED_IN[scope]) ?? false;
+
+/** Keeps a key for this tab; `identify` checks it. @param {string} key */
+export function useKey(key) {
+  sessionStorage.setItem(KEY, key);
+  caller = undefined;
+}
+
+/** Forgets the key. */
+export function signOut() {
+  sessionStorage.removeItem(KEY);
+  caller = undefined;
+}
+
+/** Loads the name and the scopes of the key, unless they are known. @param {string | null} [key] */
+export async function identify(key = sessionStorage.getItem(KEY)) {
+  if (!key || caller) return;
+  const identity = await api.get("/v1/keys/current", { key });
+  useKey(key);
+  caller = identity;
+}
+
+/** Encodes query parameters, with the leading `?` if there are any. @param {Query} query */
+export function queryString(query) {
+  const pairs = Object.entries(query).flatMap(([name, values]) => [values].flat().map((value) => [name, String(value ?? "")]));
+  const encoded = new URLSearchParams(pairs.filter(([, value]) => value !== "")).toString();
+  return encoded && `?${encoded}`;
+}
+
+/**
+ * @template [Body=unknown]
+ * @typedef {object} Options
+ * @property {Record<string, string>} [path] Values for the `{placeholders}` of the route.
+ * @property {Query} [query]
+ * @property {Body | Blob} [body] Sent as JSON, unless it is a file.
+ * @property {string} [ifMatch] The version to change, from `etagOf`.
+ * @property {boolean} [idempotent] Sends an `Idempotency-Key`, the same one until the request has a definite outcome.
+ * @property {string} [key] Replaces the key of this tab.
+ * @property {AbortSignal} [signal]
+ */
+
+/** @type {Map<string, string>} Idempotency keys of the requests whose outcome is unknown. */
+const unsettled = new Map();
+
+/** Sends a request and returns a successful response, or throws a `Problem`.
+ * @param {Method} method @param {string} route @param {Options} [options] */
+export async function send(method, route, { path = {}, query = {}, body, ifMatch, idempotent, key, signal } = {}) {
+  // The URL is relative, so the console also works behind a proxy that adds a prefix.
+  const url = `.${route.replaceAll(/{(\w+)}/g, (_, name) => encodeURIComponent(path[name]))}${queryString(query)}`;
+  const payload = body instanceof Blob ? body : JSON.stringify(body);
+  const credential = key ?? sessionStorage.getItem(KEY);
+  const request = `${url} ${payload}`;
+  if (idempotent && !unsettled.has(request)) unsettled.set(request, crypto.getRandomValues(new Uint32Array(4)).join("-"));
+
+  const headers = new Headers();
+  if (credential) headers.set("Authorization", `Bearer ${encodeURI(credential)}`);
+  if (typeof payload === "string") headers.set("Content-Type", "application/json");
+  if (ifMatch) headers.set("If-Match", ifMatch);
+  if (idempotent) headers.set("Idempotency-Key", unsettled.get(request) ?? "");
+
+  const init = { method: method.toUpperCase(), headers, body: payload, signal };
+  const response = await fetch(url, { ...init, cache: "no-store" }).catch(() => unreachable(signal));
+  connection.dispatchEvent(new Event("online"));
+  if (response.status < 500) unsettled.delete(request);
+  if (response.ok) return response;
+  if (response.status === 401 && credential && credential === sessionStorage.getItem(KEY)) {
+    signOut();
+    connection.dispatchEvent(new Event("rejected"));
+  }
+  throw new Problem(response.status, await response.json().catch(() => ({})));
+}
+
+/** Throws the error for a request or response that was cut off. @param {AbortSignal} [signal] @returns {never} */
+function unreachable(signal) {
+  signal?.throwIfAborted();
+  connection.dispatchEvent(new Event("offline"));
+  throw new Problem(0, { title: "No connection", detail: "The server cannot be reached." });
+}
+
+/** @type {WeakMap<object, string>} */
+const etags = new WeakMap();
+
+/** Returns the `ETag` of the response that an object came from. @param {object} result */
+export const etagOf = (result) => etags.get(result);
+
+/** @template {Method} M @param {M} method
+ * @returns {<R extends Route<M>>(route: R, options?: Options<Input<M, R>>) => Promise<Result<M, R>>} */
+const jsonMethod = (method) => async (route, options) => {
+  const response = await send(method, route, options);
+  if (response.status === 204) return undefined;
+  const result = await response.json().catch(() => unreachable(options?.signal));
+  etags.set(result, response.headers.get("ETag") ?? "");
+  return result;
+};
+
+/** The JSON routes, typed by the OpenAPI document: `await api.get("/v1/jobs/{id}", { path: { id }, signal })`. */
+export const api = {
+  get: jsonMethod("get"),
+  post: jsonMethod("post"),
+  put: jsonMethod("put"),
+  patch: jsonMethod("patch"),
+  delete: jsonMethod("delete"),
+};

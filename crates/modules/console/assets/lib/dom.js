@@ -1,0 +1,83 @@
+// Builds elements. Data only ever becomes text nodes and attribute values, so it cannot inject markup.
+
+/** @typedef {Record<string, string | number | boolean | null | undefined | ((event: any) => unknown)>} Attributes */
+
+/** Creates an element: `h("a", { href, onclick }, "Text")`. `true` sets an empty attribute, and `false` or `null` none.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag @param {Attributes} [attributes] @param {Child[]} children */
+export function h(tag, attributes = {}, ...children) {
+  return fill(assign(document.createElement(tag), attributes), children);
+}
+
+/** Creates an SVG element, like `h`.
+ * @template {keyof SVGElementTagNameMap} Tag
+ * @param {Tag} tag @param {Attributes} [attributes] @param {Child[]} children */
+export function svg(tag, attributes = {}, ...children) {
+  return fill(assign(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes), children);
+}
+
+/** Replaces the content of an element. If the focus was inside, it moves to the control with the same `data-key` or at the same place.
+ * @template {Element} E
+ * @param {E} element @param {Child[]} children */
+export function fill(element, ...children) {
+  const controls = () => /** @type {HTMLElement[]} */ ([...element.querySelectorAll("a, button, input, select, summary, [tabindex]")]);
+  const focused = /** @type {HTMLElement} */ (document.activeElement);
+  const place = element.contains(focused) ? controls().indexOf(focused) : -1;
+  element.replaceChildren(...nodes(children));
+  if (place >= 0) {
+    const same = controls().find(({ dataset }) => dataset.key && dataset.key === focused.dataset.key);
+    (same ?? controls()[place])?.focus({ preventScroll: true });
+  }
+  return element;
+}
+
+/** @param {Child} child @returns {(Node | string)[]} */
+function nodes(child) {
+  if (Array.isArray(child)) return child.flatMap(nodes);
+  if (child === false || child == null) return [];
+  return [child instanceof Node ? child : String(child)];
+}
+
+/** @template {Element} E @param {E} element @param {Attributes} attributes */
+function assign(element, attributes) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === "function") element.addEventListener(name.slice("on".length), value);
+    else if (value !== false && value != null) element.setAttribute(name, value === true ? "" : String(value));
+  }
+  return element;
+}
+
+/** Outlines on a grid of 16 by 16. */
+const ICONS = {
+  overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
+  catalog: "M2 2h7l5.5 5.5-7 7L2 9zM5.3 5.3h.1",
+  inventory: "M8 1.5l6 3v7l-6 3-6-3v-7zM2 4.5l6 3 6-3M8 7.5v7",
+  jobs: "M8 2l6.5 3L8 8 1.5 5zM1.5 8L8 11l6.5-3M1.5 11L8 14l6.5-3",
+  limits: "M3 13a6.5 6.5 0 1 1 10 0M8 9.5l3-4",
+  incidents: "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1",
+  settings: "M2 4.5h7M12 4.5h2M2 11.5h2M7 11.5h7M10.5 2.5v4M5.5 9.5v4",
+  book: "M8 4C6.5 2.5 4 2.5 1.5 3v9.5C4 12 6.5 12 8 13.5c1.5-1.5 4-1.5 6.5-1V3C12 2.5 9.5 2.5 8 4v9.5",
+  key: "M7.5 8.5L14 2M11.5 4.5l2 2M8 11a3 3 0 1 1-6 0 3 3 0 0 1 6 0",
+  exit: "M6 2.5H2.5v11H6M6.5 8H14M11 5l3 3-3 3",
+  theme: "M13.5 9.5A6 6 0 1 1 6.5 2.5a5 5 0 0 0 7 7",
+  search: "M12 7A5 5 0 1 1 2 7a5 5 0 0 1 10 0M10.7 10.7L14 14",
+  image: "M2 2.5h12v11H2zM2 11l3.5-3.5 4 4 2-2L14 12M10.5 6h.1",
+  upload: "M8 10.5V2M4.5 5.5L8 2l3.5 3.5M2 10.5V14h12v-3.5",
+  trash: "M2.5 4h11M6 4V2h4v2M4 4l.5 10h7L12 4",
+  inbox: "M1.5 9L4 3h8l2.5 6v4h-13zM1.5 9h4l1 2h3l1-2h4",
+  play: "M4.5 2.5v11l9-5.5z",
+  pause: "M5.5 3v10M10.5 3v10",
+  retry: "M13.5 8a5.5 5.5 0 1 1-1.8-4.1L13.5 5.5M13.5 2v3.5H10",
+  plus: "M8 3v10M3 8h10",
+  check: "M3 8.5l3.5 3.5L13 4.5",
+  close: "M4 4l8 8M12 4l-8 8",
+  left: "M10 3.5L5.5 8l4.5 4.5",
+  right: "M6 3.5L10.5 8 6 12.5",
+};
+
+/** @typedef {keyof typeof ICONS} Icon */
+
+/** Creates a decorative icon in the color of the text. @param {Icon} name */
+export function icon(name) {
+  return svg("svg", { class: "icon", viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
+}

@@ -1,0 +1,59 @@
+// Formats values in the locale of the browser. A missing value is a dash.
+
+/** @typedef {number | null | undefined} Value */
+
+/** @param {Value} value @param {number} [digits] Largest number of decimal places. */
+export const number = (value, digits = 0) => value?.toLocaleString(undefined, { maximumFractionDigits: digits }) ?? "–";
+
+/** @param {Value} ratio From 0 to 1. */
+export const percent = (ratio) => ratio?.toLocaleString(undefined, { style: "percent", maximumFractionDigits: 1 }) ?? "–";
+
+/** Returns "1 product" or "2 products". @param {number} count @param {string} noun */
+export const plural = (count, noun) => `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+/** Turns an identifier such as `sold_out` into "Sold out". @param {string} name */
+export const words = (name) => name.charAt(0).toUpperCase() + name.slice(1).replaceAll(/[_-]/g, " ");
+
+/** Returns the decimal places of a currency by ISO 4217. `Intl` differs: it has none for HUF, IDR and others. @param {string} currency */
+function decimals(currency) {
+  if (/BIF|CLP|DJF|GNF|ISK|JPY|KMF|KRW|PYG|RWF|UGX|UYI|VND|VUV|XAF|XOF|XPF/.test(currency)) return 0;
+  if (/BHD|IQD|JOD|KWD|LYD|OMR|TND/.test(currency)) return 3;
+  return /CLF|UYW/.test(currency) ? 4 : 2;
+}
+
+/** @param {number} amount In minor units. @param {string} currency */
+export function money(amount, currency) {
+  const digits = decimals(currency);
+  return (amount / 10 ** digits).toLocaleString(undefined, { style: "currency", currency, minimumFractionDigits: digits });
+}
+
+/** Converts minor units to the value of an input, such as "12.90". @param {Value} amount @param {string} currency */
+export const toMajor = (amount, currency) => (amount == null ? "" : (amount / 10 ** decimals(currency)).toFixed(decimals(currency)));
+
+/** Converts the value of an input to minor units. @param {string} text @param {string} currency */
+export const toMinor = (text, currency) => (text === "" ? null : Math.round(Number(text) * 10 ** decimals(currency)));
+
+/** Returns "4.2 ms", "1.5 s", "3 min 20 s", "5 h" or "2 d". @param {Value} ms */
+export function duration(ms) {
+  if (ms == null) return "–";
+  if (ms < 1000) return `${number(ms, ms < 10 ? 1 : 0)} ms`;
+  const seconds = Math.round(ms / 1000);
+  if (seconds < 60) return `${number(ms / 1000, seconds < 10 ? 1 : 0)} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min${seconds % 60 ? ` ${seconds % 60} s` : ""}`;
+  return seconds < 48 * 3600 ? `${number(seconds / 3600, 1)} h` : `${number(seconds / 86400)} d`;
+}
+
+/** @param {string | number} at */
+export const dateTime = (at) => new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+
+/** Returns the time of day. @param {string | number} at */
+export const clock = (at) => new Date(at).toLocaleTimeString(undefined, { hourCycle: "h23" });
+
+/** Returns "5 min ago" or "in 40 s". @param {string} at */
+export function relative(at) {
+  const ms = Date.parse(at) - Date.now();
+  const step = Math.abs(ms) < (ms > 0 ? 3_600_000 : 60_000) ? 1000 : 60_000;
+  const rounded = Math.round(Math.abs(ms) / step) * step;
+  if (rounded === 0) return "just now";
+  return ms > 0 ? `in ${duration(rounded)}` : `${duration(rounded)} ago`;
+}

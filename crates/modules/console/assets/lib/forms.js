@@ -1,0 +1,90 @@
+// Forms and dialogs. A control is named after the JSON Pointer of its field, such as `price/amount`, so errors appear next to it.
+import { Problem } from "./api.js";
+import { fill, h } from "./dom.js";
+import { button, explain, notice, whileBusy } from "./ui.js";
+
+/** @typedef {import("./dom.js").Attributes} Attributes */
+/** @typedef {(values: Values, form: HTMLFormElement) => unknown} Submit */
+
+let fields = 0;
+
+/** Labels a control. @param {string} label @param {HTMLElement} control @param {Child} [hint] */
+export function field(label, control, hint) {
+  control.id ||= `field-${++fields}`;
+  return h("div", { class: "field" }, h("label", { for: control.id }, label), control, hint && h("small", { class: "muted" }, hint));
+}
+
+/** @param {string} name @param {Attributes} [attributes] */
+export const input = (name, attributes) => h("input", { name, autocomplete: "off", ...attributes });
+
+/** @param {string} name @param {Record<string, string>} labels By value. @param {string | null} [value] @param {Attributes} [attributes] */
+export function select(name, labels, value, attributes) {
+  const options = Object.entries(labels).map(([key, label]) => h("option", { value: key, selected: key === value }, label));
+  return h("select", { name, ...attributes }, options);
+}
+
+/** @param {Child} label @param {Attributes} attributes */
+export const checkbox = (label, attributes) => h("label", { class: "check" }, h("input", { type: "checkbox", ...attributes }), label);
+
+/** Creates a form. If `submit` fails, the input stays and the form shows the errors.
+ * @param {Submit} submit @param {Child} content @param {Child} footer Contains the submit button. */
+export function form(submit, content, footer) {
+  const summary = h("div", { role: "alert" });
+  const element = h("form", { class: "stack" }, content, h("footer", { class: "row" }, summary, footer));
+  element.onsubmit = (event) => {
+    event.preventDefault();
+    fill(summary);
+    for (const message of element.querySelectorAll(".field-error")) message.remove();
+    for (const control of element.querySelectorAll("[aria-invalid]")) control.ariaInvalid = null;
+    const values = valuesOf(element);
+    whileBusy(event.submitter ?? element, () => submit(values, element)).catch((error) => fill(summary, showErrors(element, error)));
+  };
+  return element;
+}
+
+/** Returns the text of each control by its name. @param {HTMLFormElement} form */
+export const valuesOf = (form) => /** @type {Values} */ (Object.fromEntries(new FormData(form)));
+
+/** Puts each error next to its control, and returns a summary with the others. @param {HTMLFormElement} form @param {unknown} error */
+function showErrors(form, error) {
+  const errors = error instanceof Problem ? error.errors : [];
+  const others = [];
+  for (const { pointer, message } of errors) {
+    const control = [...form.elements].find((control) => `${pointer}/`.startsWith(`/${control.getAttribute("name")}/`));
+    const container = control?.closest(".field");
+    if (control) control.ariaInvalid = "true";
+    if (container) container.append(h("small", { class: "field-error" }, message));
+    else others.push(h("p", {}, `${pointer.slice(1)}: ${message}`));
+  }
+  /** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
+  return notice("bad", errors.length > 0 ? "Some fields are not valid." : explain(error), others);
+}
+
+/** @param {string} label @param {"primary" | "danger"} [kind] */
+export const submitButton = (label, kind = "primary") => h("button", { class: `button ${kind}` }, label);
+
+/** Opens a modal dialog. Escape, its close button and leaving the view close it.
+ * @param {{ title: string, wide?: boolean }} options @param {Child[]} content */
+export function dialog({ title, wide }, ...content) {
+  const element = h("dialog", { class: wide && "wide", "aria-label": title });
+  element.onclose = () => element.remove();
+  const close = button("Close", () => element.close(), { kind: "quiet", icon: "close", iconOnly: true, small: true });
+  // The close button comes last, so that the first field gets the focus.
+  document.body.append(fill(element, h("h2", {}, title), h("div", { class: "stack" }, content), close));
+  element.showModal();
+  return element;
+}
+
+/** Opens a form in a dialog; without fields, it asks for a confirmation. Resolves to whether `submit` has succeeded.
+ * @param {{ title: string, action: string, danger?: boolean, wide?: boolean, submit: Submit }} options @param {Child[]} content
+ * @returns {Promise<boolean>} */
+export function formDialog({ title, action, danger, wide, submit }, ...content) {
+  /** @param {Parameters<Submit>} input */
+  async function submitAndClose(...input) {
+    await submit(...input);
+    element.close("submitted");
+  }
+  const footer = [button("Cancel", () => element.close()), submitButton(action, danger ? "danger" : "primary")];
+  const element = dialog({ title, wide }, form(submitAndClose, content, footer));
+  return new Promise((resolve) => element.addEventListener("close", () => resolve(element.returnValue === "submitted")));
+}

@@ -1,0 +1,144 @@
+// The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
+import { api, caller, can, connection, hasStatus, identify, signOut, useKey } from "./lib/api.js";
+import { fill, h, icon } from "./lib/dom.js";
+import { field, formDialog, input } from "./lib/forms.js";
+import { href, View } from "./lib/router.js";
+import { button, empty, failure, loading, notice, page, toast } from "./lib/ui.js";
+import * as catalog from "./screens/catalog.js";
+import * as incidents from "./screens/incidents.js";
+import * as inventory from "./screens/inventory.js";
+import * as jobs from "./screens/jobs.js";
+import * as limits from "./screens/limits.js";
+import * as overview from "./screens/overview.js";
+import * as settings from "./screens/settings.js";
+
+/** A screen is open to a key with any of its scopes; one without scopes is public.
+ * @type {{ name: import("./lib/dom.js").Icon, title: string, scopes: Schemas["Scope"][], render(view: View): Child | Promise<Child> }[]} */
+const SCREENS = [
+  { name: "overview", title: "Overview", scopes: ["ops"], render: overview.render },
+  { name: "catalog", title: "Catalog", scopes: [], render: catalog.render },
+  { name: "inventory", title: "Inventory", scopes: ["stock:read"], render: inventory.render },
+  { name: "jobs", title: "Jobs", scopes: ["jobs:read"], render: jobs.render },
+  { name: "limits", title: "Rate limits", scopes: ["limits:admin"], render: limits.render },
+  { name: "incidents", title: "Incidents", scopes: ["ops"], render: incidents.render },
+  { name: "settings", title: "Settings", scopes: ["ops"], render: settings.render },
+];
+const THEME = "stanchion.theme";
+
+const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map((id) => /** @type {HTMLElement} */ (document.getElementById(id)));
+const openScreens = () => SCREENS.filter(({ scopes }) => scopes.length === 0 || scopes.some(can));
+let visit = new AbortController();
+
+/** Ends the current view and shows the one in the address bar. */
+async function show() {
+  takeKeyFromUrl();
+  visit.abort();
+  visit = new AbortController();
+  const view = new View(visit.signal, show);
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  const slow = setTimeout(() => view.signal.aborted || fill(outlet, h("div", { class: "page" }, loading())), 150);
+  const content = await render(view).catch((error) => view.signal.aborted || errorPage(error));
+  clearTimeout(slow);
+  if (view.signal.aborted || content === true) return;
+  renderSidebar(view);
+  fill(outlet, content);
+  document.title = `${outlet.querySelector("h1")?.textContent} · Stanchion`;
+}
+
+/** Moves the key of a sign-in link out of the address bar and the history. */
+function takeKeyFromUrl() {
+  const key = new URLSearchParams(location.hash.slice(1)).get("key");
+  if (!location.hash.startsWith("#key=") || !key) return;
+  history.replaceState(null, "", "#/");
+  useKey(key);
+}
+
+/** @param {View} view */
+async function render(view) {
+  await identify();
+  view.signal.throwIfAborted();
+  if (!view.screen) {
+    view.screen = openScreens()[0].name;
+    view.setQuery({});
+  }
+  const screen = SCREENS.find(({ name }) => name === view.screen);
+  if (!screen) return page({ title: "Not found" }, empty({ icon: "search", title: "The console has no such page" }));
+  if (openScreens().includes(screen)) return screen.render(view);
+  return page({ title: screen.title }, keyNeeded(`This screen needs a key with the scope ${screen.scopes.join(" or ")}.`));
+}
+
+/** @param {unknown} error */
+function errorPage(error) {
+  if (hasStatus(error, 401)) return page({ title: "Welcome" }, keyNeeded("This catalog is not public."));
+  return page({ title: hasStatus(error, 404) ? "Not found" : "Error" }, failure(error, show));
+}
+
+/** @param {string} text */
+function keyNeeded(text) {
+  const action = !caller && button("Enter a key", signIn, { kind: "primary" });
+  return empty({ icon: "key", title: caller ? "Your key cannot open this" : "Sign in to continue", text, action });
+}
+
+async function signIn() {
+  const signedIn = await formDialog(
+    { title: "Sign in", action: "Sign in", submit: ({ key }) => identify(key.trim()) },
+    field("API key", input("key", { type: "password", required: true, placeholder: "stn_…" }), "It is kept until you close this tab."),
+    h("p", { class: "muted" }, "No key yet? Create one in the directory of the server:"),
+    h(
+      "pre",
+      {},
+      "stanchion key create --name admin --scopes catalog:write,stock:write,jobs:admin,limits:admin,limits:check,metrics:read,ops",
+    ),
+  );
+  if (signedIn) await show();
+}
+
+function leave() {
+  signOut();
+  history.pushState(null, "", "#/");
+  return show();
+}
+
+function toggleTheme() {
+  const current = document.documentElement.dataset.theme || (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
+  document.documentElement.dataset.theme = current === "dark" ? "light" : "dark";
+  localStorage.setItem(THEME, document.documentElement.dataset.theme);
+}
+
+/** @param {View} view */
+function renderSidebar(view) {
+  const links = openScreens().map(({ name, title }) =>
+    h("a", { href: href([name]), "aria-current": name === view.screen && "page" }, icon(name), title),
+  );
+  const account = caller
+    ? [h("span", { class: "caller grow" }, icon("key"), h("span", {}, caller.name)), button("Sign out", leave, quiet("exit"))]
+    : button("Sign in", signIn, { kind: "primary", icon: "key" });
+  fill(
+    sidebar,
+    h("a", { class: "brand", href: "#/" }, h("img", { src: "console/logo.svg", alt: "" }), "Stanchion"),
+    h("nav", { "aria-label": "Screens" }, links, h("a", { href: "docs" }, icon("book"), "API reference")),
+    h("div", { class: "row account" }, account, button("Switch theme", toggleTheme, quiet("theme"))),
+  );
+  sidebar.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+}
+
+/** @param {import("./lib/dom.js").Icon} icon */
+const quiet = (icon) => /** @type {const} */ ({ kind: "quiet", icon, iconOnly: true });
+
+connection.addEventListener("rejected", () => {
+  toast("The key was revoked, has expired or is not valid. Sign in again.", "bad");
+  show();
+});
+connection.addEventListener("offline", () => {
+  if (!offline.hasChildNodes()) fill(offline, notice("warn", "The server cannot be reached. Reconnecting…"));
+});
+connection.addEventListener("online", () => fill(offline));
+setInterval(() => offline.hasChildNodes() && api.get("/healthz").catch(() => {}), 2000);
+
+window.addEventListener("hashchange", async () => {
+  await show();
+  window.scrollTo(0, 0);
+  if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });
+});
+document.documentElement.dataset.theme = localStorage.getItem(THEME) ?? "";
+show();
