@@ -93,6 +93,14 @@ export function toast(message, tone = "good") {
   setTimeout(() => element.remove(), tone === "good" ? 4000 : 8000);
 }
 
+/** Reports a change of a switch or mitigation, with a warning if it has not reached every server.
+ * @param {string} message @param {Schemas["GuardResult"]} result */
+export function announce(message, { stored, unconfirmed, server }) {
+  if (!stored) toast(`${message}, but only on ${server}: the database is unavailable.`, "warn");
+  else if (unconfirmed.length > 0) toast(`${message}, but not yet confirmed by ${unconfirmed.join(", ")}.`, "warn");
+  else toast(message);
+}
+
 /** Returns the message of a failed request. Any other error is a bug, which also goes to the browser's log. @param {unknown} error */
 export function explain(error) {
   if (!(error instanceof Problem)) reportError(error);
@@ -132,7 +140,8 @@ export function region(view, { load, render, every }) {
     try {
       const data = await load(signal);
       const json = JSON.stringify(data);
-      if (signal.aborted || (background && json === shown)) return;
+      // Replacing a button while it is pressed would lose the click.
+      if (signal.aborted || (background && (json === shown || element.matches(":active")))) return;
       fill(element, render(data));
       shown = json;
     } catch (error) {

@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
 import { checkbox, dialog, field, formDialog, input, select } from "../lib/forms.js";
 import { href } from "../lib/router.js";
-import { badge, button, card, empty, notice, page, paged, region, table, tabs, time, toast } from "../lib/ui.js";
+import { announce, badge, button, card, empty, notice, page, paged, region, table, tabs, time, toast } from "../lib/ui.js";
 
 const SMALL = { small: true };
 const SECTIONS = [
@@ -118,14 +118,6 @@ function revoke({ id, name }, refresh) {
     id === caller?.id && notice("warn", "You are signed in with this key, and will be signed out."),
     checkbox("Also revoke the keys that it has created", { name: "descendants" }),
   );
-}
-
-/** Reports a change of a switch or mitigation, with a warning if it has not reached every server.
- * @param {string} message @param {Schemas["GuardResult"]} result */
-function announce(message, { stored, unconfirmed, server }) {
-  if (!stored) toast(`${message}, but only on ${server}: the database is unavailable.`, "warn");
-  else if (unconfirmed.length > 0) toast(`${message}, but not yet confirmed by ${unconfirmed.join(", ")}.`, "warn");
-  else toast(message);
 }
 
 const reasonField = (required = false) => field("Reason", input("reason", { required }), "It is recorded in the history.");

@@ -1,0 +1,46 @@
+// The incidents of all servers, and the burn rates of the error budget.
+import { api } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { duration, number, percent } from "../lib/format.js";
+import { href } from "../lib/router.js";
+import { badge, empty, notice, page, paged, stat, table, time } from "../lib/ui.js";
+import { causeOf, statusBadge } from "./incidents/finding.js";
+import { report } from "./incidents/report.js";
+
+/** @type {Columns<Schemas["IncidentSummary"]>} */
+const COLUMNS = [
+  { title: "Incident", kind: "wide", cell: ({ id, title }) => h("a", { href: href(["incidents", id]) }, title) },
+  { title: "Status", cell: ({ status }) => statusBadge(status) },
+  { title: "Cause", kind: "wide", cell: ({ cause }) => causeOf(cause) },
+  { title: "Confidence", kind: "number", cell: ({ cause }) => percent(cause?.confidence) },
+  { title: "Onset", kind: "number", cell: ({ onset }) => time(onset) },
+];
+
+/** @param {View} view */
+export function render(view) {
+  if (view.path[0]) return report(view, view.path[0]);
+  return page(
+    { title: "Incidents", subtitle: "Shifts in latency that the server has detected and investigated" },
+    paged(view, {
+      load: (cursor, signal) => api.get("/v1/incidents", { query: { cursor, limit: 25 }, signal }),
+      render: list,
+      every: 4000,
+    }),
+  );
+}
+
+/** @param {Schemas["IncidentPage"]} page */
+function list({ items, complete, burn_rates }) {
+  const text = "When the p95 of an endpoint doubles, the server follows its runbook and writes a report here.";
+  return [
+    !complete && notice("warn", "The database is unavailable. These are only the recent incidents of this server."),
+    h("div", { class: "columns narrow" }, burn_rates.map(burnRate)),
+    table(COLUMNS, items, h("div", { class: "card" }, empty({ icon: "check", title: "No incidents", text }))),
+  ];
+}
+
+/** @param {Schemas["BurnRate"]} rate */
+function burnRate({ window_minutes, long_rate, threshold, alerting }) {
+  const state = alerting ? badge("Alerting", "bad") : h("small", { class: "muted" }, `alerts at ${number(threshold, 1)}×`);
+  return stat(`Error budget burn rate, ${duration(window_minutes * 60_000)}`, [`${number(long_rate, 1)}× `, state]);
+}

@@ -1,0 +1,18 @@
+// The words for an incident that the overview, the list and the report share.
+import { words } from "../../lib/format.js";
+import { stateBadge } from "../../lib/ui.js";
+
+/** @param {Schemas["IncidentStatus"]} status */
+export const statusBadge = (status) => stateBadge(status, { open: "bad", mitigated: "warn", recovered: "good" });
+
+/** @param {{ status: Schemas["IncidentStatus"] }} incident */
+export const isUnresolved = ({ status }) => status === "open" || status === "mitigated";
+
+/** Names a kind of cause, or the drill of the same name. @param {string} kind */
+export const nameOf = (kind) => words(kind).replace(/\b(sku|cpu|io)\b/i, (acronym) => acronym.toUpperCase());
+
+/** Returns "Slow statement: product_get". @param {Schemas["IncidentCause"] | null | undefined} cause */
+export function causeOf(cause) {
+  if (!cause) return "No known cause";
+  return cause.subject ? `${nameOf(cause.kind)}: ${cause.subject}` : nameOf(cause.kind);
+}

@@ -1,0 +1,144 @@
+// The report of an incident. Its texts come from telemetry, which any sender controls.
+import { api, send } from "../../lib/api.js";
+import { chart, legend } from "../../lib/chart.js";
+import { fill, h, icon, svg } from "../../lib/dom.js";
+import { clock, dateTime, duration, number, percent, plural, words } from "../../lib/format.js";
+import { href } from "../../lib/router.js";
+import { badge, button, card, notice, page, region } from "../../lib/ui.js";
+import { isStoryOf, story } from "../overview/story.js";
+import { causeOf, isUnresolved, statusBadge } from "./finding.js";
+import { findMitigation, suggestionCard } from "./mitigation.js";
+
+/** @typedef {Schemas["Incident"]} Incident */
+
+/** @type {{ pattern: RegExp, label?: string, tone: Tone }[]} Kinds of events. Those with a label are marked in the charts. */
+const EVENTS = [
+  { pattern: /^The shift was detected/, label: "Detected", tone: "info" },
+  { pattern: /^The mitigation \S+ started/, label: "Mitigation started", tone: "good" },
+  { pattern: /^The mitigation \S+ ended/, label: "Mitigation ended", tone: "neutral" },
+  { pattern: /^The latency rose/, tone: "bad" },
+  { pattern: /^(All checks passed|The recovery is verified)/, tone: "good" },
+];
+
+/** @param {Schemas["IncidentEvent"]} event */
+const kindOf = ({ text }) => EVENTS.find(({ pattern }) => pattern.test(text));
+
+/** @param {View} view @param {string} id */
+export async function report(view, id) {
+  const { title } = await api.get("/v1/incidents/{id}", { path: { id }, signal: view.signal });
+  const subtitle = h("div", { class: "row" });
+  /** @type {Map<string, boolean>} The steps that the user has opened or closed, which an update must not undo. */
+  const opened = new Map();
+  /** @param {AbortSignal} signal */
+  async function load(signal) {
+    const incident = await api.get("/v1/incidents/{id}", { path: { id }, signal });
+    return { incident, active: incident.suggestion ? await findMitigation(incident.suggestion, signal) : undefined };
+  }
+  /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
+  function render({ incident, active }) {
+    fill(subtitle, statusBadge(incident.status), `Since ${dateTime(incident.onset)}`);
+    const { suggestion, exemplar, limitations } = incident;
+    const advice = suggestion && suggestionCard(suggestion, { active, isNeeded: isUnresolved(incident), changed: content.refresh });
+    const main = h("div", { class: "stack" }, advice, exemplar && waterfall(exemplar), runbook(incident.steps, opened));
+    const aside = h("div", { class: "stack" }, timeline(incident), verification(incident.checks));
+    return [
+      summary(incident),
+      limitations.map((text) => notice("warn", text)),
+      charts(incident),
+      h("div", { class: "split" }, main, aside),
+    ];
+  }
+  const content = region(view, { load, render, every: 3000 });
+  const actions = button("Download report", () => download(id));
+  return page({ title, subtitle, actions, back: ["Incidents", href(["incidents"])] }, isStoryOf(id) && story(view), content);
+}
+
+/** @param {string} id */
+async function download(id) {
+  const response = await send("get", "/v1/incidents/{id}/report", { path: { id }, query: { format: "html" } });
+  // Without its type, the browser can only save the document, and never shows it on the origin that has the key.
+  const url = URL.createObjectURL(new Blob([await response.arrayBuffer()], { type: "application/octet-stream" }));
+  h("a", { href: url, download: `incident-${id}.html` }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60_000);
+}
+
+/** @param {Incident} incident */
+function summary({ cause, causes, impact }) {
+  /** @param {string} label @param {string} value @param {Child} detail */
+  const cell = (label, value, detail) => h("div", {}, h("span", {}, label), h("strong", {}, value), h("small", {}, detail));
+  const others = causes.slice(1).map((other) => `; also ${causeOf(other)} in ${other.service}`);
+  return h(
+    "section",
+    { class: "card summary", "aria-label": "Finding" },
+    cell("Cause", causeOf(cause), cause ? [`in ${cause.service}`, others] : "No candidate has enough evidence."),
+    cell("Confidence", percent(cause?.confidence), "estimated from the evidence"),
+    cell("Slow or failed", number(impact.bad_requests), `of ${plural(impact.requests, "request")}`),
+    cell("Error budget used", `${number(100 * impact.budget_used, 2)}%`, "of the budget for 30 days"),
+  );
+}
+
+/** Draws all charts on the same time axis. @param {Incident} incident */
+function charts({ charts, timeline, onset }) {
+  /** @type {import("../../lib/chart.js").Mark[]} */
+  const marks = [{ x: 0, label: "Onset", tone: "bad" }];
+  for (const event of timeline) {
+    const { label, tone } = kindOf(event) ?? {};
+    if (label && tone) marks.push({ x: (Date.parse(event.at) - Date.parse(onset)) / 1000, label, tone });
+  }
+  const times = [...charts.flatMap(({ seconds }) => seconds), ...marks.map(({ x }) => x)];
+  const axis = { from: Math.min(-10, ...times), to: Math.max(10, ...times), origin: "onset", marks };
+  const figures = charts.map(({ title, unit, seconds, values }) =>
+    chart({ title, unit, points: seconds.map((x, index) => ({ x, y: values[index] })) }, axis),
+  );
+  return figures.length > 0 && card({}, h("div", { class: "charts" }, figures), legend(axis));
+}
+
+/** @param {Schemas["Exemplar"]} exemplar */
+function waterfall({ trace_id, spans, logs }) {
+  const total = Math.max(0.001, ...spans.map(({ start_ms, duration_ms }) => start_ms + duration_ms));
+  const rows = spans.map(({ name, depth, start_ms, duration_ms }) => {
+    const label = h("span", { class: "truncate", title: name }, name);
+    label.style.setProperty("--depth", String(Math.min(depth, 8)));
+    const width = Math.max(0.5, (100 * duration_ms) / total);
+    const bar = svg("rect", { x: `${Math.min((100 * start_ms) / total, 100 - width)}%`, width: `${width}%`, height: "100%", rx: 2 });
+    return h("li", {}, label, svg("svg", { "aria-hidden": "true" }, bar), h("span", { class: "muted" }, duration(duration_ms)));
+  });
+  return card(
+    { title: "A slow request", subtitle: h("span", { class: "mono" }, `trace ${trace_id}`) },
+    h("ol", { class: "waterfall" }, rows),
+    logs.length > 0 && h("pre", {}, logs.join("\n")),
+  );
+}
+
+/** Lists the steps of the investigation. Those without a finding start collapsed.
+ * @param {Schemas["RunbookResult"][]} steps @param {Map<string, boolean>} opened */
+function runbook(steps, opened) {
+  const items = steps.map(({ step, finding, evidence }) => {
+    const changes = evidence.filter(({ score }) => score > 0).length;
+    const state = changes > 0 ? badge(plural(changes, "finding"), "warn") : step !== "scope" && h("small", {}, "No finding");
+    const heading = h("summary", { onclick: () => opened.set(step, !details.open) }, icon("right"), h("strong", {}, words(step)), state);
+    const proofs = evidence.map(({ text, query }) => h("li", {}, text, query && h("code", {}, query)));
+    const open = opened.get(step) ?? (changes > 0 || step === "scope");
+    /** @type {HTMLDetailsElement} */
+    const details = h("details", { open }, heading, h("p", {}, finding), h("ul", {}, proofs));
+    return details;
+  });
+  return card({ title: "Investigation", subtitle: "Each step of the runbook, with its evidence" }, h("div", { class: "runbook" }, items));
+}
+
+/** @param {Incident} incident */
+function timeline({ timeline }) {
+  const items = timeline.map((event) =>
+    h("li", { class: kindOf(event)?.tone ?? "neutral" }, h("small", { class: "muted" }, clock(event.at)), h("p", {}, event.text)),
+  );
+  return card({ title: "Timeline" }, h("ol", { class: "timeline" }, items));
+}
+
+/** @param {Schemas["RecoveryCheck"][]} checks */
+function verification(checks) {
+  const items = checks.map(({ text, passed }) => {
+    const result = h("span", { class: "visually-hidden" }, passed ? "Passed: " : "Not passed: ");
+    return h("li", { class: passed ? "good" : "bad" }, icon(passed ? "check" : "close"), h("span", {}, result, text));
+  });
+  return items.length > 0 && card({ title: "Recovery checks" }, h("ul", { class: "checks" }, items));
+}
