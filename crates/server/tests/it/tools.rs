@@ -3,6 +3,7 @@
 mod brokers;
 mod changes;
 mod clients;
+mod console;
 mod deploy;
 mod haproxy;
 mod interface;

@@ -92,9 +92,10 @@ const TOOLS: &[Need] = &[
     Debian("systemd-analyze", "systemd"),
     Debian("haproxy", "haproxy"),
     Debian("nginx", "nginx-light"),
-    // A browser for the example storefront. This package of Playwright downloads no browser of its own.
+    // A browser for the console and the example storefront. This package of Playwright downloads no browser of its own.
     Debian("chromium", "chromium"),
     Npm("playwright-core@1"),
+    Npm("axe-core@4"),
 ];
 /// Further needs of its slow tests.
 const SLOW_TOOLS: &[Need] = &[

@@ -1,0 +1,137 @@
+//! The console in Chromium. The journeys are in `console/`, and each has a server of its own.
+//!
+//! Each journey also fails on an uncaught exception, a violation of the content security policy, and a serious finding of axe-core.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use stanchion_testkit::{Process, Running, TempDir, free_port};
+
+use super::run;
+use crate::alerts::in_repository;
+use crate::events::shop::{SECRET, Webhook};
+use crate::process::stanchion;
+use crate::server::{Server, serve};
+
+/// Timeout for a whole journey. Each of its steps has a shorter one, whose error names the step.
+const JOURNEY: Duration = Duration::from_mins(9);
+
+/// A server, and the browser that uses it.
+struct Visit {
+    server: Server,
+    browser: Running,
+}
+
+impl Visit {
+    fn start(journey: &str, server: Server, otlp: &str) -> Self {
+        let browser = Process::new("node")
+            .arg(in_repository(
+                "crates/server/tests/it/tools/console/journey.cjs",
+            ))
+            .arg(journey)
+            .env("NODE_PATH", node_modules())
+            .env("PID", server.running.pid().to_string())
+            .envs([
+                ("BASE", &*server.base),
+                ("KEY", &server.key),
+                ("OTLP", otlp),
+            ])
+            .start();
+        Self { server, browser }
+    }
+
+    async fn finish(self) {
+        let status = self.browser.wait(JOURNEY).await;
+        let (errors, log) = (self.browser.stderr(), self.server.running.stderr());
+        assert!(status.success(), "{errors}\n{log}");
+    }
+}
+
+fn node_modules() -> OsString {
+    let packages = std::env::var_os("STANCHION_NODE_MODULES");
+    packages.expect("`cargo xtask test --all` installs Playwright")
+}
+
+/// Runs a journey on an empty database, with a subscription and an OTLP receiver.
+async fn on_empty_server(journey: &str) {
+    let directory = TempDir::new().expect("a directory");
+    let pager = Webhook::start().await;
+    let process = serve(directory.path())
+        .env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0")
+        .env("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url)
+        .env("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET);
+    let server = Server::with_key(process).await;
+    let line = server.logs("  OTLP ").await;
+    let otlp = line.rsplit(' ').next().expect("a URL");
+    Visit::start(journey, server, otlp).finish().await;
+}
+
+async fn on_demo(journey: &str) {
+    let directory = TempDir::new().expect("a directory");
+    let process = serve(directory.path())
+        .arg("--demo")
+        // The server rejects the demo images, because their rendering would disturb the baseline.
+        .env("STANCHION_MEDIA__MAX_PIXELS", "1")
+        // The binary is not optimized, and shares the machine.
+        .env("STANCHION_INCIDENT__MIN_SHIFT_MS", "100");
+    let server = Server::start_demo(process).await;
+    Visit::start(journey, server, "").finish().await;
+}
+
+macro_rules! journeys {
+    ($($test:ident: $run:expr,)+) => {$(
+        #[tokio::test]
+        #[ignore = "needs Chromium and Playwright"]
+        async fn $test() {
+            $run.await;
+        }
+    )+};
+}
+
+journeys! {
+    the_overview_shows_traffic_and_starts_drills: on_demo("overview"),
+    products_are_imported_found_illustrated_and_archived: on_empty_server("catalog"),
+    an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
+    markup_in_a_product_stays_text: on_empty_server("injection"),
+    stock_is_adjusted_and_a_reservation_released: on_empty_server("inventory"),
+    jobs_with_markup_are_paused_retried_replayed_and_cancelled: on_empty_server("jobs"),
+    a_limit_is_created_drained_and_edited: on_empty_server("limits"),
+    an_incident_with_markup_is_mitigated_after_a_dry_run: on_empty_server("incidents"),
+    keys_switches_and_mitigations_are_managed: on_empty_server("settings"),
+    a_missing_narrow_or_revoked_key_limits_the_screens: on_empty_server("keys"),
+    slow_the_tour_leads_from_traffic_to_a_verified_recovery: on_demo("tour"),
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium and Playwright"]
+async fn a_stopped_server_is_reported_until_it_is_back() {
+    let directory = TempDir::new().expect("a directory");
+    let address = format!("127.0.0.1:{}", free_port());
+    let process = || stanchion(directory.path()).args(["serve", "--listen", &address]);
+    let mut visit = Visit::start("outage", Server::with_key(process()).await, "");
+    let request = visit.browser.wait_for_line("start the server", JOURNEY);
+    request.await;
+    visit.server = Server::start(process()).await;
+    visit.finish().await;
+}
+
+#[test]
+#[ignore = "needs TypeScript"]
+fn the_scripts_match_the_types_of_the_api() {
+    let directory = TempDir::new().expect("a directory");
+    let tools = Path::new(&node_modules()).join(".bin");
+    let mut copy = Command::new("cp");
+    copy.arg("-R")
+        .arg(in_repository("crates/modules/console/."))
+        .arg(".");
+    let mut generate = Command::new(tools.join("openapi-typescript"));
+    generate
+        .arg(in_repository("docs/openapi.json"))
+        .args(["--default-non-nullable=false", "--output=openapi.d.ts"]);
+    for mut command in [copy, generate, Command::new(tools.join("tsc"))] {
+        let (succeeded, output) = run(command.current_dir(directory.path()));
+        assert!(succeeded, "{output}");
+    }
+}

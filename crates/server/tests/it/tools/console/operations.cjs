@@ -1,0 +1,177 @@
+// Journeys through the overview, jobs, rate limits and incidents.
+const assert = require("node:assert/strict");
+const { HOSTILE } = require("./user.cjs");
+
+exports.overview = async (user) => {
+  await user.signIn();
+  await user.press("Start traffic");
+  await user.sees("Traffic is running");
+  await user.sees(/^[1-9][\d.]+\/s$/, user.page.locator("figcaption", { hasText: "Requests" }).first());
+  assert.equal(await user.page.getByRole("figure").count(), 6);
+  await user.sees("Healthy", user.page.getByRole("listitem").filter({ hasText: "Database" }));
+  await user.audit();
+
+  await user.press("Start the tour");
+  await user.reach("A fault strikes");
+  await user.page.reload();
+  await user.reach("A fault strikes");
+  await user.press("Run a drill");
+  await user.page.getByLabel("Queue backlog").check();
+  await user.audit();
+  await user.confirm("Start drill");
+  await user.sees("another one has replaced it");
+  await user.press("Close");
+  assert.equal((await user.api("GET", "/v1/drill")).fault, "queue-backlog");
+  await user.press("Remove fault");
+  await user.until("/v1/drill", ({ fault }) => fault === "no-fault");
+};
+
+exports.tour = async (user) => {
+  await user.signIn();
+  await user.press("Start the tour");
+  await user.reach("You mitigate");
+  await user.sees("Slow statement: product_get", user.page.locator(".steps"));
+  await user.audit();
+  await user.link("Open the report").click();
+  await user.sees("A slow request");
+  await user.page.reload();
+  await user.press("Apply the mitigation");
+  await user.confirm("Apply");
+  await user.reach("Recovery is verified");
+  await user.link("Overview").click();
+  await user.reach("Recovery is verified");
+  await user.page.getByText("The latency is normal").waitFor({ timeout: 180_000 });
+  await user.until("/v1/incidents", ({ items }) => items.some((it) => it.status === "recovered" && it.cause.kind === "slow-statement"));
+  assert.deepEqual((await user.api("GET", "/v1/mitigations")).items, []);
+  assert.equal((await user.api("GET", "/v1/drill")).fault, "no-fault");
+};
+
+exports.jobs = async (user) => {
+  const enqueue = (kind, more) => user.api("POST", "/v1/jobs", { kind, queue: "mail", args: { to: HOSTILE }, ...more });
+  for (const kind of ["welcome", "receipt", "invoice"]) await enqueue(kind);
+  for (const { id, attempt, lease } of (await user.api("POST", "/v1/queues/mail/claim", { worker: "test", max: 3 })).jobs) {
+    await user.api("POST", `/v1/jobs/${id}/fail`, { attempt, lease, reason: "permanent", message: HOSTILE });
+  }
+  await enqueue("reminder", { delay_seconds: 3600 });
+  await user.signIn();
+  await user.link("Jobs").click();
+  await user.press("Pause", user.row("mail"));
+  await user.confirm("Pause");
+  await user.sees("Paused");
+  await user.until("/v1/switches", ({ items }) => items.some(({ name, enabled }) => name === "queue.mail" && !enabled));
+  await user.audit();
+  await user.press("Resume");
+  await user.button("Pause").waitFor();
+
+  await user.link("3").click();
+  await user.sees(HOSTILE, user.row("welcome"));
+  await user.audit();
+  await user.link("welcome").click();
+  await user.sees(JSON.stringify(HOSTILE), user.page.locator("pre"));
+  await user.sees(HOSTILE, user.row("Permanent"));
+  await user.audit();
+  await user.press("Retry");
+  await user.sees("Waiting");
+  await user.open("jobs/dead?queue=mail");
+  await user.press("Replay all");
+  await user.sees("Replay 2 dead letters?");
+  await user.confirm("Replay");
+  await user.sees("No dead letters");
+
+  await user.link("All jobs").click();
+  await user.press("Cancel", user.row("reminder"));
+  await user.confirm("Cancel job");
+  await user.page.getByLabel("State").selectOption("cancelled");
+  await user.row("welcome").waitFor({ state: "detached" });
+  await user.sees("Cancelled", user.row("reminder"));
+
+  await user.link("Sources and subscriptions").click();
+  await user.press("Pause", user.row("pager"));
+  await user.confirm("Pause");
+  await user.until("/v1/subscriptions", ({ items }) => items[0].paused);
+  await user.audit();
+};
+
+exports.limits = async (user) => {
+  await user.signIn();
+  await user.link("Rate limits").click();
+  await user.press("New limit");
+  await user.confirm("Save", { Name: "mails", Tokens: 1, "Period in seconds": 86400, Burst: 5 });
+  await user.sees("Try a key against mails");
+  await user.fill({ Requests: 7, "Cost of each": 1 });
+  await user.press("Send");
+  await user.page.locator("[role=meter][aria-valuenow='0']").waitFor();
+  await user.sees("Retry after");
+  // The first look at the bucket is one of the allowed checks.
+  await user.row(/1 per day\s*5\s*6\s*2/).waitFor();
+  await user.audit();
+
+  await user.press("Edit", user.row("mails"));
+  await user.fill({ Burst: 9 });
+  await user.api("PUT", "/v1/limits/mails", { rate: { tokens: 2, period_seconds: 60 }, burst: 7, initial: "full" });
+  await user.press("Save");
+  await user.sees("2 per minute, burst 7");
+  await user.audit();
+  await user.confirm("Save");
+  const { burst, initial } = await user.api("GET", "/v1/limits/mails");
+  assert.deepEqual([burst, initial], [9, "full"]);
+  await user.press("Delete", user.row("mails"));
+  await user.confirm("Delete");
+  await user.row("mails").waitFor({ state: "detached" });
+};
+
+/** Returns OTLP of requests whose searches became slow 30 seconds ago. They continue into the future, so that the incident stays open. */
+function slowSearches() {
+  const now = Date.now();
+  const attribute = (key, stringValue) => ({ key, value: { stringValue } });
+  const spans = Array.from({ length: 1400 }, (_, index) => {
+    const [start, isSearch] = [now + (index - 900) * 100, index % 3 === 0];
+    const end = start + (isSearch && index >= 600 ? 400 : 2);
+    const id = (prefix, digits) => `${prefix}${index}`.padEnd(digits - 4, "a") + String(index).padStart(4, "0");
+    const common = { traceId: id(1, 32), startTimeUnixNano: `${start}000000`, endTimeUnixNano: `${end}000000` };
+    const attributes = isSearch ? [attribute("feature_flag.key", "search")] : [];
+    return [
+      { ...common, spanId: id(2, 16), name: `GET /${HOSTILE}`, kind: 2, attributes },
+      {
+        ...common,
+        spanId: id(3, 16),
+        parentSpanId: id(2, 16),
+        name: HOSTILE,
+        kind: 3,
+        attributes: [attribute("db.system.name", "sqlite")],
+      },
+    ];
+  });
+  return { resourceSpans: [{ resource: { attributes: [attribute("service.name", "stanchion")] }, scopeSpans: [{ spans: spans.flat() }] }] };
+}
+
+exports.incidents = async (user) => {
+  await user.signIn();
+  await user.link("Incidents").click();
+  await user.sees("No incidents");
+  await user.api("POST", `${process.env.OTLP}/v1/traces`, slowSearches());
+  await user.sees("Slow statement", user.row(HOSTILE));
+  await user.audit();
+  await user.link("Overview").click();
+  await user.sees("Onset of an incident");
+  assert.equal(await user.button("Start the tour").count(), 0);
+  await user.page.getByRole("link", { name: HOSTILE }).click();
+  for (const part of [".summary", ".waterfall", ".runbook details[open] li"]) await user.sees(HOSTILE, user.page.locator(part));
+  const cache = user.page.locator("details", { has: user.page.getByText("Cache", { exact: true }) });
+  assert.equal(await cache.getAttribute("open"), null);
+  await cache.locator("summary").click();
+  await user.audit();
+
+  await user.press("Apply the mitigation");
+  await user.sees("Dry run", user.dialog);
+  assert.deepEqual((await user.api("GET", "/v1/mitigations")).items, []);
+  await user.confirm("Apply");
+  await user.until("/v1/switches", ({ items }) => items.some(({ name, enabled }) => name === "search" && !enabled));
+  await user.sees("Mitigation started", user.page.getByLabel("Legend"));
+  assert.equal(await cache.getAttribute("open"), "");
+  await user.press("End");
+  await user.confirm("End");
+  assert.deepEqual((await user.api("GET", "/v1/mitigations")).items, []);
+  const [download] = await Promise.all([user.page.waitForEvent("download"), user.press("Download report")]);
+  assert.match(download.suggestedFilename(), /^incident-.*\.html$/);
+};

@@ -1,0 +1,73 @@
+// Regenerates the screenshots in docs/images from a demo, in about three minutes. CONTRIBUTING.md has the command.
+const { execFileSync, spawn } = require("node:child_process");
+const fs = require("node:fs");
+const os = require("node:os");
+const path = require("node:path");
+const readline = require("node:readline");
+const { User } = require("./user.cjs");
+
+const IMAGES = path.join(__dirname, "../../../../../../docs/images");
+const MAX_BYTES = 250_000;
+
+async function capture(page, name, viewport) {
+  await page.setViewportSize(viewport);
+  await page.mouse.move(0, 0);
+  await page.waitForFunction(() => {
+    const visible = [...document.images].filter((image) => image.getBoundingClientRect().top < innerHeight);
+    return !document.querySelector(".skeleton, .toast") && visible.every((image) => image.naturalWidth > 0);
+  });
+  const png = execFileSync("pngquant", ["--nofs", "--speed=1", "--strip", "-"], { input: await page.screenshot() });
+  if (png.length > MAX_BYTES) throw new Error(`${name} has ${png.length} bytes`);
+  fs.writeFileSync(path.join(IMAGES, name), png);
+}
+
+async function takeAll(user) {
+  const { page } = user;
+  await user.until("/v1/search?limit=24", ({ items }) => items.length > 0 && items.every(({ image }) => image?.state === "ready"));
+  await user.signIn();
+  await user.link("Catalog").click();
+  await page.locator(".product img").first().waitFor();
+  await capture(page, "console-catalog.png", { width: 1360, height: 880 });
+
+  // Rendering would disturb the latencies of the tour.
+  await user.until("/v1/queues", ({ backlog, in_flight }) => backlog + in_flight === 0, 600_000);
+  await user.link("Overview").click();
+  await user.press("Start the tour");
+  await user.reach("You mitigate");
+  await user.press("Apply the mitigation");
+  await user.confirm("Apply");
+  await user.reach("Recovery is verified");
+  await capture(page, "console-overview.png", { width: 1360, height: 1000 });
+
+  await page.getByText("The latency is normal").waitFor({ timeout: 180_000 });
+  const report = await user.link("Open the report").getAttribute("href");
+  await user.press("Close");
+  await user.button("Start the tour").waitFor();
+  await user.open(report.slice("#/".length));
+  await user.sees("Investigation");
+  await capture(page, "console-incident.png", { width: 1360, height: 1000 });
+
+  await page.setExtraHTTPHeaders({ authorization: `Bearer ${user.key}` });
+  await page.goto(`${user.base}/v1${report.slice(1)}/report?format=html`);
+  await capture(page, "incident-report.png", { width: 1020, height: 1000 });
+}
+
+async function main() {
+  const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "stanchion-"));
+  const server = spawn(path.resolve(process.argv[2]), ["serve", "--demo", "--listen", "127.0.0.1:0"], {
+    cwd,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  server.on("exit", () => fs.rmSync(cwd, { recursive: true }));
+  try {
+    for await (const line of readline.createInterface(server.stdout)) {
+      const [, base, key] = /(http:\S+)\/#key=(\S+)/.exec(line) ?? [];
+      if (key) return await User.run({ base, key, deviceScaleFactor: 1.5 }, takeAll);
+    }
+    throw new Error("the server has printed no sign-in link");
+  } finally {
+    server.kill();
+  }
+}
+
+main();

@@ -1,0 +1,159 @@
+// Journeys through the catalog and the inventory.
+const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const path = require("node:path");
+const { HOSTILE } = require("./user.cjs");
+
+const PHOTO = path.join(__dirname, "../../../../../../docs/images/demo-product.jpg");
+
+const product = (sku, name, more) => ({
+  sku,
+  name,
+  category: "kitchen",
+  status: "active",
+  price: { amount: 1290, currency: "EUR" },
+  ...more,
+});
+const total = (user, count) =>
+  user.page
+    .locator(".subtitle")
+    .getByText(new RegExp(`^${count} products?$`))
+    .waitFor();
+
+async function importAndSearch(user) {
+  const { page } = user;
+  const mugs = ["red", "blue"].map((color) =>
+    product(`MUG-${color}`, "Enamel mug", { slug: "mug", options: ["color"], attributes: { color } }),
+  );
+  const lamp = product("LAMP-1", "Desk lamp", { attributes: { color: "black" }, price: { amount: 4900, currency: "EUR" } });
+  const lines = [...mugs, lamp, product("BAD-1", "")].map((line) => JSON.stringify(line));
+  await user.press("Import");
+  await page.locator("[type=file]").setInputFiles({ name: "shop.jsonl", mimeType: "text/plain", buffer: Buffer.from(lines.join("\n")) });
+  await user.sees("Imported shop.jsonl");
+  await user.row(/^4\s*name/).waitFor();
+  await user.audit();
+  await user.until("/v1/search", ({ total }) => total === 2);
+  await page.reload();
+  await total(user, 2);
+  await user.audit();
+
+  await page.getByRole("searchbox").pressSequentially("ename");
+  await total(user, 1);
+  await page.getByRole("searchbox").clear();
+  await total(user, 2);
+  await page.getByLabel("Lowest price").fill("20");
+  await page.keyboard.press("Enter");
+  await total(user, 1);
+  await user.sees("Desk lamp");
+  await user.link("Catalog").click();
+  await total(user, 2);
+  await page.getByRole("checkbox", { name: "blue" }).check();
+  await total(user, 1);
+  await page.reload();
+  await page.getByRole("link", { name: "Enamel mug" }).click();
+  await user.link("red").click();
+  await user.sees("MUG-red", page.locator(".subtitle"));
+}
+
+async function arrangeImages(user) {
+  const { page } = user;
+  const photo = fs.readFileSync(PHOTO);
+  // A byte after the end of a JPEG makes it another file.
+  const files = [photo, Buffer.concat([photo, Buffer.of(0)])].map((buffer, index) => ({
+    name: `${index}.jpg`,
+    mimeType: "image/jpeg",
+    buffer,
+  }));
+  await page.locator("[type=file]").setInputFiles(files);
+  await page.waitForFunction(() => [...document.querySelectorAll(".strip img")].filter((image) => image.naturalWidth > 0).length === 2);
+  await user.press("Image 2");
+  await user.press("Caption");
+  await user.confirm("Save", { "Alternative text": "From above" });
+  await user.press("Move earlier");
+  await user.until("/v1/products?sku=MUG-red", ({ items }) => items[0].images[0].alt === "From above");
+  await user.audit();
+}
+
+exports.catalog = async (user) => {
+  await user.signIn();
+  await user.link("Catalog").click();
+  await importAndSearch(user);
+  await arrangeImages(user);
+  await user.press("Archive");
+  await user.confirm("Archive");
+  await user.sees("Archived", user.page.locator(".subtitle"));
+};
+
+exports.conflict = async (user) => {
+  await user.signIn();
+  await user.open("catalog/new");
+  await user.fill({ Name: "Enamel mug", SKU: "MUG-1", Price: "12.90", Category: "kitchen" });
+  await user.press("Create product");
+  await user.link("Edit").click();
+  await user.fill({ Name: "My mug", Price: "15" });
+  const route = `/v1/products/${/catalog\/(.*)\/edit/.exec(user.page.url())[1]}`;
+  await user.api("PATCH", route, { name: "Their mug", weight_grams: 300 });
+  await user.audit();
+  await user.press("Save changes");
+  await user.row(/My mug.*Their mug/).waitFor();
+  await user.audit();
+  await user.confirm("Cancel");
+  assert.equal((await user.api("GET", route)).name, "Their mug");
+  await user.press("Save changes");
+  await user.confirm("Save my changes");
+  await user.sees("Product saved");
+  const { name, price, weight_grams } = await user.api("GET", route);
+  assert.deepEqual([name, price.amount, weight_grams], ["My mug", 1500, 300]);
+};
+
+exports.injection = async (user) => {
+  const { page } = user;
+  const description = `<p>Cloth</p>${HOSTILE}<script>document.body.append("Ran")</script><meta http-equiv=refresh content="0;url=/docs">`;
+  await user.api(
+    "POST",
+    "/v1/products",
+    product("ODD-1", HOSTILE, { description, slug: "odd", options: ["size"], attributes: { size: HOSTILE } }),
+  );
+  await user.until("/v1/search", ({ total }) => total === 1);
+  await user.signIn();
+  await user.link("Catalog").click();
+  await user.sees(HOSTILE, page.getByLabel("Filters"));
+  await user.assertNoInjection();
+  await page.getByRole("link", { name: HOSTILE }).click();
+  for (const part of ["h1", ".facts"]) await user.sees(HOSTILE, page.locator(part));
+  assert.equal(await page.getByTitle("Description").getAttribute("sandbox"), "");
+  const frame = page.getByTitle("Description").contentFrame();
+  await user.sees("Cloth", frame);
+  assert.doesNotMatch(await frame.locator("body").innerText(), /Ran/);
+  await user.assertNoInjection();
+  await user.link("Edit").click();
+  assert.equal(await page.getByRole("textbox", { name: "Description" }).inputValue(), description);
+  await user.assertNoInjection();
+};
+
+exports.inventory = async (user) => {
+  for (const [sku, delta] of Object.entries({ "MUG-1": 50, "TENT-1": 2 })) {
+    await user.api("POST", "/v1/products", product(sku, `Product ${sku}`));
+    await user.api("POST", `/v1/stock/${sku}/adjustments`, { delta });
+  }
+  await user.api("POST", "/v1/reservations", { lines: [{ sku: "TENT-1", quantity: 2 }] });
+  await user.signIn();
+  await user.link("Inventory").click();
+  await user.sees("In stock", user.row("MUG-1"));
+  await user.audit();
+  await user.link("Sold out").click();
+  await user.row("MUG-1").waitFor({ state: "detached" });
+  await user.press("Adjust", user.row("TENT-1"));
+  await user.confirm("Adjust", { "Units to add": 10, Reason: HOSTILE });
+  await user.sees("Nothing is sold out");
+
+  await user.link("Reservations").click();
+  await user.sees(/^in 1\d min/, user.row("TENT-1"));
+  await user.press("Release");
+  await user.confirm("Release");
+  await user.sees("Released", user.row("TENT-1"));
+  await user.link("TENT-1").click();
+  await user.sees("+10", user.row(HOSTILE));
+  await user.audit();
+  assert.equal((await user.api("GET", "/v1/stock/TENT-1")).available, 12);
+};

@@ -1,0 +1,124 @@
+// A user of the console in Chromium, for the journeys and the screenshots.
+const assert = require("node:assert/strict");
+const { execSync } = require("node:child_process");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { chromium } = require("playwright-core");
+
+const DEADLINE_MS = 60_000;
+/** Markup that sets `window.injected` if it ever becomes elements. */
+const HOSTILE = `"><img src=x onerror=top.injected=1><script>top.injected=1</script>`;
+
+class User {
+  /** Uncaught exceptions, and violations of the content security policy. */
+  faults = [];
+
+  /** Runs `action` with a user of the server at `base`, and fails if the page had a fault. */
+  static async run({ base, key, ...options }, action) {
+    const browser = await chromium.launch({ executablePath: execSync("command -v chromium", { encoding: "utf8" }).trim() });
+    const page = await browser.newPage({ locale: "en-US", reducedMotion: "reduce", ...options });
+    const user = Object.assign(new User(), { base, key, page });
+    try {
+      await user.watch();
+      await action(user);
+      assert.deepEqual(user.faults, []);
+    } catch (error) {
+      console.error(user.faults, page.url(), await page.locator("body").innerText());
+      throw error;
+    } finally {
+      await browser.close();
+    }
+  }
+
+  async watch() {
+    this.page.setDefaultTimeout(DEADLINE_MS);
+    this.page.on("pageerror", (error) => this.faults.push(error));
+    await this.page.exposeFunction("reportViolation", (violation) => this.faults.push(violation));
+    // The frame of a description is meant to block things, so only the console's own document counts.
+    await this.page.addInitScript(() => {
+      if (window === top) addEventListener("securitypolicyviolation", (it) => reportViolation(`${it.violatedDirective}: ${it.blockedURI}`));
+    });
+  }
+
+  /** Calls the API with the admin key, like another operator, and returns the JSON of the successful response. */
+  async api(method, route, body) {
+    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
+    const headers = { authorization: `Bearer ${this.key}`, "content-type": type, ...(method === "PATCH" && { "if-match": "*" }) };
+    const response = await fetch(new URL(route, this.base), { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    assert.ok(response.ok, `${method} ${route}: ${text}`);
+    return text && JSON.parse(text);
+  }
+
+  /** Repeats a GET until `find` returns something, and returns that. */
+  async until(route, find, timeoutMs = DEADLINE_MS) {
+    for (const end = Date.now() + timeoutMs; Date.now() < end; await sleep(100)) {
+      const found = find(await this.api("GET", route));
+      if (found) return found;
+    }
+    assert.fail(`${route} never had ${find}`);
+  }
+
+  async signIn(key = this.key) {
+    await this.page.goto(`${this.base}/#key=${key}`);
+    await this.button("Sign out").waitFor();
+  }
+
+  open = (view) => this.page.goto(`${this.base}/#/${view}`);
+  button = (name, within = this.page) => within.getByRole("button", { name, exact: true });
+  link = (name) => this.page.getByRole("link", { name, exact: true });
+  row = (hasText) => this.page.getByRole("row").filter({ hasText });
+  press = (name, within) => this.button(name, within).click();
+  sees = (text, within = this.page) => within.getByText(text).filter({ visible: true }).first().waitFor();
+
+  get dialog() {
+    return this.page.getByRole("dialog").last();
+  }
+
+  async fill(values) {
+    for (const [label, value] of Object.entries(values)) await this.page.getByLabel(label, { exact: true }).last().fill(String(value));
+  }
+
+  /** Fills and submits the open dialog, and waits until it has closed. */
+  async confirm(action, values = {}) {
+    const dialog = await this.dialog.elementHandle();
+    await this.fill(values);
+    await this.press(action, this.dialog);
+    await dialog.waitForElementState("hidden");
+  }
+
+  /** Waits until all regions have loaded. */
+  settle = () => this.page.waitForFunction(() => document.querySelector("h1") && !document.querySelector(".skeleton"));
+
+  /** The content security policy would stop an injected script, so this also looks for its elements. */
+  async assertNoInjection() {
+    assert.equal(
+      await this.page.evaluate(() => window.injected ?? document.querySelector("img[src=x], body script")?.outerHTML),
+      undefined,
+    );
+  }
+
+  /** Checks the present view: no injected markup, no serious finding of axe in either theme, and no sideways scrolling on a phone. */
+  async audit() {
+    const { page } = this;
+    await this.settle();
+    await this.assertNoInjection();
+    if (await page.evaluate(() => !window.axe)) await page.evaluate(require("axe-core").source);
+    for (const [colorScheme, rules] of Object.entries({ dark: { runOnly: ["color-contrast"] }, light: {} })) {
+      await page.emulateMedia({ colorScheme });
+      const options = { iframes: false, preload: false, resultTypes: ["violations"], ...rules };
+      const violations = await page.evaluate(async (options) => (await axe.run(options)).violations, options);
+      const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
+      const findings = serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html}: ${node.failureSummary}`));
+      assert.deepEqual(findings, [], `axe in the ${colorScheme} theme: ${findings.join("\n")}`);
+    }
+    const size = page.viewportSize();
+    await page.setViewportSize({ width: 375, height: 700 });
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the page is wider than a phone");
+    await page.setViewportSize(size);
+  }
+
+  /** Waits until the tour of the demo has reached a step. */
+  reach = (step) => this.page.locator(".steps [aria-current]", { hasText: step }).waitFor({ timeout: 3 * DEADLINE_MS });
+}
+
+module.exports = { HOSTILE, User };
