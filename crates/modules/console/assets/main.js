@@ -23,7 +23,8 @@ const SCREENS = [
   { name: "incidents", title: "Incidents", scopes: ["ops"], render: incidents.render },
   { name: "settings", title: "Settings", scopes: ["ops"], render: settings.render },
 ];
-const THEME = "stanchion.theme";
+const CREATE_KEY = `stanchion key create --name admin \\
+  --scopes catalog:write,stock:write,jobs:admin,limits:admin,limits:check,metrics:read,ops`;
 
 const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map((id) => /** @type {HTMLElement} */ (document.getElementById(id)));
 const openScreens = () => SCREENS.filter(({ scopes }) => scopes.length === 0 || scopes.some(can));
@@ -62,7 +63,7 @@ async function render(view) {
     view.setQuery({});
   }
   const screen = SCREENS.find(({ name }) => name === view.screen);
-  if (!screen) return page({ title: "Not found" }, empty({ icon: "search", title: "The console has no such page" }));
+  if (!screen) return notFound();
   if (openScreens().includes(screen)) return screen.render(view);
   return page({ title: screen.title }, keyNeeded(`This screen needs a key with the scope ${screen.scopes.join(" or ")}.`));
 }
@@ -70,8 +71,10 @@ async function render(view) {
 /** @param {unknown} error */
 function errorPage(error) {
   if (hasStatus(error, 401)) return page({ title: "Welcome" }, keyNeeded("This catalog is not public."));
-  return page({ title: hasStatus(error, 404) ? "Not found" : "Error" }, failure(error, show));
+  return hasStatus(error, 404) ? notFound() : page({ title: "Error" }, failure(error, show));
 }
+
+const notFound = () => page({ title: "Not found" }, empty({ icon: "search", title: "Nothing has this name or id" }));
 
 /** @param {string} text */
 function keyNeeded(text) {
@@ -84,11 +87,7 @@ async function signIn() {
     { title: "Sign in", action: "Sign in", submit: ({ key }) => identify(key.trim()) },
     field("API key", input("key", { type: "password", required: true, placeholder: "stn_…" }), "It is kept until you close this tab."),
     h("p", { class: "muted" }, "No key yet? Create one in the directory of the server:"),
-    h(
-      "pre",
-      {},
-      "stanchion key create --name admin --scopes catalog:write,stock:write,jobs:admin,limits:admin,limits:check,metrics:read,ops",
-    ),
+    h("pre", { class: "command" }, CREATE_KEY),
   );
   if (signedIn) await show();
 }
@@ -99,31 +98,23 @@ function leave() {
   return show();
 }
 
-function toggleTheme() {
-  const current = document.documentElement.dataset.theme || (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
-  document.documentElement.dataset.theme = current === "dark" ? "light" : "dark";
-  localStorage.setItem(THEME, document.documentElement.dataset.theme);
-}
-
 /** @param {View} view */
 function renderSidebar(view) {
   const links = openScreens().map(({ name, title }) =>
     h("a", { href: href([name]), "aria-current": name === view.screen && "page" }, icon(name), title),
   );
+  const exit = button("Sign out", leave, { kind: "quiet", icon: "exit", iconOnly: true });
   const account = caller
-    ? [h("span", { class: "caller grow" }, icon("key"), h("span", {}, caller.name)), button("Sign out", leave, quiet("exit"))]
+    ? [h("span", { class: "caller grow" }, icon("key"), h("span", {}, caller.name)), exit]
     : button("Sign in", signIn, { kind: "primary", icon: "key" });
   fill(
     sidebar,
     h("a", { class: "brand", href: "#/" }, h("img", { src: "console/logo.svg", alt: "" }), "Stanchion"),
     h("nav", { "aria-label": "Screens" }, links, h("a", { href: "docs" }, icon("book"), "API reference")),
-    h("div", { class: "row account" }, account, button("Switch theme", toggleTheme, quiet("theme"))),
+    h("div", { class: "row account" }, account),
   );
   sidebar.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
 }
-
-/** @param {import("./lib/dom.js").Icon} icon */
-const quiet = (icon) => /** @type {const} */ ({ kind: "quiet", icon, iconOnly: true });
 
 connection.addEventListener("rejected", () => {
   toast("The key was revoked, has expired or is not valid. Sign in again.", "bad");
@@ -140,5 +131,4 @@ window.addEventListener("hashchange", async () => {
   window.scrollTo(0, 0);
   if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });
 });
-document.documentElement.dataset.theme = localStorage.getItem(THEME) ?? "";
 show();

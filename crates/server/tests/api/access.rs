@@ -47,6 +47,7 @@ fn concrete(path: &str) -> String {
     path.replace("{id}", &Uuid::from_u128(7).to_string())
         .replace("{queue}", "mail")
         .replace("{file}", "index.html")
+        .replace("{*path}", "main.js")
         .replace("{name}", "not-found")
 }
 

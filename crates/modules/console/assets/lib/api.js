@@ -12,7 +12,8 @@ export let caller;
 export class Problem extends Error {
   /** @param {number} status @param {Partial<Schemas["Problem"]>} details */
   constructor(status, details) {
-    super(details.detail ?? details.title ?? `The server responded with status ${status}.`);
+    const message = details.detail ?? details.title ?? `The server responded with status ${status}.`;
+    super(message.charAt(0).toUpperCase() + message.slice(1));
     this.status = status;
     this.title = details.title;
     this.errors = details.errors ?? [];

@@ -186,7 +186,7 @@ export function paged(view, { load, render, every, remember }) {
   /** A page of a bounded scan can be empty although more follow, so this looks a few pages further. @param {AbortSignal} signal */
   async function loadPage(signal) {
     let page = await load(trail.at(-1), signal);
-    for (let skipped = 0; skipped < 20 && page.items.length === 0 && page.next_cursor; skipped++)
+    for (let skipped = 0; skipped < 10 && page.items.length === 0 && page.next_cursor; skipped++)
       page = await load(page.next_cursor, signal);
     return page;
   }

@@ -64,7 +64,7 @@ async function browse(view) {
   ];
   return page(
     { title: "Catalog", subtitle: summary, actions },
-    !caller && notice("info", "This is the public catalog. To manage it, sign in with an API key; “Sign in” shows how to create one."),
+    !caller && notice("info", "This is the public catalog. To manage it, sign in with a key from ", h("code", {}, "stanchion key create")),
     can("catalog:write") && statuses,
     h("div", { class: "row" }, h("div", { class: "search" }, icon("search"), q), toggle, sort),
     h("div", { class: "browse" }, panel, results),

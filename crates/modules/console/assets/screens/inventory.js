@@ -8,7 +8,7 @@ import { badge, button, card, empty, linkButton, page, paged, region, stat, stat
 
 const PAGE_SIZE = 25;
 const REFRESH_MS = 5000;
-const LEVELS = { "": "All stock", low: "Low", "sold-out": "Sold out" };
+const LEVELS = { "": "All stock", low: "Low", sold_out: "Sold out" };
 const STATES = { "": "All states", held: "Held", committed: "Committed", released: "Released", expired: "Expired" };
 
 /** @param {View} view */
@@ -27,7 +27,7 @@ export function render(view) {
     ...Object.entries(LEVELS).map(([state, label]) => /** @type {const} */ ([label, href(["inventory"], { state }), state === level])),
     ["Reservations", href(["inventory", "reservations"]), isReservations],
   ]);
-  const header = { title: "Inventory", subtitle: "Units on hand, and those that checkouts have reserved", actions: search };
+  const header = { title: "Inventory", subtitle: "Stock levels and reservations", actions: search };
   return page(header, links, isReservations ? reservations(view) : levels(view, level));
 }
 
@@ -57,7 +57,7 @@ function levels(view, state) {
   ];
   const nothing = state
     ? empty({ icon: "check", title: state === "low" ? "Nothing is running low" : "Nothing is sold out" })
-    : empty({ icon: "inventory", title: "No stock yet", text: "Go to a SKU and adjust it to record the first delivery." });
+    : empty({ icon: "inventory", title: "No stock yet", text: "Every product of the catalog appears here with its SKU." });
   const list = paged(view, {
     load: (cursor, signal) => api.get("/v1/stock", { query: { state, cursor, limit: PAGE_SIZE }, signal }),
     render: ({ items }) => table(columns, items, nothing),
