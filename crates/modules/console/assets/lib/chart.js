@@ -1,6 +1,6 @@
 // Line charts. Positions are percentages, so a chart fits any width without being measured, and its labels keep their size.
 import { fill, h, svg } from "./dom.js";
-import { duration, number, percent } from "./format.js";
+import { duration, number } from "./format.js";
 
 /** @typedef {{ x: number, y: number | null | undefined }} Point `x` is in seconds after the origin. A missing `y` is a gap. */
 /** @typedef {{ x: number, label: string, tone: Tone }} Mark A vertical line, which `legend` explains. */
@@ -12,9 +12,8 @@ const TIME_STEPS = [10, 30, 60, 120, 300, 900, 1800, 3600];
 /** Formats a value with its unit. @param {Point["y"]} value @param {string} unit */
 function quantity(value, unit) {
   if (value == null) return "–";
-  if (unit === "ratio") return percent(value);
-  if (unit === "ms" || unit === "s") return duration(unit === "s" ? value * 1000 : value);
-  return `${number(value, value < 1 ? 3 : value < 10 ? 1 : 0)}${unit.startsWith("/") ? "" : " "}${unit}`.trim();
+  if (unit === "ms" && value >= 1) return duration(value);
+  return `${number(value, value < 1 ? 2 : value < 100 ? 1 : 0)}${/^\w/.test(unit) ? " " : ""}${unit}`.trim();
 }
 
 /** Returns a round number of at least `value`, whose half is also round. @param {number} value */
@@ -54,9 +53,11 @@ export function chart({ title, unit, points: all, tone = "info", top: least = 0 
   const down = (/** @type {number} */ y) => 100 - (100 * Math.max(y, 0)) / top;
   const vertical = (/** @type {number} */ x) => ({ x1: `${left(x)}%`, x2: `${left(x)}%`, y2: "100%" });
 
+  // The scale has room for "ms", "%" and "/s". The value above the chart has the whole unit.
+  const shortUnit = /(^ms|%|\/s)$/.exec(unit)?.[0] ?? "";
   const grid = [0, top / 2, top].map((y) => [
     svg("line", { class: "rule", x2: "100%", y1: `${down(y)}%`, y2: `${down(y)}%` }),
-    svg("text", { x: -8, y: `${down(y)}%`, dy: 4, "text-anchor": "end" }, y === 0 ? "0" : quantity(y, unit.length > 5 ? "" : unit)),
+    svg("text", { x: -8, y: `${down(y)}%`, dy: 4, "text-anchor": "end" }, y === 0 ? "0" : quantity(y, shortUnit)),
   ]);
   const times = ticks(axis).map((x) => svg("text", { x: `${left(x)}%`, y: "100%", dy: 18, "text-anchor": "middle" }, timeLabel(x, axis)));
   const curves = segments(points).map((segment) => {

@@ -4,22 +4,22 @@ import { chart, legend } from "../lib/chart.js";
 import { h } from "../lib/dom.js";
 import { words } from "../lib/format.js";
 import { href } from "../lib/router.js";
-import { badge, card, empty, page, region, time } from "../lib/ui.js";
+import { badge, card, empty, notice, page, region, time } from "../lib/ui.js";
 import { causeOf, isUnresolved, statusBadge } from "./incidents/finding.js";
 import { drillControls } from "./overview/drills.js";
 import { story } from "./overview/story.js";
 
-/** @typedef {Result<"get", "/v1/overview">} Overview */
+/** @import { Mark, Series } from "../lib/chart.js" */
 
-const WINDOW_SECONDS = 300;
-/** @type {(Omit<import("../lib/chart.js").Series, "points"> & { field: Exclude<keyof Overview["points"][0], "at"> })[]} */
+const MIN_SECONDS = 120;
+/** @type {(Omit<Series, "points"> & { field: Exclude<keyof Schemas["Activity"], "at">, factor?: number })[]} */
 const CHARTS = [
-  { title: "Requests", field: "requests_per_second", unit: "/s", top: 2 },
-  { title: "Latency, p95", field: "p95_ms", unit: "ms", top: 2 },
-  { title: "Errors", field: "errors_per_second", unit: "/s", top: 2, tone: "bad" },
-  { title: "Cache hit ratio", field: "cache_hit_ratio", unit: "ratio", top: 1, tone: "good" },
+  { title: "Requests", field: "requests_per_second", unit: "req/s", top: 2 },
+  { title: "p95 of the slowest route", field: "p95_ms", unit: "ms", top: 2 },
+  { title: "Errors", field: "errors_per_second", unit: "req/s", top: 2, tone: "bad" },
+  { title: "Cache hit ratio", field: "cache_hit_ratio", unit: "%", factor: 100, top: 100, tone: "good" },
   { title: "Queue depth", field: "queue_depth", unit: "jobs", top: 10 },
-  { title: "Shed requests", field: "shed_per_second", unit: "/s", top: 2, tone: "warn" },
+  { title: "Shed requests", field: "shed_per_second", unit: "req/s", top: 2, tone: "warn" },
 ];
 
 /** @param {View} view */
@@ -48,18 +48,20 @@ async function load(signal) {
 function dashboard({ points, dependencies, incidents, mitigations }) {
   const now = points.at(-1)?.at ?? new Date().toISOString();
   const offset = (/** @type {string} */ at) => Math.min(0, (Date.parse(at) - Date.parse(now)) / 1000);
-  /** @type {import("../lib/chart.js").Mark[]} */
+  /** @type {Mark[]} */
   const marks = [
     ...incidents.map(({ onset }) => /** @type {const} */ ({ x: offset(onset), label: "Onset of an incident", tone: "bad" })),
     ...mitigations.map((at) => /** @type {const} */ ({ x: offset(at), label: "Start of an active mitigation", tone: "good" })),
   ];
-  // The axis of a young server grows with its data.
-  const axis = { from: Math.max(-WINDOW_SECONDS, Math.min(-60, offset(points[0]?.at ?? now))), to: 0, origin: "now", marks };
-  const charts = CHARTS.map(({ field, ...series }) =>
-    card({}, chart({ ...series, points: points.map((point) => ({ x: offset(point.at), y: point[field] })) }, axis)),
-  );
+  // The axis starts shortly before the first request, so that new traffic is not squeezed into a corner.
+  const first = points[Math.max(0, points.findIndex((point) => point.requests_per_second > 0) - 2)];
+  const axis = { from: Math.min(-MIN_SECONDS, offset(first?.at ?? now)), to: 0, origin: "now", marks };
+  const charts = CHARTS.map(({ field, factor = 1, ...series }) => {
+    const values = points.map(({ at, [field]: value }) => ({ x: offset(at), y: value && value * factor }));
+    return card({}, chart({ ...series, points: values }, axis));
+  });
   return [
-    h("div", { class: "charts" }, charts),
+    points.length > 0 ? h("div", { class: "charts" }, charts) : notice("info", "The server that receives this telemetry has the charts."),
     legend(axis),
     h("div", { class: "columns" }, openIncidents(incidents.filter(isUnresolved)), dependencyList(dependencies)),
   ];
@@ -78,7 +80,7 @@ function openIncidents(incidents) {
   );
 }
 
-/** @param {Overview["dependencies"]} dependencies */
+/** @param {Schemas["DependencyState"][]} dependencies */
 function dependencyList(dependencies) {
   const items = dependencies.map(({ name, healthy, detail }) => {
     const state = healthy ? badge("Healthy", "good") : badge("Failing", "bad");

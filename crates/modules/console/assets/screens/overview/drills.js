@@ -41,7 +41,7 @@ function chooseDrill() {
   });
   return formDialog(
     { title: "Run a drill", action: "Start drill", submit: ({ fault }) => startDrill(/** @type {Schemas["DrillFault"]} */ (fault)) },
-    h("p", { class: "muted" }, "A drill sends ordinary traffic. Its fault starts after 40 seconds and lasts five minutes."),
+    h("p", { class: "muted" }, "The fault starts once there have been 40 seconds of ordinary traffic, and lasts five minutes."),
     h("fieldset", { class: "choices", "aria-label": "Fault" }, choices),
   );
 }

@@ -76,7 +76,7 @@ async function advance(signal) {
   const story = recall();
   if (!story) return null;
   const drill = await api.get("/v1/drill", { signal });
-  const hasFault = drill.started_at === story.startedAt;
+  const hasFault = drill.fault === FAULT && drill.started_at === story.startedAt;
   const incident = await findIncident(story, signal);
   const mitigation = incident?.suggestion && (await findMitigation(incident.suggestion, signal));
   if (incident?.status === "mitigated") {

@@ -6,7 +6,7 @@ exports.overview = async (user) => {
   await user.signIn();
   await user.press("Start traffic");
   await user.sees("Traffic is running");
-  await user.sees(/^[1-9][\d.]+\/s$/, user.page.locator("figcaption", { hasText: "Requests" }).first());
+  await user.sees(/^[1-9][\d.]+ req\/s$/, user.page.locator("figcaption", { hasText: "Requests" }).first());
   assert.equal(await user.page.getByRole("figure").count(), 6);
   await user.sees("Healthy", user.page.getByRole("listitem").filter({ hasText: "Database" }));
   await user.audit();
