@@ -25,7 +25,8 @@ pub struct Activity {
     pub errors_per_second: f64,
     /// Requests that load shedding or a mitigation rejected.
     pub shed_per_second: f64,
-    /// 95th percentile of the latency, within 19 %; `null` without requests.
+    /// 95th percentile of the latency of the slowest route, within 19 %; `null` without requests. That of all requests would hide a slow
+    /// route among cached reads.
     pub p95_ms: Option<f64>,
     /// Share of the reads of single products that were not cache misses, from 0 to 1; `null` without reads.
     pub cache_hit_ratio: Option<f64>,
@@ -43,6 +44,8 @@ impl Window {
             let period = start..start + STEP;
             let requests = self.requests(service, &period);
             let (admitted, rate) = (requests.admitted(), |count: f64| count / seconds(&period));
+            let routes = self.routes(service);
+            let p95s = routes.map(|(route, _)| self.latency(route, &period).p95());
             let misses = self.highest(service, "cache_miss_share", &period);
             let backlogs = self.highest(service, BACKLOG, &period);
             Activity {
@@ -50,7 +53,7 @@ impl Window {
                 requests_per_second: rate(requests.total()),
                 errors_per_second: rate(admitted - requests.successes_within(f64::MAX)),
                 shed_per_second: rate(requests.total() - admitted),
-                p95_ms: (admitted > 0.0).then(|| requests.p95() / 1e3),
+                p95_ms: (admitted > 0.0).then(|| p95s.fold(0.0, f64::max) / 1e3),
                 cache_hit_ratio: misses.get("products").map(|share| 1.0 - share),
                 queue_depth: backlogs.into_values().reduce(|a, b| a + b),
             }
@@ -132,5 +135,27 @@ mod tests {
             (last.queue_depth, idle.queue_depth, idle.p95_ms),
             (Some(14.0), None, None)
         );
+    }
+
+    #[test]
+    fn a_slow_route_is_not_hidden_by_a_busy_one() {
+        let request = |trace| {
+            let (name, duration) = match trace {
+                1 => ("GET /slow", 300_000),
+                _ => ("GET /cached", 100),
+            };
+            let operation = Operation {
+                service: "shop".into(),
+                name: name.into(),
+            };
+            Span::request(trace, operation, 397 * SECOND, duration)
+        };
+        let mut window = Window::new(WindowConfig::default());
+        window.add(Batch {
+            spans: (1..100).map(request).collect(),
+            ..Batch::default()
+        });
+        let points = window.activity(&"shop".into(), 403 * SECOND);
+        assert!(points[74].p95_ms.unwrap() > 200.0);
     }
 }
