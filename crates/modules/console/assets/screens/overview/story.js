@@ -110,7 +110,9 @@ async function findIncident(story, signal) {
 function narrate({ story, step, incident, mitigation }) {
   const { cause, suggestion, checks = [] } = incident ?? {};
   const passed = `${checks.filter((check) => check.passed).length} of ${checks.length} checks pass.`;
-  const advice = suggestion ? `Your turn. ${effectOf(suggestion)}.` : "No mitigation fits this cause. The fault ends after five minutes.";
+  const advice = suggestion
+    ? `It is your turn. The server suggests “${effectOf(suggestion)}”.`
+    : "No mitigation fits this cause. The fault ends after five minutes.";
   return [
     null,
     step === 1 && ["The server learns what is normal. The fault starts ", time(story.faultAt), "."],
