@@ -3,11 +3,13 @@
 mod charts;
 mod html;
 mod text;
+mod units;
 
 use stanchion_kernel::Timestamp;
 
+use crate::runbook::MIN_REPORTED;
 use crate::statistics::{number, percent};
-use crate::{Exemplar, Incident, IncidentChart, SECOND};
+use crate::{Exemplar, Incident, IncidentChart, RunbookStep, SECOND};
 pub(crate) use charts::{charts, extend_charts};
 pub use html::html;
 pub use text::{markdown, plain};
@@ -19,6 +21,8 @@ enum Block<'a> {
     Paragraph(String),
     /// Items, each with an optional query.
     List(Vec<(String, Option<&'a str>)>),
+    /// Blocks of a step without findings. HTML collapses them.
+    Quiet(Vec<Block<'a>>),
     Command(&'a str),
     Charts(&'a [IncidentChart]),
     Waterfall(&'a Exemplar),
@@ -51,7 +55,7 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
             Block::Heading(2, format!("A slow request: trace {}", exemplar.trace_id)),
             Block::Waterfall(exemplar),
         ]);
-        blocks.extend(section("Log lines of this request", exemplar.logs.clone()));
+        blocks.extend(section("Examples of its log lines", exemplar.logs.clone()));
     }
     if let Some(suggestion) = &incident.suggestion {
         let share = format!(
@@ -88,17 +92,26 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
 fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     let mut blocks = vec![Block::Heading(2, "Runbook".to_owned())];
     for (number, result) in (1..).zip(&incident.steps) {
-        blocks.extend([
-            Block::Heading(3, format!("{number}. {}", result.step.title())),
+        let title = format!("{number}. {}", result.step.title());
+        let evidence = result
+            .evidence
+            .iter()
+            .map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
+        let step = vec![
+            Block::Heading(3, title),
             Block::Paragraph(result.finding.clone()),
-        ]);
-        blocks.push(Block::List(
-            result
+            Block::List(evidence.collect()),
+        ];
+        // The scope always describes the affected requests.
+        match result.step == RunbookStep::Scope
+            || result
                 .evidence
                 .iter()
-                .map(|evidence| (evidence.text.clone(), Some(&*evidence.query)))
-                .collect(),
-        ));
+                .any(|evidence| evidence.score >= MIN_REPORTED)
+        {
+            true => blocks.extend(step),
+            false => blocks.push(Block::Quiet(step)),
+        }
     }
     let rest = 1.0
         - incident

@@ -21,7 +21,7 @@ pub(crate) use scope::{request_rate, slow_group};
 pub(crate) use traces::time_per_request;
 
 /// Smallest score that a step reports as a change.
-const MIN_REPORTED: f64 = 0.5;
+pub(crate) const MIN_REPORTED: f64 = 0.5;
 /// Factor for the evidence of a service that the endpoint does not call.
 const UNRELATED: f64 = 0.2;
 

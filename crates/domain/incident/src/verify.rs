@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::runbook::{Context, request_rate, time_per_request};
 use crate::signals::BACKLOG;
-use crate::statistics::{median, millis, number, percent, ratio};
+use crate::statistics::{median, millis, percent, ratio};
 use crate::window::seconds;
 use crate::{Micros, Name, Operation, Period, RecoveryCheck, SECOND, SeriesKey, Tag, Window};
 
@@ -62,10 +62,10 @@ impl fmt::Display for Measure {
                 write!(f, "{} in {}", key.metric, key.service)
             }
             Self::Series(key) => write!(f, "{} of {} in {}", key.metric, key.labels, key.service),
-            Self::Requests(_, None) => f.write_str("requests per second"),
-            Self::Requests(_, Some((_, value))) => write!(f, "requests per second of {value}"),
-            Self::Time(_, operation) => write!(f, "milliseconds per request in {}", operation.name),
-            Self::Lines(_) => f.write_str("log lines per second"),
+            Self::Requests(_, None) => f.write_str("request rate"),
+            Self::Requests(_, Some((_, value))) => write!(f, "request rate of {value}"),
+            Self::Time(_, operation) => write!(f, "time per request in {}", operation.name),
+            Self::Lines(_) => f.write_str("rate of the log line"),
         }
     }
 }
@@ -123,12 +123,12 @@ impl Baseline {
         let (measure, before, during) = self.cause.as_ref()?;
         let value = measure.value(window, period);
         let is_back = value.is_some_and(|value| (value - before).abs() <= (value - during).abs());
-        let value = value.map_or_else(|| "unknown".to_owned(), number);
+        let value = value.map_or_else(|| "unknown".to_owned(), |value| measure.format(value));
         Some((
             is_back,
             format!(
-                "Cause: {value} {measure} (limit {})",
-                number(before.midpoint(*during))
+                "Cause, {measure}: {value} (limit {})",
+                measure.format(before.midpoint(*during))
             ),
         ))
     }

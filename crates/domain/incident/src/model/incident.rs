@@ -225,8 +225,10 @@ pub struct IncidentEvent {
 /// A time series for the report.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
 pub struct IncidentChart {
-    /// Name and unit.
+    /// Name.
     pub title: String,
+    /// Unit of the values, as in `ms`, `%` or `req/s`; empty if it is unknown.
+    pub unit: String,
     /// Times in seconds after the onset.
     pub seconds: Vec<i64>,
     /// One value for each time.
@@ -240,7 +242,7 @@ pub struct Exemplar {
     pub trace_id: String,
     /// Up to 40 spans, each before its children.
     pub spans: Vec<ExemplarSpan>,
-    /// Templates of up to ten log lines of the trace.
+    /// Up to ten log statements of the trace, each as its newest line, which can belong to another request.
     pub logs: Vec<String>,
 }
 

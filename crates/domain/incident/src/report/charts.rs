@@ -16,13 +16,14 @@ pub(crate) fn charts(
         .baseline
         .start
         .max(onset - (2 * (end - onset)).max(120 * SECOND))..end;
-    let chart = |title: String, points: Vec<(Micros, f64)>| {
+    let chart = |title: String, (unit, factor): (&str, f64), points: Vec<(Micros, f64)>| {
         let (seconds, values) = points
             .into_iter()
-            .map(|(at, value)| ((at - onset) / SECOND, value))
+            .map(|(at, value)| ((at - onset) / SECOND, value * factor))
             .unzip();
         let mut chart = IncidentChart {
             title,
+            unit: unit.to_owned(),
             seconds,
             values,
         };
@@ -40,12 +41,14 @@ pub(crate) fn charts(
             )
         });
         charts.push(chart(
-            format!("p95 of {} in ms", endpoint.name),
+            format!("p95 of {}", endpoint.name),
+            ("ms", 1.0),
             p95.filter(|(_, p95)| *p95 > 0.0).collect(),
         ));
         let rates = starts.map(|at| (at, goodput(window, &endpoint.service, &(at..at + step))));
         charts.push(chart(
-            "Successful requests per second".to_owned(),
+            "Successful requests".to_owned(),
+            ("req/s", 1.0),
             rates.collect(),
         ));
     }
@@ -53,7 +56,11 @@ pub(crate) fn charts(
         if let Measure::Series(key) = measure
             && let Some(series) = window.series.get(key)
         {
-            charts.push(chart(measure.to_string(), series.within(&period).to_vec()));
+            charts.push(chart(
+                measure.to_string(),
+                measure.unit(),
+                series.within(&period).to_vec(),
+            ));
         }
     }
     charts

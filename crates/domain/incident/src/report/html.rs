@@ -1,98 +1,144 @@
+use super::units::quantity;
 use super::{Block, blocks};
 use crate::statistics::{number, ratio};
 use crate::{Exemplar, Incident, IncidentChart, SECOND};
 
 const STYLE: &str = include_str!("style.css");
 /// Size of the plot area of a chart.
-const WIDTH: f64 = 260.0;
-const HEIGHT: f64 = 110.0;
+const WIDTH: f64 = 360.0;
+const HEIGHT: f64 = 130.0;
 
 /// Returns the report as one HTML file without scripts and external resources.
 #[must_use]
 pub fn html(incident: &Incident) -> String {
-    let render = |block| match block {
-        Block::Heading(level, title) => format!("<h{level}>{}</h{level}>\n", escape(&title)),
-        Block::Paragraph(text) => format!("<p>{}</p>\n", escape(&text)),
-        Block::List(items) => {
-            let items = items.iter().map(|(text, query)| {
-                format!(
-                    "<li>{}{}</li>\n",
-                    escape(text),
-                    query.map(code).unwrap_or_default()
-                )
-            });
-            format!("<ul>\n{}</ul>\n", items.collect::<String>())
-        }
-        Block::Command(command) => code(command),
-        Block::Charts(charts) => {
-            format!(
-                "<div class=\"charts\">{}</div>\n",
-                charts
-                    .iter()
-                    .filter_map(|series| chart(series, incident))
-                    .collect::<String>()
-            )
-        }
-        Block::Waterfall(exemplar) => waterfall(exemplar),
-    };
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n\
-         <title>{}</title>\n<style>{STYLE}</style>\n<main>\n{}</main>\n</html>\n",
+         <title>{}</title>\n<style>{STYLE}</style>\n<main class=\"{}\">\n{}</main>\n</html>\n",
         escape(&incident.title),
-        blocks(incident).into_iter().map(render).collect::<String>()
+        incident.status.as_str(),
+        render(&blocks(incident), incident)
     )
+}
+
+fn render(blocks: &[Block<'_>], incident: &Incident) -> String {
+    let item = |(text, query): &(String, Option<&str>)| {
+        format!(
+            "<li>{}{}</li>\n",
+            escape(text),
+            query.map(code).unwrap_or_default()
+        )
+    };
+    let block = |block: &Block<'_>| match block {
+        Block::Heading(level, title) => format!("<h{level}>{}</h{level}>\n", escape(title)),
+        Block::Paragraph(text) => format!("<p>{}</p>\n", escape(text)),
+        Block::List(items) => format!(
+            "<ul>\n{}</ul>\n",
+            items.iter().map(item).collect::<String>()
+        ),
+        Block::Quiet(step) => {
+            let (summary, evidence) = step.split_at(step.len().saturating_sub(1));
+            format!(
+                "<details><summary>{}</summary>{}</details>\n",
+                render(summary, incident),
+                render(evidence, incident)
+            )
+        }
+        Block::Command(command) => code(command),
+        Block::Charts(charts) => self::charts(charts, incident),
+        Block::Waterfall(exemplar) => waterfall(exemplar),
+    };
+    blocks.iter().map(block).collect()
 }
 
 fn code(text: &str) -> String {
     format!("<pre>{}</pre>", escape(text))
 }
 
-/// Draws a series with a vertical line for each event of the timeline.
-fn chart(chart: &IncidentChart, incident: &Incident) -> Option<String> {
-    let (first, last) = (*chart.seconds.first()?, *chart.seconds.last()?);
-    let [low, high] =
-        [f64::min, f64::max].map(|extreme| chart.values.iter().copied().fold(0.0, extreme));
+/// Draws the charts, and a legend for the numbered lines of the events within them.
+fn charts(charts: &[IncidentChart], incident: &Incident) -> String {
+    let seconds = charts.iter().flat_map(|chart| &chart.seconds).copied();
+    let (Some(first), Some(last)) = (seconds.clone().min(), seconds.max()) else {
+        return String::new();
+    };
+    let timeline = incident.timeline.iter();
+    let mut events: Vec<_> = timeline
+        .map(|event| {
+            (
+                (event.at.as_micros() - incident.onset.as_micros()) / SECOND,
+                &*event.text,
+            )
+        })
+        .collect();
+    if events.is_empty() {
+        events.push((0, "Onset"));
+    }
+    // The newest event is usually later than the newest point.
+    let last = events.iter().map(|(at, _)| *at).fold(last, i64::max);
     let x = |second: i64| WIDTH * ratio((second - first) as f64, (last - first) as f64);
+    let (mut axis, mut legend) = (String::new(), String::new());
+    for (number, (at, text)) in (1..).zip(events) {
+        let x = x(at);
+        axis += &format!(
+            "<g class=\"event\" transform=\"translate({x:.1} -14)\"><path d=\"M0 7v{}\"/><circle r=\"7\"/><text y=\"3.5\">{number}</text></g>",
+            HEIGHT + 7.0
+        );
+        legend += &format!("<li><b>{at:+} s</b> {}</li>", escape(text));
+    }
+    let step = round_up((last - first) as f64 / 6.0).max(1.0) as i64;
+    for at in (first / step..=last / step)
+        .map(|tick| tick * step)
+        .filter(|at| *at >= first)
+    {
+        axis += &format!(
+            "<text class=\"time\" x=\"{:.1}\" y=\"{}\">{at} s</text>",
+            x(at),
+            HEIGHT + 17.0
+        );
+    }
+    let figures: String = charts
+        .iter()
+        .filter(|it| !it.values.is_empty())
+        .map(|it| chart(it, x, &axis))
+        .collect();
+    format!(
+        "<div class=\"charts\">{figures}</div>\n<p class=\"note\">Times are relative to the onset. The dashed lines mark these events:</p>\n<ol class=\"legend\">{legend}</ol>\n"
+    )
+}
+
+/// Draws a series. `x` maps its times, and `axis` is the SVG of the times and the events.
+fn chart(chart: &IncidentChart, x: impl Fn(i64) -> f64, axis: &str) -> String {
+    let [low, high] = [f64::min, f64::max]
+        .map(|extreme| round_up(chart.values.iter().copied().fold(0.0, extreme)));
+    let y = |value: f64| HEIGHT * (1.0 - ratio(value - low, high - low));
     let points = chart.seconds.iter().zip(&chart.values);
     let points: String = points
-        .map(|(at, value)| {
-            format!(
-                "{:.1},{:.1} ",
-                x(*at),
-                HEIGHT * (1.0 - ratio(value - low, high - low))
-            )
-        })
+        .map(|(at, value)| format!("{:.1},{:.1} ", x(*at), y(*value)))
         .collect();
-    let events = incident.timeline.iter().map(|event| {
-        (
-            (event.at.as_micros() - incident.onset.as_micros()) / SECOND,
-            &*event.text,
+    let level = |value| {
+        let (y, label) = (y(value), escape(&quantity(value, &chart.unit)));
+        format!(
+            "<path d=\"M0 {y:.1}H{WIDTH}\"/><text class=\"value\" x=\"-8\" y=\"{y:.1}\">{label}</text>"
         )
-    });
-    let events = events
-        .chain([(0, "Onset")])
-        .filter(|(at, _)| (first..=last).contains(at));
-    let events: String = events
-        .map(|(at, text)| {
-            format!(
-                "<path class=\"event\" d=\"M{:.1} 0V{HEIGHT}\"><title>{}</title></path>",
-                x(at),
-                escape(text)
-            )
-        })
-        .collect();
-    let (title, low, high, below) = (
+    };
+    let (title, levels) = (
         escape(&chart.title),
-        number(low),
-        number(high),
-        HEIGHT + 15.0,
+        [low, low.midpoint(high), high].map(level).concat(),
     );
-    Some(format!(
-        "<figure><figcaption>{title}</figcaption><svg viewBox=\"-48 -8 312 138\" role=\"img\" aria-label=\"{title}\">\
-         <path d=\"M0 0V{HEIGHT}H{WIDTH}\"/>{events}<polyline points=\"{points}\"/><text y=\"{below}\">{first} s</text>\
-         <g text-anchor=\"end\"><text x=\"-4\" y=\"4\">{high}</text><text x=\"-4\" y=\"{HEIGHT}\">{low}</text>\
-         <text x=\"{WIDTH}\" y=\"{below}\">{last} s after the onset</text></g></svg></figure>\n"
-    ))
+    format!(
+        "<figure><figcaption>{title}</figcaption><svg viewBox=\"-72 -26 448 180\" role=\"img\" aria-label=\"{title}\">\
+         {levels}{axis}<polyline points=\"{points}\"/></svg></figure>\n"
+    )
+}
+
+/// Returns the next round number, away from zero.
+fn round_up(value: f64) -> f64 {
+    let power = 10_f64.powf(value.abs().log10().floor());
+    let mut numbers = [1.0, 1.2, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0]
+        .map(|digit| digit * power)
+        .into_iter();
+    numbers
+        .find(|round| round.is_finite() && *round >= value.abs())
+        .map_or(value, |round| round.copysign(value))
 }
 
 fn waterfall(exemplar: &Exemplar) -> String {

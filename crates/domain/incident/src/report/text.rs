@@ -21,7 +21,11 @@ fn render(
     gap: &str,
 ) -> String {
     let mut text = String::new();
-    for block in blocks(incident) {
+    let expand = |block| match block {
+        Block::Quiet(blocks) => blocks,
+        block => vec![block],
+    };
+    for block in blocks(incident).into_iter().flat_map(expand) {
         let separator = if matches!(block, Block::Heading(..)) {
             "\n\n"
         } else {
@@ -44,7 +48,7 @@ fn render(
                     .collect()
             }
             Block::Command(command) => vec![format!("    {command}")],
-            Block::Charts(_) => Vec::new(),
+            Block::Charts(_) | Block::Quiet(_) => Vec::new(),
             Block::Waterfall(exemplar) => {
                 let spans = exemplar.spans.iter();
                 spans

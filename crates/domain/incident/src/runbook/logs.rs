@@ -56,8 +56,8 @@ fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observati
         (CauseKind::LogStorm, 0.0)
     };
     let text = format!(
-        "\"{}\" in {}: {} lines per second before, {} after.",
-        template.text,
+        "Lines like \"{}\" in {}: {} per second before, {} after.",
+        template.example,
         template.service,
         number(old),
         number(new)
@@ -88,12 +88,12 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
             return None;
         }
         let predecessor = match first {
-            Some(first) => format!("\"{}\"", templates.get(&first)?.text),
+            Some(first) => format!("\"{}\"", templates.get(&first)?.example),
             None => format!("the start of {}", operation.name),
         };
         let text = format!(
             "\"{}\" followed {predecessor} in {} of {} traces before, and in {} of {} after.",
-            missing.text, old.events, old.trials, new.events, new.trials
+            missing.example, old.events, old.trials, new.events, new.trials
         );
         // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
         let lost = 1.0 - new.value() / old.value();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Context, Observation, Source};
 use crate::signals::{SWITCH, Signal, has_word, kind_of};
-use crate::statistics::{median, number, quantile, ratio};
+use crate::statistics::{median, quantile, ratio};
 use crate::verify::Measure;
 use crate::window::Series;
 use crate::{CauseKind, Evidence, Micros, Name, Period, Question, RunbookStep, SECOND, SeriesKey};
@@ -198,8 +198,8 @@ fn observation(key: &SeriesKey, shift: &Shift, names_instance: bool) -> Observat
         evidence: Evidence {
             text: format!(
                 "{measure}{instance}: {} before, {} after.",
-                number(shift.before),
-                number(shift.after)
+                measure.format(shift.before),
+                measure.format(shift.after)
             ),
             query: signal.map_or_else(selector, Signal::promql),
             score,

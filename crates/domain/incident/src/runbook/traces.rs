@@ -408,7 +408,7 @@ impl<'a> Paths<'a> {
             spans: segments.iter().take(40).map(bar).collect(),
             logs: templates
                 .take(10)
-                .map(|template| template.text.to_string())
+                .map(|template| template.example.to_string())
                 .collect(),
         })
     }

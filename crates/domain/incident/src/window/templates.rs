@@ -16,6 +16,8 @@ pub(crate) struct Template {
     pub(crate) service: Name,
     /// Start of the first line, without words that contain digits.
     pub(crate) text: Name,
+    /// Newest line.
+    pub(crate) example: Name,
     pub(crate) is_error: bool,
     counts: BTreeMap<Micros, f32>,
 }
@@ -94,9 +96,11 @@ impl Templates {
         let template = self.by_id.entry(id).or_insert_with(|| Template {
             service: line.service.clone(),
             text: words.join(" ").into(),
+            example: Name::default(),
             is_error: line.is_error,
             counts: BTreeMap::new(),
         });
+        template.example = line.text.clone();
         *template.counts.entry(floor(line.at, SLOT)).or_default() += line.weight;
         Ok(id)
     }

@@ -124,6 +124,27 @@ fn reports_escape_the_strings_of_telemetry() {
     assert_contains(&markdown, r"shop: \<script>  \[a\](b)");
 }
 
+#[test]
+fn the_html_report_has_units_a_legend_real_log_lines_and_collapsed_steps() {
+    let incident = incident(slow, |_, batch: &mut Batch| {
+        batch
+            .logs
+            .iter_mut()
+            .for_each(|line| line.text = "order 4711 took 12 ms".into());
+    });
+    let html = report::html(&incident);
+    for part in [
+        " ms</text>",
+        " req/s</text>",
+        "<ol class=\"legend\"><li>",
+        "order 4711 took 12 ms",
+        "<summary><h3>4. Cache",
+    ] {
+        assert_contains(&html, part);
+    }
+    assert!(!html.contains("<summary><h3>7. Traces") && !html.contains("&lt;*&gt;"));
+}
+
 proptest! {
     #[test]
     fn any_telemetry_gives_an_incident_that_can_be_stored(
