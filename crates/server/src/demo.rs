@@ -28,7 +28,7 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
     (0..count).map(move |index| {
         let (at, number) = (index % categories.len(), index / categories.len());
         let mut product = compose(&dice, &categories[at], number + 1);
-        if number.is_multiple_of(7) {
+        if index.is_multiple_of(7) {
             product.compare_at_amount = Some((product.price.amount / 80 + 1) * 100);
             product.collections.push(SALE);
         }
@@ -83,6 +83,19 @@ fn slug(product: &Product) -> String {
         .join("-")
 }
 
+/// Returns the name of the drawing of a product, and its red, green and blue.
+#[must_use]
+pub fn look(product: &Product) -> Option<(&'static str, [u8; 3])> {
+    let words = VOCABULARY
+        .categories
+        .iter()
+        .find(|it| it.name == product.category)?;
+    let Attribute::Text(color) = product.attributes.get("color")? else {
+        return None;
+    };
+    Some((words.drawing, *VOCABULARY.palette.get(color)?))
+}
+
 /// Names of the categories of products.
 pub fn categories() -> impl Iterator<Item = &'static str> {
     VOCABULARY.categories.iter().map(|words| words.name)
@@ -109,7 +122,7 @@ fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Pro
     let properties = Properties {
         quality: dice.word(&words.traits),
         material: dice.word(&words.materials),
-        color: dice.word(&words.colors),
+        color: words.colors[(serial - 1) % words.colors.len()],
         size: dice.word(&words.sizes),
     };
     Product {

@@ -3,10 +3,11 @@
 mod faults;
 mod shop;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use stanchion_ops::DrillFault;
+use stanchion_ops::Drill;
 use stanchion_stock::Stock;
 use stanchion_store::Store;
 use stanchion_web::keys::Keys;
@@ -14,13 +15,6 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use shop::Shop;
-
-/// Duration of the ordinary traffic before a fault.
-pub(crate) const BASELINE: Duration = Duration::from_secs(40);
-/// Duration of a fault.
-const FAULT: Duration = Duration::from_mins(5);
-/// Duration of the traffic. It outlasts the fault and a mitigation, so that the recovery can be verified.
-pub(crate) const TRAFFIC: Duration = Duration::from_mins(12);
 
 /// Parts of the server that drills use.
 #[derive(Clone)]
@@ -32,44 +26,65 @@ pub(crate) struct Drills {
 }
 
 impl Drills {
-    /// Runs each requested drill until the next request.
-    pub(crate) async fn follow(self, mut requests: watch::Receiver<DrillFault>) {
-        let mut next = requests.changed().await;
-        while next.is_ok() {
-            let fault = *requests.borrow_and_update();
-            next = tokio::select! {
-                next = requests.changed() => next,
-                result = self.run(fault) => {
-                    if let Err(error) = result {
-                        tracing::warn!(%error, "the drill has failed");
-                    }
-                    requests.changed().await
-                }
-            };
+    /// Runs the drills of a schedule, forever.
+    pub(crate) async fn follow(self, schedule: watch::Sender<Drill>) {
+        let mut requests = schedule.subscribe();
+        while requests
+            .wait_for(|drill| drill.started_at.is_some())
+            .await
+            .is_ok()
+        {
+            if let Err(error) = self.run(&mut requests).await {
+                tracing::warn!(%error, "the drill has failed");
+            }
+            if !requests.has_changed().unwrap_or_default() {
+                schedule.send_replace(Drill::default());
+            }
         }
     }
 
-    async fn run(&self, fault: DrillFault) -> anyhow::Result<()> {
+    /// Sends traffic from one shop until the last request has expired, so that a change of the fault leaves no gap.
+    async fn run(&self, requests: &mut watch::Receiver<Drill>) -> anyhow::Result<()> {
         let shop = Shop::open(self).await?;
-        let _condition = faults::prepare(fault);
-        schedule(shop.traffic(), faults::inject(fault, self, &shop)).await
+        let result = tokio::select! {
+            () = shop.traffic() => Ok(()),
+            result = self.inject(&shop, requests) => result,
+        };
+        self.keys.revoke(shop.key_id).await?;
+        result
+    }
+
+    /// Injects each requested fault until the next request.
+    async fn inject(
+        &self,
+        shop: &Arc<Shop>,
+        requests: &mut watch::Receiver<Drill>,
+    ) -> anyhow::Result<()> {
+        loop {
+            let drill = *requests.borrow_and_update();
+            let delay = drill
+                .fault_starts_at
+                .unwrap_or_default()
+                .since(self.store.clock().now());
+            let _condition = faults::prepare(drill.fault);
+            tokio::select! {
+                changed = requests.changed() => changed?,
+                result = schedule(delay, faults::inject(drill.fault, self, shop)) => return result,
+            }
+        }
     }
 }
 
-/// Runs the traffic and the fault for their durations. Both end on drop.
+/// Runs a fault after a delay, and returns at the end of the traffic. The fault also ends on drop.
 async fn schedule(
-    traffic: impl Future,
+    delay: Duration,
     fault: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<()> {
-    let fault = async {
-        sleep(BASELINE).await;
-        timeout(FAULT, fault).await.unwrap_or(Ok(()))
-    };
-    let traffic = async {
-        let _elapsed = timeout(TRAFFIC, traffic).await;
-        Ok(())
-    };
-    tokio::try_join!(traffic, fault).map(drop)
+    let end = sleep(Drill::TRAFFIC);
+    sleep(delay).await;
+    timeout(Drill::FAULT, fault).await.unwrap_or(Ok(()))?;
+    end.await;
+    Ok(())
 }
 
 #[cfg(test)]
@@ -85,13 +100,17 @@ mod tests {
             let _running = running;
             pending().await
         };
-        let drill = tokio::spawn(schedule(pending::<()>(), fault));
+        let drill = tokio::spawn(schedule(Drill::BASELINE, fault));
         assert!(
-            timeout(BASELINE + Duration::from_secs(299), &mut ended)
+            timeout(Drill::BASELINE + Duration::from_secs(299), &mut ended)
                 .await
                 .is_err()
         );
         assert!(timeout(Duration::from_secs(2), &mut ended).await.is_ok());
-        timeout(TRAFFIC, drill).await.unwrap().unwrap().unwrap();
+        timeout(Drill::TRAFFIC, drill)
+            .await
+            .unwrap()
+            .unwrap()
+            .unwrap();
     }
 }

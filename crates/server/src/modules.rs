@@ -15,7 +15,7 @@ use stanchion_jobs_api::{JobsApi, OwnKinds};
 use stanchion_kernel::Clock;
 use stanchion_limiter::backend::Backend;
 use stanchion_limits_api::{LimitsApi, buckets};
-use stanchion_ops::{DrillFault, Ops, OpsConfig};
+use stanchion_ops::{Drill, Ops, OpsConfig};
 use stanchion_shop::{Shop, ShopSettings};
 use stanchion_store::Migrations;
 use stanchion_web::auth::Authenticator;
@@ -83,8 +83,8 @@ pub struct Startup {
     pub link_trace: Option<LinkTrace>,
     /// Flag for a server that is stopping.
     pub draining: Draining,
-    /// Receiver of the faults of drills; `None` disables drills.
-    pub drill: Option<watch::Sender<DrillFault>>,
+    /// Schedule of the drill; `None` disables drills.
+    pub drill: Option<watch::Sender<Drill>>,
     events: Plan,
     local_buckets: Arc<dyn Backend>,
 }

@@ -34,6 +34,8 @@ pub const MIGRATIONS: Migrations = Migrations {
 pub const TOPIC: &str = "key";
 /// Purpose of the hash key. The key is derived from this text, so that another text makes all API keys invalid.
 const HASH_CONTEXT: &str = "stanchion 2026-11 api key hash";
+/// Length of the tag of temporary keys. It leaves 192 bits of their secrets and hashes.
+const TAG_BYTES: usize = 8;
 /// Pause after an error of the feed. It is short, because the cache cannot be used without the feed.
 const RETRY: Duration = Duration::from_millis(50);
 /// Pause between two reads of the outdated keys.
@@ -132,6 +134,8 @@ pub struct Keys {
     ids: Ids,
     cache: Cache,
     hash_key: [u8; 32],
+    /// Random start of the secret and of the hash of each temporary key.
+    process_tag: [u8; TAG_BYTES],
     read_validity: Duration,
 }
 
@@ -147,6 +151,7 @@ impl Keys {
             ids,
             cache: Cache::new(store.clock().clone()),
             hash_key,
+            process_tag: store.entropy().bytes(),
             read_validity: Duration::ZERO,
         }
     }
@@ -239,12 +244,32 @@ impl Keys {
             .is_some()
     }
 
-    /// Creates a key.
+    /// Creates a key. It is temporary if its creator is.
     ///
     /// # Errors
     /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or has expired.
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        let secret: [u8; 32] = self.store.entropy().bytes();
+        let creator = match new.created_by {
+            Some(KeyCreator::Key(id)) => rows::find_live(&self.store, id).await?,
+            Some(KeyCreator::Token(_)) | None => None,
+        };
+        let is_temporary = creator.is_some_and(|(key, _)| key.hash.starts_with(&self.process_tag));
+        self.insert(new, is_temporary).await
+    }
+
+    /// Creates a key that only this value and its clones accept. It is useless on other servers, after a restart and in a backup.
+    ///
+    /// # Errors
+    /// As for [`Keys::create`].
+    pub async fn create_temporary(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
+        self.insert(new, true).await
+    }
+
+    async fn insert(&self, new: NewKey, is_temporary: bool) -> Result<CreatedKey, CreateKeyError> {
+        let mut secret: [u8; 32] = self.store.entropy().bytes();
+        if is_temporary {
+            secret[..TAG_BYTES].copy_from_slice(&self.process_tag);
+        }
         let id = self.ids.next();
         let mut tx = self.store.begin().await?;
         let record = rows::insert(&mut tx, id, self.hash(&secret), &new).await?;
@@ -388,8 +413,13 @@ impl Keys {
         known.filter(|key| bool::from(key.hash.ct_eq(&self.hash(secret))))
     }
 
+    /// Hashes a secret. Another process does not recognize the tag of a temporary key, and so computes another hash.
     fn hash(&self, secret: &[u8; 32]) -> [u8; 32] {
-        *blake3::keyed_hash(&self.hash_key, secret).as_bytes()
+        let mut hash = *blake3::keyed_hash(&self.hash_key, secret).as_bytes();
+        if secret[..TAG_BYTES].ct_eq(&self.process_tag).into() {
+            hash[..TAG_BYTES].copy_from_slice(&self.process_tag);
+        }
+        hash
     }
 }
 

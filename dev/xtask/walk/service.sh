@@ -16,6 +16,8 @@ echo "== read without a key"
 curl -sf "$BASE/readyz" && curl -sf "$BASE/openapi.json" | has '"openapi":'
 curl -sf "$BASE/v1/products?q=saucepan&category=kitchen&sort=price&limit=3" | has '"items":\[{'
 ID=$(curl -sf "$BASE/v1/products?sort=name&limit=1" | sed -E 's/.*"items":\[\{"id":"([^"]+)".*/\1/')
+has_image() { curl -sf "$BASE/v1/products/$ID" | has '"state":"ready"'; }
+wait_for has_image # The demo adds it in the background, which changes the ETag.
 ETAG=$(curl -sfi "$BASE/v1/products/$ID" | sed -nE 's/^etag: (.*)\r$/\1/ip')
 test "$(status -H "If-None-Match: $ETAG" "$BASE/v1/products/$ID")" = 304
 curl -sf -o /dev/null -D - "$BASE/v1/products" | has -i '^ratelimit: "anonymous"'

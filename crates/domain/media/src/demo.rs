@@ -1,129 +1,153 @@
-//! Generated images for demonstrations. The same seed gives the same image on every machine.
+//! Illustrations of the demo products.
+//!
+//! Each drawing is an SVG file in `demo/`, so that a browser can show it. The files use a small subset of SVG: a list of `path` elements,
+//! each with `fill` or with `stroke` and `stroke-width`, and optionally with `opacity` and `clip-path`. A paint is `#rrggbb`, or
+//! `currentColor` for the color of the product. All files have the same `viewBox`, and round ends of lines.
+
+use roxmltree::{Document, Node};
+use zeno::{Cap, Join, Mask, Placement, Stroke, Transform};
 
 use crate::raster::Raster;
 use crate::{Channels, Encoding, MediaError, Recipe, Size, encode};
 
-/// Size of the images.
+/// Size of the images. The product lies within the central square.
 pub const SIZE: Size = Size {
     width: 800,
     height: 600,
 };
+/// Maps the `viewBox` of the files to pixels.
+const TO_PIXELS: Transform = Transform {
+    xx: 2.0,
+    xy: 0.0,
+    yx: 0.0,
+    yy: 2.0,
+    x: 100.0,
+    y: 0.0,
+};
+const JPEG_QUALITY: u8 = 92;
+const BACKGROUND: &str = include_str!("demo/background.svg");
 
-/// Returns a JPEG with some shapes on a colored background. Images of one category share their colors.
+macro_rules! drawings {
+    ($($name:literal)*) => { &[$(($name, include_str!(concat!("demo/", $name, ".svg")))),*] };
+}
+
+/// Names and SVG of the drawings.
+const DRAWINGS: &[(&str, &str)] = drawings!(
+    "armchair" "backpack" "beanie" "bicycle" "bottle" "bowl" "camera" "cardigan" "cushion" "guitar" "headphones" "jacket"
+    "kite" "lamp" "mug" "notebook" "planter" "saucepan" "shirt" "shoe" "teapot" "tent" "watch" "watering-can"
+);
+
+/// Returns a JPEG of a drawing, such as `mug`, in a color of red, green and blue.
+///
+/// # Errors
+/// [`MediaError::Failed`] if there is no such drawing, or the encoder fails.
+pub fn illustration(name: &str, color: [u8; 3]) -> Result<Vec<u8>, MediaError> {
+    let mut raster = Raster {
+        size: SIZE,
+        channels: Channels::Rgb,
+        pixels: vec![u8::MAX; 3 * SIZE.width as usize * SIZE.height as usize],
+    };
+    DRAWINGS
+        .iter()
+        .find(|drawing| drawing.0 == name)
+        .and_then(|(_, svg)| {
+            [BACKGROUND, svg]
+                .iter()
+                .try_for_each(|svg| draw(svg, color, &mut raster.pixels))
+        })
+        .ok_or_else(|| MediaError::failed(format!("the drawing `{name}` is missing or invalid")))?;
+    let recipe = Recipe {
+        jpeg_quality: JPEG_QUALITY,
+        ..Recipe::default()
+    };
+    encode::encode(&raster, Encoding::Jpeg, &recipe)
+}
+
+/// Returns an illustration for tests. Its drawing and its color depend on the seed.
 ///
 /// # Errors
 /// [`MediaError::Failed`] if the encoder fails.
-pub fn product_image(seed: u64, category: &str) -> Result<Vec<u8>, MediaError> {
-    let scene = Scene::new(seed, category);
-    let mut pixels = Vec::with_capacity(3 * SIZE.width as usize * SIZE.height as usize);
-    for y in 0..SIZE.height {
-        for x in 0..SIZE.width {
-            pixels.extend_from_slice(&scene.color(x as i32, y as i32));
-        }
-    }
-    let raster = Raster {
-        size: SIZE,
-        channels: Channels::Rgb,
-        pixels,
-    };
-    encode::encode(&raster, Encoding::Jpeg, &Recipe::default())
+pub fn product_image(seed: u64) -> Result<Vec<u8>, MediaError> {
+    let [red, green, blue, ..] = *blake3::hash(&seed.to_le_bytes()).as_bytes();
+    illustration(
+        DRAWINGS[seed as usize % DRAWINGS.len()].0,
+        [red, green, blue],
+    )
 }
 
-type Color = [i32; 3];
-
-struct Scene {
-    top: Color,
-    bottom: Color,
-    shapes: Vec<Shape>,
-}
-
-struct Shape {
-    x: i32,
-    y: i32,
-    width: i32,
-    height: i32,
-    round: bool,
-    color: Color,
-}
-
-/// Random numbers from a hash, which stay the same with every version of our dependencies.
-struct HashNumbers(blake3::OutputReader);
-
-impl HashNumbers {
-    fn new(parts: &[&[u8]]) -> Self {
-        let mut hasher = blake3::Hasher::new();
-        for part in parts {
-            hasher.update(part);
-        }
-        Self(hasher.finalize_xof())
-    }
-
-    /// Returns a number from `low` to `high`, both included.
-    fn between(&mut self, low: i32, high: i32) -> i32 {
-        let mut bytes = [0; 2];
-        self.0.fill(&mut bytes);
-        low + i32::from(u16::from_le_bytes(bytes)) % (high - low + 1)
-    }
-
-    fn color(&mut self, low: i32, high: i32) -> Color {
-        [(); 3].map(|()| self.between(low, high))
-    }
-}
-
-impl Scene {
-    fn new(seed: u64, category: &str) -> Self {
-        let mut shared = HashNumbers::new(&[b"category", category.as_bytes()]);
-        let (ground, main) = (shared.color(150, 235), shared.color(40, 200));
-        let mut own = HashNumbers::new(&[b"image", &seed.to_le_bytes()]);
-        let count = own.between(2, 5);
-        let mut shape = |_| {
-            let tint = own.between(-45, 45);
-            Shape {
-                x: own.between(180, 620),
-                y: own.between(180, 420),
-                width: own.between(50, 180),
-                height: own.between(50, 170),
-                round: own.between(0, 1) == 1,
-                color: main.map(|value| value + tint),
-            }
+/// Paints the paths of a file; `None` if it is invalid.
+fn draw(svg: &str, current: [u8; 3], pixels: &mut [u8]) -> Option<()> {
+    let document = Document::parse(svg).ok()?;
+    let elements = document.root_element().children();
+    for path in elements.clone().filter(|it| it.has_tag_name("path")) {
+        let color = match path.attribute("fill").or(path.attribute("stroke"))? {
+            "currentColor" => current,
+            hex => *u32::from_str_radix(hex.strip_prefix('#')?, 16)
+                .ok()?
+                .to_be_bytes()
+                .last_chunk()?,
         };
-        Self {
-            top: ground.map(|value| value + 20),
-            bottom: ground.map(|value| value - 50),
-            shapes: (0..count).map(&mut shape).collect(),
+        let opacity: f32 = path.attribute("opacity").unwrap_or("1").parse().ok()?;
+        let clip = match path.attribute("clip-path") {
+            Some(url) => {
+                let id = url.strip_prefix("url(#")?.strip_suffix(')');
+                let clip = elements.clone().find(|it| it.attribute("id") == id)?;
+                Some(Coverage::of(clip.first_element_child()?)?)
+            }
+            None => None,
+        };
+        Coverage::of(path)?.paint(color, opacity, clip.as_ref(), pixels);
+    }
+    Some(())
+}
+
+/// The share of each pixel that a path covers, within its bounding box.
+struct Coverage {
+    shares: Vec<u8>,
+    bounds: Placement,
+}
+
+impl Coverage {
+    fn of(path: Node<'_, '_>) -> Option<Self> {
+        let mut mask = Mask::new(path.attribute("d")?);
+        if let Some(width) = path.attribute("stroke-width") {
+            mask.style(
+                *Stroke::new(width.parse().ok()?)
+                    .cap(Cap::Round)
+                    .join(Join::Round),
+            );
+        }
+        let (shares, bounds) = mask.transform(Some(TO_PIXELS)).render();
+        Some(Self { shares, bounds })
+    }
+
+    /// Returns the share of a pixel of the image, from 0 to 1.
+    fn at(&self, x: i32, y: i32) -> f32 {
+        let (column, row) = ((x - self.bounds.left) as u32, (y - self.bounds.top) as u32);
+        match column < self.bounds.width && row < self.bounds.height {
+            true => f32::from(self.shares[(row * self.bounds.width + column) as usize]) / 255.0,
+            false => 0.0,
         }
     }
 
-    /// Returns the color of a pixel. The background becomes darker towards the bottom, and each shape towards its right.
-    fn color(&self, x: i32, y: i32) -> [u8; 3] {
-        let shape = self.shapes.iter().rev().find(|shape| shape.covers(x, y));
-        let color = match shape {
-            Some(shape) => {
-                let shade = (shape.x - x) * 50 / shape.width;
-                shape.color.map(|value| value + shade)
+    fn paint(&self, color: [u8; 3], opacity: f32, clip: Option<&Self>, pixels: &mut [u8]) {
+        let Placement {
+            left,
+            top,
+            width,
+            height,
+        } = self.bounds;
+        for y in top.max(0)..(top + height as i32).min(SIZE.height as i32) {
+            for x in left.max(0)..(left + width as i32).min(SIZE.width as i32) {
+                let alpha = opacity * self.at(x, y) * clip.map_or(1.0, |clip| clip.at(x, y));
+                if alpha > 0.0 {
+                    let start = 3 * (y * SIZE.width as i32 + x) as usize;
+                    for (old, new) in pixels[start..start + 3].iter_mut().zip(color) {
+                        *old =
+                            (f32::from(*old) * (1.0 - alpha) + f32::from(new) * alpha + 0.5) as u8;
+                    }
+                }
             }
-            None => {
-                let mix = |channel: usize| {
-                    let (top, bottom) = (self.top[channel], self.bottom[channel]);
-                    top + (bottom - top) * y / SIZE.height as i32
-                };
-                [mix(0), mix(1), mix(2)]
-            }
-        };
-        color.map(|value| u8::try_from(value.clamp(0, 255)).unwrap_or_default())
-    }
-}
-
-impl Shape {
-    fn covers(&self, x: i32, y: i32) -> bool {
-        let (x, y) = (x - self.x, y - self.y);
-        if self.round {
-            let (x, y) = (x * self.height, y * self.width);
-            let reach = self.width * self.height;
-            i64::from(x) * i64::from(x) + i64::from(y) * i64::from(y)
-                <= i64::from(reach) * i64::from(reach)
-        } else {
-            x.abs() <= self.width && y.abs() <= self.height
         }
     }
 }

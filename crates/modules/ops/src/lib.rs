@@ -2,6 +2,7 @@
 
 mod collector;
 mod disks;
+mod drill;
 mod incidents;
 mod metrics_router;
 mod module;
@@ -17,9 +18,10 @@ pub mod telemetry;
 mod upkeep;
 
 pub use disks::Directory;
+pub use drill::{Drill, DrillFault};
 pub use incidents::{IncidentList, Incidents};
 pub use metrics_router::metrics_router;
-pub use ops::{DrillFault, Ops, OpsConfig};
+pub use ops::{Ops, OpsConfig};
 pub use otlp::OtlpReceiver;
 pub use problems::OpsProblem;
 pub use settings::IncidentSection;

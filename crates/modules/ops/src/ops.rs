@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use axum::http::HeaderValue;
 use metrics_exporter_prometheus::PrometheusHandle;
-use serde::{Deserialize, Serialize};
 use stanchion_guard::Switch;
 use stanchion_incident::ingest::Tap;
 use stanchion_store::Migrations;
@@ -12,9 +11,9 @@ use stanchion_web::auth::Authenticator;
 use stanchion_web::static_file::StaticFile;
 use stanchion_web::{Draining, Host};
 use tokio::sync::watch;
-use utoipa::ToSchema;
 
 use crate::disks::Directory;
+use crate::drill::Drill;
 use crate::incidents::Incidents;
 use crate::readiness::DatabaseCheck;
 use crate::runtime_metrics::RuntimeMetrics;
@@ -45,8 +44,8 @@ pub struct OpsConfig {
     pub tap: Tap,
     /// Flag for a server that is stopping.
     pub draining: Draining,
-    /// Receiver of the faults of drills; `None` disables drills.
-    pub drill: Option<watch::Sender<DrillFault>>,
+    /// Schedule of the drill; `None` disables drills.
+    pub drill: Option<watch::Sender<Drill>>,
     /// Directories whose free space is measured.
     pub directories: Vec<Directory>,
     /// Switches whose names depend on the modules or the configuration.
@@ -57,24 +56,6 @@ pub struct OpsConfig {
     pub can_serve_from_cache: Arc<dyn Fn() -> bool + Send + Sync>,
     /// The progress of work that must end before the server is ready; `None` after its end.
     pub progress: Arc<dyn Fn() -> Option<String> + Send + Sync>,
-}
-
-/// Fault of a drill.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum DrillFault {
-    /// Each search statement takes 300 ms longer.
-    SlowStatement,
-    /// A transaction repeatedly locks the stock of popular products.
-    LockPileUp,
-    /// Hundreds of buyers reserve one SKU.
-    HotSku,
-    /// A producer enqueues more jobs than the worker finishes.
-    QueueBacklog,
-    /// One API key sends hundreds of concurrent searches.
-    GreedyClient,
-    /// Only ordinary traffic.
-    NoFault,
 }
 
 impl Ops {

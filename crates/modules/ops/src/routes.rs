@@ -50,6 +50,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(incidents::list_incidents), Operator, Control),
         Route::new(routes!(incidents::get_incident), Operator, Control),
         Route::new(routes!(incidents::get_incident_report), Operator, Control),
+        Route::new(routes!(drill::get_drill), Operator, Control),
         Route::new(routes!(drill::start_drill), Operator, Control),
         Route::new(routes!(overview::get_overview), Operator, Control).compressed(),
         Route::new(routes!(keys::current::get_current_key), AnyKey, Control),

@@ -15,6 +15,7 @@ mod memory;
 mod render;
 pub mod sandbox;
 mod settings;
+mod shared;
 mod sweep;
 mod upload;
 

@@ -13,13 +13,12 @@ use stanchion_kernel::Timestamp;
 use super::investigate::{Output, fetch, newest_id};
 use super::servers::{ServerArguments, Servers};
 use super::{Session, print};
-use crate::drill::BASELINE;
 
 const NO_FAULT: &str = "no-fault";
 const FAULTS: [(&str, &str); 6] = [
     (
         "slow-statement",
-        "Each search statement takes 300 ms longer",
+        "The statement that loads the results of a search takes 300 ms longer",
     ),
     (
         "lock-pile-up",
@@ -36,12 +35,15 @@ const FAULTS: [(&str, &str); 6] = [
     ),
     (NO_FAULT, "End the fault, and continue the ordinary traffic"),
 ];
+/// Largest error of an estimated onset.
+const ONSET_TOLERANCE: Duration = Duration::from_secs(4);
 /// Longest wait for the incident.
 const TIMEOUT: Duration = Duration::from_mins(3);
 
 /// Inject a fault into a server that runs with --demo, and print the incident
 ///
-/// The server sends ordinary traffic to itself for 12 minutes. The fault starts after 40 seconds and ends after five minutes.
+/// The server sends ordinary traffic to itself for 12 minutes. The fault starts when this traffic has run without a fault for 40 seconds,
+/// and ends after five minutes.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion drill slow-statement")]
 pub(crate) struct Arguments {
@@ -59,13 +61,18 @@ pub(crate) struct Arguments {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let server = arguments.server.connect(session)?;
-    let (start, request) = (session.clock.now(), json!({"fault": arguments.fault}));
+    let request = json!({"fault": arguments.fault});
     server.call(Method::PUT, "drill", Some(&request)).await?;
+    let drill = server.call(Method::GET, "drill", None).await?;
+    let time = |name: &str| serde_json::from_value::<Option<Timestamp>>(drill[name].clone());
+    let start = time("started_at")?
+        .context("the drill has failed; the log of the server has the reason")?;
+    let delay = time("fault_starts_at")?.unwrap_or(start).since(start);
     let started = match arguments.fault.as_str() {
         NO_FAULT => "The server has ordinary traffic without a fault.".to_owned(),
         _ => format!(
             "The fault starts after {} seconds of ordinary traffic. The detection needs about 30 more.",
-            BASELINE.as_secs()
+            delay.as_secs()
         ),
     };
     if arguments.no_wait || arguments.fault == NO_FAULT {
@@ -77,21 +84,28 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         return Ok(ExitCode::SUCCESS);
     }
     eprintln!("{started}");
-    let incident = tokio::time::timeout(TIMEOUT, next_incident(&server, start))
+    let incident = tokio::time::timeout(TIMEOUT, next_incident(&server, start, delay))
         .await
         .ok();
     let missing = "no new incident within three minutes: an earlier one is still open, or the p95 rose by less than `incident.min_shift_ms`";
     arguments.output.write(&incident.context(missing)??)
 }
 
-async fn next_incident(server: &Servers, start: Timestamp) -> anyhow::Result<Incident> {
-    let progress = ProgressBar::new(BASELINE.as_secs() + 30);
+async fn next_incident(
+    server: &Servers,
+    start: Timestamp,
+    delay: Duration,
+) -> anyhow::Result<Incident> {
+    let progress = ProgressBar::new(delay.as_secs() + 30);
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
         progress.inc(1);
         if let Some(id) = newest_id(server).await?
             && let incident = fetch(server, &id).await?
-            && incident.onset.since(start) >= BASELINE / 2
+            && incident.onset
+                >= start
+                    .saturating_add(delay / 2)
+                    .saturating_sub(ONSET_TOLERANCE)
         {
             return Ok(incident);
         }

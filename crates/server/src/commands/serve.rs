@@ -3,11 +3,13 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use stanchion_ops::DrillFault;
+use stanchion_ops::Drill;
 use stanchion_ops::telemetry::Telemetry;
 use stanchion_web::auth::ApiKey;
+use stanchion_web::keys::Keys;
 use stanchion_web::{Drained, Draining, Host, HttpConfig, Routers};
 use tokio::sync::watch;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
@@ -18,13 +20,16 @@ use crate::listeners::Listening;
 use crate::modules::{Modules, Startup};
 use crate::{database, demo};
 
+/// Longest delay of a stop by the revocation of the demo key.
+const REVOKE_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM
 ///
 /// Without a configuration it listens on 127.0.0.1:8080 and uses an SQLite database in ./stanchion-data.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion serve --demo")]
 pub(crate) struct Arguments {
-    /// Create demo products in an empty catalog, print an admin key and allow drills
+    /// Create demo products in an empty catalog, print an admin key for this run and allow drills
     #[arg(long)]
     demo: bool,
     /// Address of the API; port 0 takes a free one
@@ -58,55 +63,50 @@ async fn serve(
     let stop = stop_on_signals(SecondSignal::Exits, draining.clone(), delay)?;
     survive_hangup()?;
     open_files::raise_limit(http.max_connections);
-    let (config, (drill, faults)) = (&session.config, watch::channel(DrillFault::NoFault));
+    let (config, drill) = (&session.config, watch::Sender::default());
     let mut startup = Startup::new(config, &session.clock, telemetry.metrics().clone())?;
     startup.tap = telemetry.tap().clone();
     startup.link_trace = telemetry.adopt_job();
     startup.draining = draining.clone();
-    startup.drill = is_demo.then_some(drill);
+    startup.drill = is_demo.then(|| drill.clone());
     let listening = Listening::bind(config, &draining).await?;
     let store = database::create(session).await?;
     database::check_access(&store).await?;
     let role = listening.address.to_string();
     let host = Host::open(store, config.host(role), stop.clone()).await?;
     let modules = Modules::open(&host, config, startup).await?;
+    let keys = modules.ops.auth.keys();
     let key = match is_demo {
-        true => Some(fill_demo(&modules).await?),
+        true => Some(demo::fill::prepare(&modules.shop.products, keys).await?),
         false => None,
     };
     let routers = modules.routers(telemetry.adopt_context())?;
     modules.start().await?;
     listening.follow_certificate(&host.background);
     if is_demo {
-        start_demo(&host, &modules, &routers, faults);
+        start_demo(&host, &modules, &routers, drill);
     }
-    print(greeting(&listening, session, key))?;
+    print(greeting(&listening, session, key.as_ref()))?;
     log_start(&listening, config);
     let serving = listening.serve(&modules, routers, &draining);
     let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
     host.background.ended().await;
+    revoke_demo_key(keys, key).await;
     tokio::join!(modules.stop(), host.close());
     report(drained);
     Ok(ExitCode::SUCCESS)
 }
 
-/// Fills an empty catalog and creates a key.
-async fn fill_demo(modules: &Modules) -> anyhow::Result<ApiKey> {
-    let (products, keys) = (&modules.shop.products, modules.ops.auth.keys());
-    match products.check_writable() {
-        Ok(()) => demo::fill::fill(products.catalog(), products.stock(), keys).await?,
-        Err(error) => tracing::warn!(%error, "cannot fill the demo catalog"),
+/// Revokes the demo key and its descendants, so that lists do not show them as valid. They are useless even if this fails.
+async fn revoke_demo_key(keys: &Keys, key: Option<ApiKey>) {
+    if let Some(key) = key {
+        let _next_demo_revokes_it =
+            timeout(REVOKE_TIMEOUT, keys.revoke_with_descendants(key.id)).await;
     }
-    demo::fill::new_key(keys).await
 }
 
-/// Uploads the demo images in the background, and waits for drills.
-fn start_demo(
-    host: &Host,
-    modules: &Modules,
-    routers: &Routers,
-    faults: watch::Receiver<DrillFault>,
-) {
+/// Adds the demo images in the background, and waits for drills.
+fn start_demo(host: &Host, modules: &Modules, routers: &Routers, drill: watch::Sender<Drill>) {
     let shop = &modules.shop;
     let images = demo::images::add(shop.products.catalog().clone(), shop.images.clone());
     tokio::spawn(host.stop.clone().run_until_cancelled_owned(images));
@@ -119,7 +119,7 @@ fn start_demo(
     tokio::spawn(
         host.stop
             .clone()
-            .run_until_cancelled_owned(drills.follow(faults)),
+            .run_until_cancelled_owned(drills.follow(drill)),
     );
 }
 
@@ -150,15 +150,17 @@ async fn announce_stop(stop: &CancellationToken, draining: &Draining) {
     tracing::info!("stopping: open requests may finish");
 }
 
-fn greeting(listening: &Listening, session: &Session, key: Option<ApiKey>) -> String {
+fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> String {
     let scheme = if listening.tls { "https" } else { "http" };
     let base = format!("{scheme}://{}", reachable(listening.address));
     let metrics = match listening.metrics_address {
         Some(address) => format!("http://{}", reachable(address)),
         None => base.clone(),
     };
+    // Browsers do not send a fragment, so that the key reaches no log.
+    let sign_in = key.map(|key| format!("#key={key}")).unwrap_or_default();
     let mut text = format!(
-        "Stanchion {} listens on {base}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
+        "Stanchion {} listens on {base}\n  console    {base}/{sign_in}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
          metrics    {metrics}/metrics\n  database   {}",
         env!("CARGO_PKG_VERSION"),
         session.config.database.url
@@ -174,7 +176,7 @@ fn greeting(listening: &Listening, session: &Session, key: Option<ApiKey>) -> St
     }
     if let Some(key) = key {
         text.push_str(&format!(
-            "\n  admin key  {key}  (valid until the next demo start)"
+            "\n  admin key  {key}  (valid until this server stops)"
         ));
     }
     text

@@ -4,11 +4,12 @@ use std::collections::HashSet;
 
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
-use futures_util::stream::{self, StreamExt as _};
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::json;
-use stanchion_catalog::{Catalog, CategoryEdit, ProductInput, Status, View};
+use stanchion_catalog::{Catalog, CategoryEdit, NewProduct, ProductInput, Status, View};
 use stanchion_kernel::Entropy;
-use stanchion_stock::{Adjust, Refusal, Stock, StockError};
+use stanchion_shop::Products;
+use stanchion_stock::{Adjust, Refusal, SetLowStock, Stock, StockError};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
@@ -22,16 +23,35 @@ const BATCH: usize = 500;
 const VIEWED: usize = 23;
 /// Number of views of the most popular product.
 const MOST_VIEWS: usize = 200;
+/// Threshold of low stock for the SKUs that have sold most of their units.
+const LOW_STOCK: i64 = 5;
 /// Number of keys in one query.
 const KEYS: u32 = 200;
 
-/// Fills an empty catalog, or continues an interrupted fill. Other catalogs are not changed.
+/// Fills an empty catalog or continues an interrupted fill, and returns a key with all scopes that only this process accepts.
 ///
-/// The demo key is created last. A database with such a key already had all demo data and is not filled again.
-pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyhow::Result<()> {
-    if !demo_keys(keys).await?.is_empty() || !may_fill(catalog).await? {
-        return Ok(());
+/// The key is created last. So a database with a demo key, even a revoked one, began as a demo and is not filled again.
+pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<ApiKey> {
+    let earlier = demo_keys(keys).await?;
+    if earlier.is_empty() {
+        ensure!(
+            may_fill(products.catalog()).await?,
+            "cannot start a demo: the database has products and did not begin as a demo; leave out `--demo`, or start in an empty \
+             directory"
+        );
+        match products.check_writable() {
+            Ok(()) => fill(products.catalog(), products.stock()).await?,
+            Err(error) => tracing::warn!(%error, "cannot fill the demo catalog"),
+        }
     }
+    // The keys of a server that has crashed are useless, but lists would show them as valid.
+    for id in earlier {
+        keys.revoke_with_descendants(id).await?;
+    }
+    new_key(keys).await
+}
+
+async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
     let products = demo::products(demo::SEED, demo::PRODUCTS);
     let products: Vec<_> = products
         .map(|product| {
@@ -50,12 +70,14 @@ pub(crate) async fn fill(catalog: &Catalog, stock: &Stock, keys: &Keys) -> anyho
             .await
             .context("cannot fill the demo catalog")?;
     }
-    let skus: Vec<&str> = products
+    stock_up(stock, &products)
+        .await
+        .context("cannot add the demo stock")?;
+    let viewed: Vec<&str> = products
         .iter()
+        .step_by(VIEWED)
         .map(|product| product.sku.as_str())
         .collect();
-    stock_up(stock, skus.iter().copied()).await?;
-    let viewed: Vec<&str> = skus.into_iter().step_by(VIEWED).collect();
     view(catalog, &viewed).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
@@ -77,24 +99,49 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds 3 to 202 units of each SKU that has no stock movement yet.
-async fn stock_up(stock: &Stock, skus: impl Iterator<Item = &str>) -> anyhow::Result<()> {
+/// Adds 20 to 219 units of each SKU that has no stock movement yet. Some SKUs then sell out, or sell down to low stock.
+async fn stock_up(stock: &Stock, products: &[NewProduct]) -> Result<(), StockError> {
     let amounts = Entropy::seeded(demo::SEED);
-    let adjustments = skus.map(|sku| Adjust {
-        sku: sku.to_owned(),
-        delta: 3 + i64::try_from(amounts.below(200)).unwrap_or_default(),
-        reason: Some("first demo delivery".to_owned()),
-        if_version: Some(0),
-        key: None,
+    let stocked = products.iter().enumerate().map(|(index, product)| {
+        let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
+        let left = match index {
+            // Drills buy the first products by name.
+            _ if product.name.starts_with('A') => delivered,
+            _ if index % 19 == 7 => 0,
+            _ if index % 13 == 5 => 1 + delivered % LOW_STOCK,
+            _ => delivered,
+        };
+        stock_sku(stock, &product.sku, delivered, left)
     });
-    let mut received = stream::iter(adjustments)
-        .map(|adjust| stock.adjust(adjust, None))
-        .buffer_unordered(BATCH);
-    while let Some(outcome) = received.next().await {
-        match outcome {
-            Ok(_) | Err(StockError::Refused(Refusal::VersionConflict { .. })) => {}
-            Err(error) => return Err(error).context("cannot add the demo stock"),
+    stream::iter(stocked)
+        .buffer_unordered(BATCH)
+        .try_collect()
+        .await
+}
+
+async fn stock_sku(stock: &Stock, sku: &str, delivered: i64, left: i64) -> Result<(), StockError> {
+    let adjust = async |version, delta, reason: &str| {
+        let adjust = Adjust {
+            sku: sku.to_owned(),
+            delta,
+            reason: Some(reason.to_owned()),
+            if_version: Some(version),
+            key: None,
+        };
+        match stock.adjust(adjust, None).await {
+            Ok(_) | Err(StockError::Refused(Refusal::VersionConflict { .. })) => Ok(()),
+            Err(error) => Err(error),
         }
+    };
+    adjust(0, delivered, "first delivery").await?;
+    if left < delivered {
+        adjust(1, left - delivered, "sold in the store").await?;
+        let low = SetLowStock {
+            sku: sku.to_owned(),
+            threshold: LOW_STOCK,
+            key: None,
+        };
+        stock.set_low_stock(low, None).await?;
     }
     Ok(())
 }
@@ -122,30 +169,25 @@ async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
 /// Whether the catalog is empty or contains demo products only.
 async fn may_fill(catalog: &Catalog) -> anyhow::Result<bool> {
     let ours: HashSet<_> = demo::products(demo::SEED, demo::PRODUCTS)
-        .map(|product| product.sku)
+        .map(|product| (product.sku, product.name))
         .collect();
     let all = [Status::Draft, Status::Active, Status::Archived];
     let mut chunks = std::pin::pin!(catalog.export(&all));
-    let Some(first) = chunks.next().await else {
-        return Ok(true);
-    };
-    for line in first?
-        .split(|byte| *byte == b'\n')
-        .filter(|line| !line.is_empty())
-    {
-        let product: ProductInput = serde_json::from_slice(line)?;
-        if !ours.contains(&product.sku) {
-            return Ok(false);
+    while let Some(chunk) = chunks.try_next().await? {
+        for line in chunk
+            .split(|byte| *byte == b'\n')
+            .filter(|line| !line.is_empty())
+        {
+            let product: ProductInput = serde_json::from_slice(line)?;
+            if !ours.contains(&(product.sku, product.name)) {
+                return Ok(false);
+            }
         }
     }
     Ok(true)
 }
 
-/// Creates a key with all scopes and revokes the keys of earlier demo starts.
-pub(crate) async fn new_key(keys: &Keys) -> anyhow::Result<ApiKey> {
-    for id in demo_keys(keys).await? {
-        keys.revoke(id).await?;
-    }
+async fn new_key(keys: &Keys) -> anyhow::Result<ApiKey> {
     let scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
     let new = NewKey {
         name: KEY_NAME.to_owned(),
@@ -153,7 +195,10 @@ pub(crate) async fn new_key(keys: &Keys) -> anyhow::Result<ApiKey> {
         expires_in: None,
         created_by: None,
     };
-    let made = keys.create(new).await.context("cannot create a key")?;
+    let made = keys
+        .create_temporary(new)
+        .await
+        .context("cannot create a key")?;
     Ok(ApiKey {
         id: made.record.id,
         secret: made.secret,
@@ -167,7 +212,7 @@ async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<stanchion_kernel::Uuid>> {
         let page = keys.list(before, KEYS).await?;
         found.extend(
             page.iter()
-                .filter(|key| key.name == KEY_NAME)
+                .filter(|key| key.name == KEY_NAME && key.created_by.is_none())
                 .map(|key| key.id),
         );
         ensure!(

@@ -1,5 +1,6 @@
 //! Vocabulary of the generated products.
 
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use serde::Deserialize;
@@ -10,6 +11,8 @@ use serde::Deserialize;
 pub(super) struct Vocabulary<'a> {
     #[serde(borrow)]
     pub(super) makers: Vec<&'a str>,
+    /// Red, green and blue of each color.
+    pub(super) palette: HashMap<&'a str, [u8; 3]>,
     /// Products are distributed over the categories in this order.
     #[serde(rename = "category")]
     pub(super) categories: Vec<Category<'a>>,
@@ -27,6 +30,8 @@ pub(super) struct Category<'a> {
     pub(super) has_variants: bool,
     /// Prefix of the SKUs.
     pub(super) prefix: &'a str,
+    /// Name of the illustration, which fits all nouns.
+    pub(super) drawing: &'a str,
     pub(super) nouns: Vec<Noun<'a>>,
     pub(super) traits: Vec<&'a str>,
     pub(super) materials: Vec<&'a str>,

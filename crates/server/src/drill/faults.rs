@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
-use stanchion_ops::DrillFault;
+use stanchion_ops::{Drill, DrillFault};
 use stanchion_stock::Adjust;
 use stanchion_store::StatementDelay;
 use tokio::task::{JoinSet, yield_now};
@@ -47,7 +47,8 @@ pub(super) async fn inject(
         }
         DrillFault::HotSku => crowd(shop, None).await,
         DrillFault::GreedyClient => {
-            crowd(shop, Some(new_key(drills, "drill crawler").await?)).await;
+            let key = new_key(drills, "drill crawler", Drill::TRAFFIC).await?;
+            crowd(shop, Some(key.to_string())).await;
         }
     }
     Ok(())

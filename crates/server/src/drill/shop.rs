@@ -11,20 +11,23 @@ use axum::http::StatusCode;
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use stanchion_kernel::Uuid;
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::NewKey;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 use tower::ServiceExt as _;
 
-use super::{Drills, TRAFFIC};
+use super::Drills;
 
 /// Number of products that visitors read, and number of products that they buy.
 const PRODUCTS: usize = 20;
 pub(super) const BESTSELLERS: usize = 4;
+/// Lifetime of the key of the shop. Each request extends the traffic, so the key is revoked at its end.
+const KEY_LIFE: Duration = Duration::from_hours(24);
 const MAX_OPEN_REQUESTS: usize = 500;
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
-const WORDS: [&str; 7] = ["steel", "cotton", "oak", "black", "set", "light", "large"];
+const WORDS: [&str; 7] = ["steel", "cotton", "oak", "blue", "mug", "light", "large"];
 
 /// Sender of a request.
 #[derive(Clone, Copy)]
@@ -37,7 +40,8 @@ pub(super) enum Sender<'a> {
 pub(super) struct Shop {
     router: Router,
     /// Key of the shop's backend.
-    pub(super) key: String,
+    key: String,
+    pub(super) key_id: Uuid,
     ids: Vec<String>,
     /// SKUs of these products in ascending order.
     pub(super) skus: Vec<String>,
@@ -45,8 +49,8 @@ pub(super) struct Shop {
     first_search: usize,
 }
 
-/// Creates a key that expires with the drill.
-pub(super) async fn new_key(drills: &Drills, name: &str) -> anyhow::Result<String> {
+/// Creates a key. Its secret never leaves the process.
+pub(super) async fn new_key(drills: &Drills, name: &str, life: Duration) -> anyhow::Result<ApiKey> {
     let scopes = [Scope::CatalogRead, Scope::StockWrite, Scope::JobsWork]
         .map(|scope| scope.to_string())
         .into();
@@ -55,15 +59,14 @@ pub(super) async fn new_key(drills: &Drills, name: &str) -> anyhow::Result<Strin
         .create(NewKey {
             name: name.to_owned(),
             scopes,
-            expires_in: Some(TRAFFIC),
+            expires_in: Some(life),
             created_by: None,
         })
         .await?;
     Ok(ApiKey {
         id: made.record.id,
         secret: made.secret,
-    }
-    .to_string())
+    })
 }
 
 pub(super) fn job() -> Value {
@@ -72,11 +75,15 @@ pub(super) fn job() -> Value {
 
 impl Shop {
     pub(super) async fn open(drills: &Drills) -> anyhow::Result<Arc<Self>> {
-        let (router, key) = (drills.router.clone(), new_key(drills, "drill shop").await?);
+        let (router, key) = (
+            drills.router.clone(),
+            new_key(drills, "drill shop", KEY_LIFE).await?,
+        );
         let first_search = drills.store.clock().monotonic().as_millis() as usize;
         let mut shop = Self {
             router,
-            key,
+            key: key.to_string(),
+            key_id: key.id,
             ids: Vec::new(),
             skus: Vec::new(),
             first_search,

@@ -84,7 +84,7 @@ async fn send(request: RequestBuilder) -> Value {
 
 async fn upload(server: &Server, product: &str, number: u64) -> Value {
     let request = server.request(Method::POST, &format!("{product}/images"));
-    let request = request.body(product_image(number, "tents").expect("an image"));
+    let request = request.body(product_image(number).expect("an image"));
     send(request.header("content-type", "image/jpeg")).await
 }
 

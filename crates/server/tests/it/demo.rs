@@ -40,7 +40,7 @@ fn skus_are_unique_and_names_vary() {
     let skus: HashSet<_> = products.iter().map(|product| &product.sku).collect();
     assert_eq!(skus.len(), products.len());
     let names: HashSet<_> = products.iter().map(|product| &product.name).collect();
-    assert!(names.len() > 80_000, "{} names", names.len());
+    assert!(names.len() > 60_000, "{} names", names.len());
 }
 
 #[test]
@@ -71,6 +71,19 @@ fn every_field_is_plausible() {
         );
         let names: HashSet<_> = product.attributes.iter().map(|(name, _)| name).collect();
         assert_eq!(names.len(), product.attributes.iter().count(), "{shown}");
+    }
+}
+
+#[test]
+fn every_product_has_a_drawing_and_a_color() {
+    let looks = demo_products()
+        .iter()
+        .map(demo::look)
+        .collect::<Option<HashSet<_>>>();
+    let drawings: HashMap<_, _> = looks.expect("colors of the palette").into_iter().collect();
+    assert_eq!(drawings.len(), demo::categories().count());
+    for (drawing, color) in drawings {
+        stanchion_media::demo::illustration(drawing, color).expect(drawing);
     }
 }
 

@@ -1,12 +1,14 @@
+use std::collections::HashSet;
 use std::time::Duration;
 
 use reqwest::Method;
 use reqwest::header::{ETAG, IF_NONE_MATCH};
-use serde_json::Value;
+use serde_json::{Value, json};
 use stanchion::demo;
-use stanchion_testkit::{Clock, Postgres, TempDir, assert_contains, eventually};
+use stanchion_media::demo::product_image;
+use stanchion_testkit::{Clock, Postgres, TempDir, assert_contains};
 
-use crate::process::{DEADLINE, import, stanchion, succeed};
+use crate::process::{fail, import, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve, status};
 
 #[tokio::test]
@@ -44,8 +46,8 @@ async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
         );
     }
 
-    let id = found["items"][0]["id"].as_str().expect("an id").to_owned();
-    let path = format!("/v1/products/{id}");
+    // The images change the versions of the demo products.
+    let path = format!("/v1/products/{}", server.product("MINE-1").await);
     let one = server.anonymous(Method::GET, &path).fetch().await;
     let etag = one.headers()[ETAG].clone();
     assert_eq!(
@@ -75,38 +77,105 @@ async fn drafts_are_hidden_without_a_key() {
 }
 
 #[tokio::test]
-async fn the_demo_renders_its_images_in_the_background() {
+async fn the_first_page_shows_different_images_that_delay_no_upload() {
     let directory = TempDir::new().expect("a directory");
     let server = Server::demo(directory.path()).await;
-    let products = async || -> Vec<Value> {
-        let first = server.json("/v1/products?limit=200").await;
-        let cursor = first["next_cursor"].as_str().expect("a second page");
-        let second = server
-            .json(&format!("/v1/products?limit=200&cursor={cursor}"))
-            .await;
-        [first, second]
-            .iter()
-            .flat_map(|page| page["items"].as_array().cloned().unwrap_or_default())
+    let upload = format!("/v1/products/{}/images", server.product("MINE-1").await);
+    let upload = server
+        .request(Method::POST, &upload)
+        .body(product_image(1).expect("an image"));
+    assert_eq!(status(upload).await, 202);
+    let url = |item: &Value| {
+        item["image"]["renditions"][0]["url"]
+            .as_str()
+            .map(str::to_owned)
+    };
+    let urls = |page: &Value| -> HashSet<_> {
+        page["items"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(url)
             .collect()
     };
-    let with = |products: &[Value], state: &str| {
-        let has = |product: &&Value| product["images"][0]["state"] == state;
-        products.iter().filter(has).count()
-    };
-    // A debug build needs a long time for so many images.
-    eventually(
-        "every image is there and the first are rendered",
-        4 * DEADLINE,
-        || async {
-            let products = products().await;
-            let (pending, ready) = (with(&products, "pending"), with(&products, "ready"));
-            pending + ready >= 240 && ready > 0
-        },
-    )
-    .await;
-    let queues = server.get("/v1/queues").await;
-    assert!(queues.to_string().contains("renditions"), "{queues}");
+    let page = server
+        .until("/v1/search?limit=24", |page| urls(page).len() == 24)
+        .await;
+    for url in urls(&page) {
+        assert_eq!(server.status(&url).await, 200);
+    }
+    let jobs = server.get("/v1/jobs?queue=renditions").await;
+    let jobs = jobs["items"].as_array().expect("a list");
+    assert!(
+        jobs.iter()
+            .all(|job| job["args"]["image"] == jobs[0]["args"]["image"]),
+        "only the upload has jobs: {jobs:?}"
+    );
     server.stop().await;
+}
+
+#[tokio::test]
+async fn the_demo_key_and_its_descendants_work_only_in_their_own_process() {
+    let directory = TempDir::new().expect("a directory");
+    let demo = Server::demo(directory.path()).await;
+    assert_contains(
+        &demo.logs("  console ").await,
+        &format!("{}/#key={}", demo.base, demo.key),
+    );
+    let child = demo
+        .post("/v1/keys", json!({"name": "child", "scopes": ["ops"]}))
+        .await;
+    // The demo still runs, so that nothing has been revoked, as after a crash.
+    let other = Server::with_key(serve(directory.path())).await;
+    for key in [&demo.key, child["key"].as_str().expect("a key")] {
+        assert_eq!(status(demo.with(key, Method::GET, "/v1/keys")).await, 200);
+        assert_eq!(status(other.with(key, Method::GET, "/v1/keys")).await, 401);
+    }
+    assert_eq!(
+        status(demo.with(&other.key, Method::GET, "/v1/keys")).await,
+        200
+    );
+    demo.stop().await;
+    let keys = other.get("/v1/keys").await;
+    let keys = keys["items"].as_array().expect("a list").iter();
+    assert_eq!(keys.filter(|key| key["revoked_at"].is_string()).count(), 2);
+    assert_eq!(status(other.request(Method::GET, "/v1/drill")).await, 404);
+}
+
+#[tokio::test]
+async fn a_drill_keeps_its_traffic_when_the_fault_changes() {
+    let directory = TempDir::new().expect("a directory");
+    let server = Server::demo(directory.path()).await;
+    let idle = json!({"fault": "no-fault", "started_at": null, "fault_starts_at": null});
+    assert_eq!(server.get("/v1/drill").await, idle);
+    let mut starts = HashSet::new();
+    for fault in ["slow-statement", "lock-pile-up"] {
+        server.put("/v1/drill", json!({"fault": fault})).await;
+        let drill = server.get("/v1/drill").await;
+        assert_eq!(drill["fault"], fault);
+        starts.insert(
+            drill["fault_starts_at"]
+                .as_str()
+                .expect("a time")
+                .to_owned(),
+        );
+        let before = server.get("/v1/jobs?queue=drill").await["items"][0]["id"].clone();
+        server
+            .until("/v1/jobs?queue=drill", |jobs| {
+                jobs["items"][0]["id"] != before
+            })
+            .await;
+    }
+    assert_eq!(starts.len(), 1, "the baseline does not begin again");
+    assert_eq!(
+        server
+            .get("/v1/keys")
+            .await
+            .to_string()
+            .matches("drill shop")
+            .count(),
+        1
+    );
 }
 
 #[tokio::test]
@@ -137,11 +206,12 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
 }
 
 #[tokio::test]
-async fn a_demo_start_does_not_change_a_catalog_with_other_products() {
+async fn a_demo_start_refuses_a_catalog_with_other_products() {
     let directory = TempDir::new().expect("a directory");
-    let line = crate::server::product("MINE-1").to_string();
+    let line = crate::server::product("KIT-000001").to_string();
     import(stanchion(directory.path()), line.as_bytes()).await;
-    Server::demo(directory.path()).await.stop().await;
+    let complaint = fail(serve(directory.path()).arg("--demo")).await;
+    assert_contains(&complaint, "did not begin as a demo");
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), 1);
 }
@@ -166,7 +236,7 @@ async fn the_demo_runs_on_postgres() {
     let directory = TempDir::new().expect("a directory");
     let database = Postgres::shared().await.empty_database().await;
     let process = || serve(directory.path()).env("STANCHION_DATABASE__URL", database.url());
-    let complaint = crate::process::fail(process().arg("--demo")).await;
+    let complaint = fail(process().arg("--demo")).await;
     assert_contains(&complaint, "run `stanchion migrate`");
     let migrating = process()
         .arg("--demo")

@@ -126,7 +126,13 @@ async fn a_disabled_queue_keeps_its_jobs_also_after_a_restart() {
     set(&first, false).await;
     first.stop().await;
 
-    let server = Server::demo(directory.path()).await;
+    let server = Server::with_key(serve(directory.path())).await;
+    let upload = format!("/v1/products/{}/images", server.product("LAMP").await);
+    let image = stanchion_media::demo::product_image(1).expect("an image");
+    assert_eq!(
+        status(server.request(Method::POST, &upload).body(image)).await,
+        202
+    );
     let claim = async |queue: &str| {
         let job = json!({"queue": queue, "kind": "greet", "args": {}});
         server.post("/v1/jobs", job).await;

@@ -41,7 +41,7 @@ impl Server {
         }
     }
 
-    /// Starts `process` with an admin key. Use it instead of a demo, which renders 240 images.
+    /// Starts `process` with an admin key. Use it instead of a demo, which fills a catalog and draws its images.
     pub(crate) async fn with_key(process: Process) -> Self {
         let command = process.without_args();
         let mut server = Self::start(process).await;

@@ -37,11 +37,15 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     let server = Server::demo(site.path()).await;
     let list = server.json("/v1/products?limit=200").await;
     let items = list["items"].as_array().expect("a list").clone();
-    for item in items.iter().step_by(50) {
-        let sku = item["sku"].as_str().expect("a SKU");
-        assert!(available(&server, sku).await >= 3, "{sku}");
+    let mut levels = Vec::new();
+    for item in &items[..40] {
+        levels.push(available(&server, item["sku"].as_str().expect("a SKU")).await);
     }
-    let sku = items[0]["sku"].as_str().expect("a SKU").to_owned();
+    assert!(
+        levels.contains(&0) && levels.iter().any(|level| (1..=5).contains(level)),
+        "{levels:?}"
+    );
+    let sku = "KIT-000077".to_owned();
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);
     let said = site.succeed(&["audit"]).await;

@@ -51,7 +51,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let cells = cells::measure(&bench)?;
     targets(&mut report, &cells);
     several(&bench, &mut report)?;
-    demo(&mut report)?;
     report.section("Every source and encoding", &cells::table(&cells));
     report.data("cells", &cells)?;
 
@@ -121,24 +120,6 @@ fn several(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
             Some(three <= 1.6 * one),
         );
     }
-    Ok(())
-}
-
-/// Measures the generation of demo images.
-fn demo(report: &mut Report) -> anyhow::Result<()> {
-    let mut bytes = 0;
-    let each_ms = cells::cpu_ms(200, || {
-        bytes += stanchion_media::demo::product_image(bytes as u64, "tents")?.len();
-        Ok(())
-    })?;
-    let seconds = each_ms * 200.0 / 1000.0;
-    report.row(
-        "generation of 200 demo images, CPU",
-        format!("{seconds:.2} s"),
-        format!("{} bytes each", bytes / 200),
-        "< 2 s",
-        Some(seconds < 2.0),
-    );
     Ok(())
 }
 

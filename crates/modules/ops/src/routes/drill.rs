@@ -1,16 +1,18 @@
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::Deserialize;
 use stanchion_web::describe::ContentProblems;
 use stanchion_web::extract::Strict;
 use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
+use tokio::sync::watch;
 use utoipa::ToSchema;
 
-use crate::{DrillFault, Ops};
+use crate::{Drill, DrillFault, Ops};
 
-/// State of the drill.
+/// Change of the drill.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DrillInput {
@@ -20,8 +22,8 @@ pub(crate) struct DrillInput {
 
 /// Inject a fault into a demo server
 ///
-/// The server sends ordinary traffic to itself for 12 minutes. The fault starts after 40 seconds of this traffic, and ends after five
-/// minutes.
+/// The server sends ordinary traffic to itself for 12 minutes. The fault starts when this traffic has run without a fault for 40 seconds,
+/// and ends after five minutes. Another request replaces the fault and extends the traffic without a gap.
 #[utoipa::path(put, path = "/v1/drill", tag = "incidents", request_body = DrillInput,
     responses(
         (status = 204, description = "The drill has started"),
@@ -33,14 +35,25 @@ pub(crate) async fn start_drill(
     State(ops): State<Arc<Ops>>,
     input: Strict<DrillInput>,
 ) -> Result<StatusCode, Problem> {
-    let no_demo = || {
+    let now = ops.host.clock.now();
+    schedule(&ops)?.send_modify(|drill| drill.request(input.value.fault, now));
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Get the drill of a demo server
+#[utoipa::path(get, path = "/v1/drill", tag = "incidents",
+    responses(
+        (status = 200, description = "The drill", body = Drill),
+        (status = 404, description = "The server was not started with `--demo` (`not-found`)", body = ProblemSchema,
+            content_type = "application/problem+json"),
+    ))]
+pub(crate) async fn get_drill(State(ops): State<Arc<Ops>>) -> Result<Json<Drill>, Problem> {
+    Ok(Json(schedule(&ops)?.borrow().at(ops.host.clock.now())))
+}
+
+fn schedule(ops: &Ops) -> Result<&watch::Sender<Drill>, Problem> {
+    ops.config.drill.as_ref().ok_or_else(|| {
         Problem::new(ProblemKind::NOT_FOUND)
             .detail("drills need a server that was started with `--demo`")
-    };
-    ops.config
-        .drill
-        .as_ref()
-        .ok_or_else(no_demo)?
-        .send_replace(input.value.fault);
-    Ok(StatusCode::NO_CONTENT)
+    })
 }

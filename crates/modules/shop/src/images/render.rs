@@ -256,7 +256,7 @@ impl Images {
         context.complete(&mut tx).await?;
         match self.catalog.lock_image(&mut tx, image).await {
             Ok(current) => {
-                let renditions = merged(current.renditions, files, task.encoding);
+                let renditions = merged(current.renditions, &files, task.encoding);
                 let ready = ImageState::Ready;
                 let updated = self
                     .catalog
@@ -295,21 +295,37 @@ impl Images {
 /// Replaces the renditions of one encoding. The result has JPEG before WebP, and wide renditions before narrow ones.
 fn merged(
     mut renditions: Vec<Rendition>,
-    files: Vec<(RenderedFile, ObjectKey)>,
+    files: &[(RenderedFile, ObjectKey)],
     encoding: Encoding,
 ) -> Vec<Rendition> {
-    let format = match encoding {
-        Encoding::Jpeg => "jpeg",
-        Encoding::Webp => "webp",
-    };
-    renditions.retain(|rendition| rendition.format != format);
-    renditions.extend(files.into_iter().map(|(file, key)| Rendition {
-        width: file.rendition.width.into(),
-        height: file.rendition.height.into(),
-        format: format.to_owned(),
-        bytes: i64::try_from(file.bytes).unwrap_or(i64::MAX),
-        url: format!("/media/{key}"),
-    }));
+    renditions.retain(|rendition| rendition.format != format_name(encoding));
+    renditions.extend(
+        files
+            .iter()
+            .map(|(file, key)| published(file.rendition, file.bytes, key)),
+    );
     renditions.sort_by(|a, b| (&a.format, b.width).cmp(&(&b.format, a.width)));
     renditions
+}
+
+/// Describes a stored rendition for clients.
+pub(super) fn published(
+    rendition: stanchion_media::Rendition,
+    bytes: u64,
+    key: &ObjectKey,
+) -> Rendition {
+    Rendition {
+        width: rendition.width.into(),
+        height: rendition.height.into(),
+        format: format_name(rendition.encoding).to_owned(),
+        bytes: i64::try_from(bytes).unwrap_or(i64::MAX),
+        url: format!("/media/{key}"),
+    }
+}
+
+fn format_name(encoding: Encoding) -> &'static str {
+    match encoding {
+        Encoding::Jpeg => "jpeg",
+        Encoding::Webp => "webp",
+    }
 }

@@ -16,7 +16,7 @@ use crate::shop::{DEADLINE, Shop, image_settings};
 
 /// Uploads an image in two parts.
 async fn upload(shop: &Shop, product: Uuid, seed: u64) -> Result<Uuid, ShopError> {
-    let bytes = demo::product_image(seed, "lamps").unwrap();
+    let bytes = demo::product_image(seed).unwrap();
     let (first, second) = bytes.split_at(bytes.len() / 2);
     let parts = [first, second].map(|part| Ok(Bytes::copy_from_slice(part)));
     let parts = stream::iter(parts).boxed();

@@ -25,7 +25,7 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     let shop = Shop::on_sqlite(&config).await;
     let (inbox, key) = (shop.directory.path().join("inbox"), "A-1/Grün 50% #1.jpg");
     std::fs::create_dir_all(inbox.join("A-1")).expect("a directory");
-    let lamp = product_image(1, "lamps").expect("an image");
+    let lamp = product_image(1).expect("an image");
     std::fs::write(inbox.join(key), lamp).expect("a file");
     std::fs::write(inbox.join("A-1/notes.txt"), "These lines are not an image.").expect("a file");
 

@@ -232,7 +232,7 @@ pub(super) fn in_cloud(process: Process, url: String, settings: Vec<(String, Str
 
 /// Returns a generated JPEG image.
 pub(super) fn lamp(seed: u64) -> Vec<u8> {
-    product_image(seed, "lamps").expect("an image")
+    product_image(seed).expect("an image")
 }
 
 /// Returns the id of the image in the response to an upload.
