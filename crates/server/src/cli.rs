@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use stanchion_kernel::settings::redact;
 use stanchion_ops::telemetry::Telemetry;
 use stanchion_shop::images::sandbox;
@@ -39,6 +39,7 @@ enum Command {
     Audit(commands::audit::Arguments),
     Backup(commands::backup::Arguments),
     Cache(commands::cache::Arguments),
+    Completions(commands::completions::Arguments),
     Drill(commands::drill::Arguments),
     Events(commands::events::Arguments),
     Export(commands::export::Arguments),
@@ -91,6 +92,10 @@ fn run_command(cli: Cli) -> anyhow::Result<ExitCode> {
     if let Command::Render = cli.command {
         return render();
     }
+    // Shells run this at their start, when the configuration may be missing.
+    if let Command::Completions(arguments) = &cli.command {
+        return commands::completions::run(arguments, Cli::command());
+    }
     // TLS needs one cryptography provider per process. A second installation fails without an effect.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -138,6 +143,7 @@ async fn dispatch(
         Command::Audit(arguments) => commands::audit::run(arguments, session).await,
         Command::Backup(arguments) => commands::backup::run(arguments, session).await,
         Command::Cache(arguments) => commands::cache::run(arguments, session).await,
+        Command::Completions(arguments) => commands::completions::run(&arguments, Cli::command()),
         Command::Drill(arguments) => commands::drill::run(arguments, session).await,
         Command::Events(arguments) => commands::events::run(arguments, session).await,
         Command::Export(arguments) => commands::export::run(arguments, session).await,

@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod cache;
 mod check;
+pub(crate) mod completions;
 pub(crate) mod drill;
 pub(crate) mod events;
 pub(crate) mod export;

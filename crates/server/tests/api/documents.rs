@@ -157,6 +157,25 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
         let first = format!("## {name}\n\n{status} · {}", kind.title());
         assert!(section.starts_with(&first), "{section}");
         assert_eq!(section.matches("\n## ").count(), 0);
+        let browser = world
+            .get(&format!("/problems/{name}"))
+            .header("accept", "text/html,*/*;q=0.8");
+        let response = browser.fetch().await;
+        assert!(header(&response, "content-type").starts_with("text/html"));
+        assert!(
+            header(&response, "vary")
+                .split(", ")
+                .any(|name| name == "accept")
+        );
+        assert_contains(
+            &header(&response, "content-security-policy"),
+            "default-src 'none'",
+        );
+        let page = response.text().await.unwrap();
+        assert!(
+            page.contains(&format!("<h1>{name}</h1>")) && !page.contains(".md"),
+            "{page}"
+        );
     }
     let sections = include_str!("../../../../docs/problems.md").matches("\n## ");
     assert_eq!(

@@ -21,6 +21,13 @@ async fn exit_codes_distinguish_success_failure_and_usage_errors() {
 }
 
 #[tokio::test]
+async fn completions_need_no_configuration() {
+    let site = Site::new();
+    let script = succeed(site.command(&["completions", "fish", "--config", "none.toml"])).await;
+    assert_contains(&script, "-l demo");
+}
+
+#[tokio::test]
 async fn an_invalid_configuration_is_reported_with_file_and_line() {
     let site = Site::new();
     let config = "[server]\nlisten = \"127.0.0.1:0\"\nmax_header = 5\n";
