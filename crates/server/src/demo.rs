@@ -54,7 +54,8 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
 
 /// Derives the product with this number in its category from the first one of its group.
 fn variant(first: &Product, words: &'static Category<'static>, number: usize) -> Product {
-    let (group, position) = (number / VARIANTS, number % VARIANTS);
+    // The first position is written last, because a search shows a group with the age of this variant.
+    let (group, position) = (number / VARIANTS, VARIANTS - 1 - number % VARIANTS);
     let color = words.colors[(group + position / SIZES) % words.colors.len()];
     let size = words.sizes[group % (words.sizes.len() - SIZES + 1) + position % SIZES];
     let mut product = first.clone();

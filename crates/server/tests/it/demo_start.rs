@@ -98,9 +98,11 @@ async fn the_first_page_shows_different_images_that_delay_no_upload() {
             .filter_map(url)
             .collect()
     };
+    server.wait_for_status("/v1/search", 200).await;
     let page = server
         .until("/v1/search?limit=24", |page| urls(page).len() == 24)
         .await;
+    assert_contains(&page.to_string(), "knitwear");
     for url in urls(&page) {
         assert_eq!(server.status(&url).await, 200);
     }
