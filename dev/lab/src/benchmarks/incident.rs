@@ -6,7 +6,11 @@ mod datasets;
 mod drills;
 mod faults;
 mod noise;
+mod recordings;
+mod replay;
+mod score;
 mod shop;
+mod system;
 
 use std::path::PathBuf;
 
@@ -26,6 +30,9 @@ pub(crate) struct Options {
     /// Directory for the report of each drill
     #[arg(long, value_name = "DIRECTORY")]
     reports: Option<PathBuf>,
+    /// Directory that keeps the recordings of the real system; only missing ones are recorded
+    #[arg(long, value_name = "DIRECTORY")]
+    recordings: Option<PathBuf>,
     /// Directory for the report of the benchmark
     #[arg(long, default_value = "docs/benchmarks")]
     out: PathBuf,
@@ -35,6 +42,10 @@ pub(crate) struct Options {
 enum Part {
     /// Public cases in `$STANCHION_DATA/rca`
     Accuracy,
+    /// Recordings of real systems, as files
+    Files,
+    /// The same recordings, replayed to servers
+    Live,
     /// False alarms in a simulated week
     Noise,
     /// Rate of received spans, and CPU time of the own telemetry
@@ -46,9 +57,15 @@ enum Part {
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut report = Report::new("Incidents, measured");
     let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
+    let cases = match [&Part::Files, &Part::Live].iter().any(is_wanted) {
+        true => cases(options).await?,
+        false => Vec::new(),
+    };
     for part in Part::value_variants().iter().filter(is_wanted) {
         match part {
             Part::Accuracy => accuracy::measure(&mut report)?,
+            Part::Files => recordings::measure(&cases, &mut report).await?,
+            Part::Live => replay::measure(&cases, &mut report).await?,
             Part::Noise => noise::measure(&mut report),
             Part::Costs => costs::measure(&mut report).await?,
             Part::Drills => drills::measure(options, &mut report).await?,
@@ -56,4 +73,19 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     }
     report.section("Method", include_str!("incident/method.md"));
     report.write(&options.out, "incident")
+}
+
+/// Records our own system, and adds the recordings in `$STANCHION_DATA`.
+async fn cases(options: &Options) -> anyhow::Result<Vec<recordings::Case>> {
+    let temporary = tempfile::tempdir()?;
+    let directory = options.recordings.as_deref().unwrap_or(temporary.path());
+    system::record(directory).await?;
+    let shared = data().map(|data| recordings::load("otel-shop", &data.join("otel-shop")));
+    let mut cases = shared.transpose()?.unwrap_or_default();
+    cases.extend(recordings::load("lab", directory)?);
+    Ok(cases)
+}
+
+fn data() -> Option<PathBuf> {
+    std::env::var_os("STANCHION_DATA").map(|data| PathBuf::from(data).join("rca"))
 }

@@ -1,6 +1,6 @@
 //! Public cases, by the definitions of RCAEval.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
@@ -12,13 +12,16 @@ use stanchion_kernel::{Clock, Timestamp};
 use tempfile::TempDir;
 
 use super::datasets;
+use super::score::{Claim, Finding, add_calibration};
 use crate::report::Report;
 use crate::tool;
 
-const SETS: [(&str, f64, f64); 3] = [
+const SETS: [(&str, f64, f64); 5] = [
     ("Train Ticket", 0.9, 0.8),
-    ("PetShop latency", 0.65, 0.0),
-    ("PetShop availability", 0.65, 0.0),
+    ("PetShop train latency", 0.65, 0.0),
+    ("PetShop train availability", 0.65, 0.0),
+    ("PetShop test latency", 0.65, 0.0),
+    ("PetShop test availability", 0.65, 0.0),
 ];
 const ONSETS: [&str; 3] = ["true onset", "onset 60 s late", "estimated onset"];
 
@@ -38,14 +41,13 @@ struct Ranked {
     /// Place of the true service from 0.
     place: Option<usize>,
     baro_place: Option<usize>,
-    /// Confidence of the cause; `None` for "none of these".
+    /// Confidence of the service; `None` for "none of these".
     confidence: Option<f64>,
     milliseconds: f64,
 }
 
 pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
-    let Some(data) = std::env::var_os("STANCHION_DATA").map(|data| PathBuf::from(data).join("rca"))
-    else {
+    let Some(data) = super::data() else {
         report.note(
             "public cases",
             "not measured: STANCHION_DATA is not set".to_owned(),
@@ -61,7 +63,24 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
         results.extend(rank(&case)?);
     }
     add_accuracy(report, &results);
-    add_calibration(report, &results);
+    let claims = results.iter().map(|result| Claim {
+        confidence: result.confidence,
+        is_right: result.place == Some(0),
+    });
+    let none = claims
+        .clone()
+        .filter(|claim| claim.confidence.is_none())
+        .count();
+    add_calibration(
+        report,
+        "public cases, all onsets: confidence of the service (training)",
+        claims,
+    );
+    report.note(
+        "public cases, all onsets: \"none of these\" (training)",
+        format!("{none} of {}", results.len()),
+        String::new(),
+    );
     let slowest = results
         .iter()
         .map(|result| result.milliseconds)
@@ -95,7 +114,7 @@ fn add_accuracy(report: &mut Report, results: &[Ranked]) {
             let target = is_met
                 .map(|_| format!("Avg@5 ≥ {min_average}, AC@1 ≥ {min_first}"))
                 .unwrap_or_default();
-            let name = format!("{set}, {} cases, {onset}", results.len());
+            let name = format!("{set}, {} cases, {onset} (training)", results.len());
             report.row(
                 &name,
                 text(ours),
@@ -105,41 +124,6 @@ fn add_accuracy(report: &mut Report, results: &[Ranked]) {
             );
         }
     }
-}
-
-fn add_calibration(report: &mut Report, results: &[Ranked]) {
-    for band in [0.0..0.5, 0.5..0.7, 0.7..1.0] {
-        let named: Vec<_> = results
-            .iter()
-            .filter(|result| {
-                result
-                    .confidence
-                    .is_some_and(|confidence| band.contains(&confidence))
-            })
-            .collect();
-        let right = named
-            .iter()
-            .filter(|result| result.place == Some(0))
-            .count();
-        let name = format!(
-            "results with a confidence from {} to {}, all onsets",
-            band.start, band.end
-        );
-        report.note(
-            &name,
-            format!("{right} of {} name the true service", named.len()),
-            String::new(),
-        );
-    }
-    let none = results
-        .iter()
-        .filter(|result| result.confidence.is_none())
-        .count();
-    report.note(
-        "results \"none of these\", all onsets",
-        format!("{none} of {}", results.len()),
-        String::new(),
-    );
 }
 
 /// Returns AC@1 and Avg@5.
@@ -173,7 +157,8 @@ fn rank(case: &Case) -> anyhow::Result<Vec<Ranked>> {
         scores.sort_by(|one, other| other.0.total_cmp(&one.0));
         let mut seen = std::collections::BTreeSet::new();
         scores.retain(|(_, service)| seen.insert(*service));
-        Ranked {
+        let finding: Finding = serde_json::from_value(serde_json::to_value(&incident)?)?;
+        Ok(Ranked {
             set: case.set.clone(),
             case: case.name.clone(),
             onset,
@@ -184,11 +169,11 @@ fn rank(case: &Case) -> anyhow::Result<Vec<Ranked>> {
             baro_place: scores
                 .iter()
                 .position(|(_, service)| *service == case.truth),
-            confidence: incident.cause.map(|cause| cause.confidence),
+            confidence: finding.cause.map(|cause| cause.service_confidence()),
             milliseconds,
-        }
+        })
     };
-    Ok(ONSETS.into_iter().zip(onsets).map(rank).collect())
+    ONSETS.into_iter().zip(onsets).map(rank).collect()
 }
 
 /// Returns the score of BARO (Pham, Ha and Zhang, FSE 2024).
@@ -240,8 +225,8 @@ fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
 }
 
 fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
-    let case = |(traffic, number): (&str, u32)| {
-        let name = format!("{traffic}_traffic/train/issue_{number}");
+    let case = |(traffic, part, number): (&str, &str, u32)| {
+        let name = format!("{traffic}_traffic/{part}/issue_{number}");
         let scenario = data.join(format!("petshop/{traffic}_traffic"));
         let directory = data.join("petshop").join(&name);
         let file = json(&directory.join("target.json"))?;
@@ -251,7 +236,7 @@ fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
             .to_owned();
         let onset = file["target"]["timestamp"].as_f64().context("no time")?;
         Ok(Case {
-            set: format!("PetShop {symptom}"),
+            set: format!("PetShop {part} {symptom}"),
             name,
             truth: file["root_cause"]["node"]
                 .as_str()
@@ -260,13 +245,17 @@ fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
             read: Box::new(move || datasets::petshop::read(&scenario, &directory, &symptom, onset)),
         })
     };
-    let cases = ["low", "high"]
-        .into_iter()
-        .flat_map(|traffic| (0..8).map(move |number| (traffic, number)));
+    let cases = [
+        ("low", "train", 8),
+        ("high", "train", 8),
+        ("low", "test", 18),
+    ]
+    .into_iter()
+    .flat_map(|(traffic, part, count)| (0..count).map(move |number| (traffic, part, number)));
     cases.map(case).collect()
 }
 
-fn json(path: &Path) -> anyhow::Result<Value> {
+pub(super) fn json(path: &Path) -> anyhow::Result<Value> {
     Ok(serde_json::from_slice(&std::fs::read(path).with_context(
         || format!("cannot read {}", path.display()),
     )?)?)

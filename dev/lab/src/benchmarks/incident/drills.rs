@@ -92,7 +92,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
                 Err(error) => (format!("{error:#}"), String::new()),
             };
             report.note(
-                &format!("drill {name}"),
+                &format!("drill {name} (training)"),
                 measured.replace("<*>", "…"),
                 beside,
             );
@@ -104,8 +104,13 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
 
 fn summarise(report: &mut Report, drills: usize, places: &[usize], delays: &[f64]) {
     for (name, within, misses, target) in [
-        ("true cause first", 1, 2, "≥ 13 of 15"),
-        ("true cause among the first three", 3, 0, "all"),
+        ("drills: true cause first (training)", 1, 2, "≥ 13 of 15"),
+        (
+            "drills: true cause among the first three (training)",
+            3,
+            0,
+            "all",
+        ),
     ] {
         let count = places.iter().filter(|place| **place < within).count();
         report.row(
@@ -119,7 +124,7 @@ fn summarise(report: &mut Report, drills: usize, places: &[usize], delays: &[f64
     let slowest = delays.iter().copied().fold(0.0, f64::max);
     let is_met = slowest <= 60.0 && delays.len() == drills;
     report.row(
-        "slowest detection",
+        "drills: slowest detection (training)",
         format!("{slowest:.0} s"),
         format!("{} detected", delays.len()),
         "≤ 60 s",

@@ -72,7 +72,7 @@ fn add_row(report: &mut Report, alarms: &[i64]) {
         .map(|second| format!("a real shift was detected after {} s", second + 2 - SHIFT));
     let is_met = wrong <= 1 && real.is_some();
     report.row(
-        "false alarms in a simulated week",
+        "false alarms in a simulated week (training)",
         wrong.to_string(),
         real.unwrap_or("a real shift was missed".to_owned()),
         "≤ 1",

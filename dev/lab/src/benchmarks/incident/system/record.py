@@ -1,6 +1,6 @@
-"""Runs one system for each fault at the same time, and saves their telemetry as OTLP JSON lines.
+"""Runs one system for each case of labels.json that DIRECTORY lacks, and saves its telemetry as OTLP JSON lines.
 
-Usage: record.py DIRECTORY REDIS_URL FAULT=EMPTY_DATABASE_URL...
+Usage: record.py DIRECTORY POSTGRES_URL REDIS_URL
 
 web -> products (two instances) -> proxy -> PostgreSQL
 web -> proxy -> cart -> products, and cart -> proxy -> Redis
@@ -31,13 +31,18 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 HERE = Path(__file__).parent
 WARM_UP_SECONDS, BASELINE_SECONDS, FAULT_SECONDS = 10, 60, 50
 REQUESTS_PER_SECOND = 8
+# Each round runs every fourth case. The order of labels.json keeps the faults that load the CPU apart.
+ROUNDS = 4
 TENANTS = ["acme", "globex", "hooli", "initech", "umbrella"]
 MESSAGES = {"/v1/traces": TracesData, "/v1/metrics": MetricsData, "/v1/logs": LogsData}
+# Ports below the ephemeral range, so that no outgoing connection takes one before its service starts.
+PORTS = iter(random.sample(range(10_000, 20_000), 10_000))
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
+    for port in PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
 
 
 def json_line(path, media_type, body):
@@ -113,6 +118,10 @@ class System:
         return aiohttp.web.Response(body=b"{}" if "json" in request.content_type else b"", content_type=request.content_type)
 
     async def start(self):
+        name = f"shop_{self.ports['web']}"
+        async with await psycopg.AsyncConnection.connect(self.database_url, autocommit=True) as database:
+            await database.execute(f"CREATE DATABASE {name}")
+        self.database_url = urlsplit(self.database_url)._replace(path=f"/{name}").geturl()
         async with await psycopg.AsyncConnection.connect(self.database_url) as database:
             await database.execute((HERE / "schema.sql").read_text())
         await asyncio.get_running_loop().create_server(aiohttp.web.Server(self.collect), "127.0.0.1", self.ports["collector"])
@@ -182,25 +191,32 @@ class System:
             process.wait()
 
 
-async def main(output, redis_url, *cases):
-    with tempfile.TemporaryDirectory(dir=HERE) as directory:
-        systems = [System(*case.split("=", 1), redis_url, directory) for case in cases]
-        async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as client:
-            try:
-                for system in systems:
-                    await system.start()
-                await asyncio.gather(*(system.run(client) for system in systems))
-            finally:
-                for system in systems:
-                    system.stop()
+async def record(systems):
+    async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as client:
+        try:
+            for system in systems:
+                await system.start()
+            await asyncio.gather(*(system.run(client) for system in systems))
+        finally:
+            for system in systems:
+                system.stop()
+
+
+def main(output, database_url, redis_url):
     truths, labels_file = json.loads((HERE / "labels.json").read_text()), Path(output, "labels.json")
     labels = json.loads(labels_file.read_text()) if labels_file.exists() else {}
-    for system in systems:
-        Path(output, f"{system.fault}.jsonl").write_text("".join(json_line(*export) for export in system.exports))
-        truth = truths[system.fault]
-        labels[system.fault] = truth | {"onset": system.onset if truth["service"] else None}
-    labels_file.write_text(json.dumps(labels, indent=1))
+    missing = [fault for fault in truths if not Path(output, f"{fault}.jsonl").exists()]
+    for number in range(min(ROUNDS, len(missing))):
+        with tempfile.TemporaryDirectory(dir=HERE) as directory:
+            systems = [System(fault, database_url, redis_url, directory) for fault in missing[number::ROUNDS]]
+            asyncio.run(record(systems))
+        # The conversion would delay the proxies, so it follows the run.
+        for system in systems:
+            Path(output, f"{system.fault}.jsonl").write_text("".join(json_line(*export) for export in system.exports))
+            truth = truths[system.fault]
+            labels[system.fault] = truth | {"onset": system.onset if truth["service"] else None}
+        labels_file.write_text(json.dumps(labels, indent=1))
 
 
 if __name__ == "__main__":
-    asyncio.run(main(*sys.argv[1:]))
+    main(*sys.argv[1:])
