@@ -77,12 +77,14 @@ fn charts(charts: &[IncidentChart], incident: &Incident) -> String {
     let x = |second: i64| WIDTH * ratio((second - first) as f64, (last - first) as f64);
     let (mut axis, mut legend) = (String::new(), String::new());
     for (number, (at, text)) in (1..).zip(events) {
-        let x = x(at);
+        // Two rows keep the numbers of close events apart.
+        let (x, rise) = (x(at), if number % 2 == 0 { 27.0 } else { 12.0 });
         axis += &format!(
-            "<g class=\"event\" transform=\"translate({x:.1} -14)\"><path d=\"M0 7v{}\"/><circle r=\"7\"/><text y=\"3.5\">{number}</text></g>",
-            HEIGHT + 7.0
+            "<g class=\"event\" transform=\"translate({x:.1} -{rise})\">\
+             <path d=\"M0 7v{}\"/><circle r=\"7\"/><text y=\"3.5\">{number}</text></g>",
+            HEIGHT + rise - 7.0
         );
-        legend += &format!("<li><b>{at:+} s</b> {}</li>", escape(text));
+        legend += &format!("<li><b>{at} s</b> {}</li>", escape(text));
     }
     let step = round_up((last - first) as f64 / 6.0).max(1.0) as i64;
     for at in (first / step..=last / step)
@@ -101,7 +103,8 @@ fn charts(charts: &[IncidentChart], incident: &Incident) -> String {
         .map(|it| chart(it, x, &axis))
         .collect();
     format!(
-        "<div class=\"charts\">{figures}</div>\n<p class=\"note\">Times are relative to the onset. The dashed lines mark these events:</p>\n<ol class=\"legend\">{legend}</ol>\n"
+        "<div class=\"charts\">{figures}<figure><figcaption>Dashed lines, with their time after the onset</figcaption>\
+         <ol class=\"legend\">{legend}</ol></figure></div>\n"
     )
 }
 
@@ -125,7 +128,7 @@ fn chart(chart: &IncidentChart, x: impl Fn(i64) -> f64, axis: &str) -> String {
         [low, low.midpoint(high), high].map(level).concat(),
     );
     format!(
-        "<figure><figcaption>{title}</figcaption><svg viewBox=\"-72 -26 448 180\" role=\"img\" aria-label=\"{title}\">\
+        "<figure><figcaption>{title}</figcaption><svg viewBox=\"-72 -36 448 190\" role=\"img\" aria-label=\"{title}\">\
          {levels}{axis}<polyline points=\"{points}\"/></svg></figure>\n"
     )
 }
