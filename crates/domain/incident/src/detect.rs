@@ -1,9 +1,14 @@
-//! Change points of the p95.
+//! Change points of the p95 and of the error ratio.
+
+mod silence;
+mod symptom;
 
 use crate::sketch::Sketch;
 use crate::statistics::{Share, median, quantile};
 use crate::window::{Endpoint, SLOT, within};
-use crate::{Micros, Period, Question, SECOND, Window};
+use crate::{Micros, Name, Operation, Period, Question, SECOND, Window};
+pub(crate) use silence::silence;
+pub(crate) use symptom::Symptom;
 
 /// Smallest number of points on each side of a change.
 const MIN_POINTS: usize = 10;
@@ -18,10 +23,18 @@ const MIN_FACTOR: f64 = 2.0;
 const MIN_LIKELIHOOD: f64 = 12.0;
 /// Smallest shift of the waiting time of jobs.
 const MIN_QUEUE_SHIFT: Micros = 2 * SECOND;
+/// Shortest duration of errors, of flapping latency and of a silence. A restart or a single pause is shorter.
+const MIN_DURATION: Micros = 20 * SECOND;
+/// Largest number of slots with requests after the onset of errors or of flapping latency.
+const MAX_SLOTS_AFTER: usize = 90;
+/// Smallest increases of the error ratio, and of the share of very slow requests.
+pub(crate) const MIN_ERRORS: f64 = 0.02;
+const MIN_FLAPPING: f64 = 0.1;
 
-/// Detector for a p95 that has at least doubled.
+/// Detector for a p95 that has at least doubled, for a rising error ratio, and for flapping latency.
 ///
-/// It finds the least-squares change point of the logarithm of the p95. A G-test on the share of slow requests confirms it.
+/// It finds the least-squares change point of the logarithm of the p95. A G-test on the share of slow requests confirms it. For
+/// errors and flapping latency, it finds the most likely change point of a binomial share, and confirms it in each third of the rest.
 #[derive(Clone, Copy, Debug)]
 pub struct Detector {
     /// Smallest increase of the p95.
@@ -41,19 +54,26 @@ struct Sample {
 }
 
 impl Detector {
-    /// Finds the shifts that last until the end of a period. The endpoint with the most additional time is first.
+    /// Finds the shifts that last until the end of a period. The endpoint with the most additional time is first, and a failure counts
+    /// as one second.
     #[must_use]
     pub fn shifts(self, window: &Window, period: &Period) -> Vec<Question> {
-        let mut shifts = Vec::new();
-        for (operation, endpoint) in &window.endpoints {
-            let is_active = within(&endpoint.slots, &(period.end - 3 * SLOT..period.end))
-                .next()
-                .is_some();
-            let find = |requests| {
-                let found = change(
-                    &samples(endpoint, period, requests),
-                    self.min_shift_of(endpoint),
-                );
+        let services = window.services().into_iter();
+        ranked(services.flat_map(|service| self.shifts_in(window, service, period)))
+    }
+
+    /// Finds the shifts of one service, each with its additional time.
+    pub(crate) fn shifts_in(
+        self,
+        window: &Window,
+        service: &Name,
+        period: &Period,
+    ) -> Vec<(f64, Question)> {
+        let find = |(operation, endpoint): (&Operation, &Endpoint)| {
+            within(&endpoint.slots, &(period.end - 3 * SLOT..period.end)).next()?;
+            let min_shift = self.min_shift_of(endpoint);
+            let lasting = |requests| {
+                let found = change(&samples(endpoint, period, requests), min_shift);
                 // A queue that already had a backlog has no baseline.
                 found.filter(|(baseline, _)| {
                     !endpoint.is_queue
@@ -61,20 +81,16 @@ impl Detector {
                             < MIN_QUEUE_SHIFT as f64 / 2.0
                 })
             };
-            if is_active && let Some((baseline, added)) = RESOLUTIONS.into_iter().find_map(find) {
-                let (endpoint, incident) = (Some(operation.clone()), baseline.end..period.end);
-                shifts.push((
-                    added,
-                    Question {
-                        endpoint,
-                        baseline,
-                        incident,
-                    },
-                ));
-            }
-        }
-        shifts.sort_by(|one, other| other.0.total_cmp(&one.0));
-        shifts.into_iter().map(|(_, question)| question).collect()
+            let (baseline, added) = (RESOLUTIONS.into_iter().find_map(lasting))
+                .or_else(|| errors_or_flapping(endpoint, period, min_shift))?;
+            let question = Question {
+                endpoint: Some(operation.clone()),
+                incident: baseline.end..period.end,
+                baseline,
+            };
+            Some((added, question))
+        };
+        window.endpoints_of(service).filter_map(find).collect()
     }
 
     pub(crate) fn min_shift_of(self, endpoint: &Endpoint) -> f64 {
@@ -84,6 +100,76 @@ impl Detector {
             0
         }) as f64
     }
+}
+
+/// Sorts shifts by their additional time, the largest first.
+pub(crate) fn ranked(shifts: impl IntoIterator<Item = (f64, Question)>) -> Vec<Question> {
+    let mut shifts = Vec::from_iter(shifts);
+    shifts.sort_by(|one, other| other.0.total_cmp(&one.0));
+    shifts.into_iter().map(|(_, question)| question).collect()
+}
+
+/// Returns the baseline before a rise of failed or of very slow requests, and their additional time.
+fn errors_or_flapping(
+    endpoint: &Endpoint,
+    period: &Period,
+    min_shift: f64,
+) -> Option<(Period, f64)> {
+    // Jobs often arrive in bursts, so that their wait flaps in normal operation.
+    let mut slots: Vec<_> = within(&endpoint.slots, period)
+        .rev()
+        .filter(|(_, sketch)| !endpoint.is_queue && sketch.admitted() > 0.0)
+        .take(MAX_BEFORE + MAX_SLOTS_AFTER)
+        .collect();
+    slots.reverse();
+    let oldest = slots.get(..MIN_POINTS.max(slots.len().saturating_sub(MAX_SLOTS_AFTER)))?;
+    // The p95 of a busy host often doubles for a moment.
+    let usual = Sketch::sum(oldest.iter().map(|(_, sketch)| *sketch)).p95();
+    let slow = MIN_FACTOR * (MIN_FACTOR * usual).max(usual + min_shift);
+    let very_slow = |sketch: &Sketch| Share::new(sketch.slower_than(slow), sketch.admitted());
+    rise(&slots, MIN_ERRORS, SECOND as f64, Sketch::errors)
+        .or_else(|| rise(&slots, MIN_FLAPPING, slow, very_slow))
+}
+
+/// Returns the baseline before a share of bad requests has doubled and risen by `min_rise`, and their number times `cost`.
+///
+/// The rise must show in each third of the time since its onset, and in the last slots. One burst, or two distant ones, do not count.
+fn rise(
+    slots: &[(&Micros, &Sketch)],
+    min_rise: f64,
+    cost: f64,
+    bad: impl Fn(&Sketch) -> Share,
+) -> Option<(Period, f64)> {
+    let mut sums = vec![Share::default()];
+    for (place, (_, sketch)) in slots.iter().enumerate() {
+        let (sum, slot) = (sums[place], bad(sketch));
+        sums.push(Share::new(
+            sum.events + slot.events,
+            sum.trials + slot.trials,
+        ));
+    }
+    let between = |start: usize, end: usize| {
+        let (start, end) = (sums[start], sums[end]);
+        Share::new(end.events - start.events, end.trials - start.trials)
+    };
+    let all = slots.len();
+    let splits = (1..all).map(|split| (split, between(split, all).exceeds(sums[split])));
+    let (split, likelihood) = splits.max_by(|one, other| one.1.total_cmp(&other.1))?;
+    let (old, new, onset) = (sums[split], between(split, all), *slots[split].0);
+    let limit = (MIN_FACTOR * old.value()).max(old.value() + min_rise);
+    let bound = |third: usize| split + (third * (all - split)).div_ceil(3);
+    let is_high = |third: usize| {
+        let share = between(bound(third), bound(third + 1));
+        share.value() >= limit.max(new.value() / 4.0) && share.exceeds(old) >= MIN_LIKELIHOOD / 4.0
+    };
+    let is_confirmed = split >= MIN_POINTS
+        && all - split <= MAX_SLOTS_AFTER
+        && slots[all - 1].0 + SLOT - onset >= MIN_DURATION
+        && likelihood >= MIN_LIKELIHOOD
+        && between(all - 3, all).value() >= limit
+        && (0..3).all(is_high);
+    let start = *slots[split.saturating_sub(MAX_BEFORE)].0;
+    is_confirmed.then_some((start..onset, new.events * cost))
 }
 
 /// Merges the newest slots into samples with at least this number of requests. The oldest sample is first.

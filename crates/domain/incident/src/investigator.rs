@@ -2,17 +2,21 @@
 
 mod case;
 
+use std::collections::BTreeMap;
+
 use stanchion_kernel::{Ids, Uuid};
 
+use crate::detect::{ranked, silence};
 use crate::slo::SloHistory;
-use crate::window::{SLOT, floor};
+use crate::verify::VERIFICATION;
 use crate::{
-    BurnRate, Detector, Incident, Micros, Name, SECOND, Slo, Suggestion, SuggestionKind, Window,
+    BurnRate, Detector, Incident, Micros, Name, Question, SECOND, Slo, Suggestion, SuggestionKind,
+    Window,
 };
 use case::Case;
 
-/// Time for which the newest telemetry is ignored, because it is incomplete.
-const DELAY: Micros = 4 * SECOND;
+/// Interval at which the detector examines telemetry that has arrived all at once.
+const CATCH_UP: Micros = 10 * SECOND;
 /// Largest numbers of open incidents, and of all incidents in memory.
 const MAX_OPEN: usize = 8;
 const MAX_CASES: usize = 32;
@@ -20,11 +24,11 @@ const MAX_CASES: usize = 32;
 /// Settings of an [`Investigator`].
 #[derive(Clone, Debug)]
 pub struct InvestigatorConfig {
-    /// Name of the service to which mitigations and the objective apply.
+    /// Name of the service to which mitigations apply.
     pub service: Name,
     /// Detection of shifts.
     pub detector: Detector,
-    /// Service level objective.
+    /// Service level objective of each service.
     pub slo: Slo,
     /// Kinds of mitigations that start without an operator.
     pub auto: Vec<SuggestionKind>,
@@ -75,7 +79,16 @@ pub struct Investigator {
     config: InvestigatorConfig,
     ids: Ids,
     cases: Vec<Case>,
+    /// The own service, and all services with endpoints in the window.
+    services: BTreeMap<Name, Watch>,
+}
+
+/// State of the detection for one service.
+#[derive(Debug, Default)]
+struct Watch {
     history: SloHistory,
+    /// End of the requests that the detector has examined.
+    examined: Option<Micros>,
     /// Start of the last verified recovery. Earlier telemetry is no baseline.
     normal_since: Micros,
 }
@@ -88,8 +101,7 @@ impl Investigator {
             config,
             ids,
             cases: Vec::new(),
-            history: SloHistory::default(),
-            normal_since: Micros::MIN,
+            services: BTreeMap::new(),
         }
     }
 
@@ -100,12 +112,9 @@ impl Investigator {
         now: Micros,
         mitigations: &[ActiveMitigation],
     ) -> Vec<Command> {
-        let (config, end) = (&self.config, floor(now - DELAY, SLOT));
-        self.history
-            .update(config.slo, window, &config.service, now);
-        // The clock can move backwards.
-        self.normal_since = self.normal_since.min(end);
-        for question in config.detector.shifts(window, &(self.normal_since..end)) {
+        let shifts = self.detect(window, now);
+        let config = &self.config;
+        for question in shifts {
             let mut open: Vec<_> = self
                 .cases
                 .iter_mut()
@@ -122,9 +131,14 @@ impl Investigator {
         }
         let mut commands = Vec::new();
         for case in self.cases.iter_mut().filter(|case| case.is_open()) {
+            let end = case.watermark(window, now);
             commands.extend(case.update(config, window, end..now, mitigations));
             if case.incident.status == crate::IncidentStatus::Recovered {
-                self.normal_since = end - crate::verify::VERIFICATION;
+                for (service, watch) in &mut self.services {
+                    if case.services.contains(service) {
+                        watch.normal_since = end - VERIFICATION;
+                    }
+                }
             }
         }
         if self.cases.len() > MAX_CASES
@@ -133,6 +147,32 @@ impl Investigator {
             self.cases.remove(oldest);
         }
         commands
+    }
+
+    /// Examines each service up to its own watermark, and updates its burn rates.
+    fn detect(&mut self, window: &Window, now: Micros) -> Vec<Question> {
+        let (config, mut shifts) = (&self.config, Vec::new());
+        let mut services = window.services();
+        services.insert(&config.service);
+        self.services.retain(|name, _| services.contains(name));
+        for service in services {
+            let watch = self.services.entry(service.clone()).or_default();
+            // The clock can move backwards.
+            watch.normal_since = watch.normal_since.min(now);
+            let (start, end) = (watch.normal_since, window.watermark(service, now));
+            let from = watch.examined.unwrap_or(end).min(end);
+            let skipped = (from..end).step_by(CATCH_UP as usize).skip(1);
+            for end in skipped.chain([end]) {
+                shifts.extend(config.detector.shifts_in(window, service, &(start..end)));
+            }
+            // The errors of a caller come first, because they show the effect on users.
+            shifts.extend(silence(window, service, &(start..end)).map(|shift| (0.0, shift)));
+            watch.examined = window.last_request(service, &(0..end));
+            watch
+                .history
+                .update(config.slo, window, service, &(from..now));
+        }
+        ranked(shifts)
     }
 
     /// Adds an event to the timeline of an incident, for example the failure of a command.
@@ -151,9 +191,14 @@ impl Investigator {
         self.cases.iter().map(|case| &case.incident)
     }
 
-    /// Returns the burn rates for one hour, six hours and three days.
+    /// Returns the burn rates for one hour, six hours and three days of each service. The own service is first.
     #[must_use]
     pub fn burn_rates(&self, now: Micros) -> Vec<BurnRate> {
-        self.history.burn_rates(self.config.slo, now)
+        let mut services = Vec::from_iter(&self.services);
+        services.sort_by_key(|(service, _)| **service != self.config.service);
+        let services = services.into_iter();
+        services
+            .flat_map(|(service, watch)| watch.history.burn_rates(self.config.slo, service, now))
+            .collect()
     }
 }

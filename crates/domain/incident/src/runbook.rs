@@ -179,6 +179,9 @@ fn title(context: &Context<'_>) -> String {
     let Some(endpoint) = &question.endpoint else {
         return "Investigation of recorded telemetry".to_owned();
     };
+    if let Some(title) = crate::detect::Symptom::title(window, question) {
+        return title;
+    }
     let [before, after] = [&question.baseline, &question.incident]
         .map(|period| millis(window.latency(endpoint, period).p95()));
 

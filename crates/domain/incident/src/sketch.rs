@@ -1,5 +1,6 @@
 //! Latency distribution with logarithmic buckets: DDSketch (Masson, Rim and Lee, VLDB 2019) with weighted counts.
 
+use crate::statistics::Share;
 use crate::{Micros, Outcome};
 
 /// Number of buckets for each doubling of the duration. A bucket is 19 % wide.
@@ -60,6 +61,11 @@ impl Sketch {
 
     pub(crate) fn admitted(&self) -> f64 {
         self.count(&[Outcome::Success, Outcome::Failure], f64::MAX)
+    }
+
+    /// Returns the failures among the admitted requests. A rejection is deliberate, and therefore not an error.
+    pub(crate) fn errors(&self) -> Share {
+        Share::new(self.count(&[Outcome::Failure], f64::MAX), self.admitted())
     }
 
     pub(crate) fn successes_within(&self, duration: f64) -> f64 {

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use crate::sketch::Sketch;
 use crate::statistics::{Share, ratio};
 use crate::window::floor;
-use crate::{IncidentImpact, Micros, Name, SECOND, Window};
+use crate::{IncidentImpact, Micros, Name, Period, SECOND, Window};
 
 const MINUTE: Micros = 60 * SECOND;
 /// Long window, short window and threshold of each alert.
@@ -53,6 +53,8 @@ impl Slo {
 /// Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct BurnRate {
+    /// Service.
+    pub service: String,
     /// Length of the long window. The short window is one twelfth of it.
     pub window_minutes: i64,
     /// Rate in the long window, or since the start of the server.
@@ -70,17 +72,18 @@ pub struct BurnRate {
 pub(crate) struct SloHistory(BTreeMap<Micros, Share>);
 
 impl SloHistory {
-    pub(crate) fn update(&mut self, slo: Slo, window: &Window, service: &Name, now: Micros) {
-        for start in [now - MINUTE, now].map(|at| floor(at, MINUTE)) {
-            self.0.insert(
-                start,
-                slo.bad(&window.requests(service, &(start..start + MINUTE))),
-            );
+    /// Counts the minutes of a period again, and the minute before it.
+    pub(crate) fn update(&mut self, slo: Slo, window: &Window, service: &Name, period: &Period) {
+        for start in (floor(period.start - MINUTE, MINUTE)..=period.end).step_by(MINUTE as usize) {
+            let bad = slo.bad(&window.requests(service, &(start..start + MINUTE)));
+            if bad.trials > 0.0 {
+                self.0.insert(start, bad);
+            }
         }
-        self.0 = self.0.split_off(&(now - ALERTS[2].0 * MINUTE));
+        self.0 = self.0.split_off(&(period.end - ALERTS[2].0 * MINUTE));
     }
 
-    pub(crate) fn burn_rates(&self, slo: Slo, now: Micros) -> Vec<BurnRate> {
+    pub(crate) fn burn_rates(&self, slo: Slo, service: &Name, now: Micros) -> Vec<BurnRate> {
         let rate = |minutes: i64| {
             let shares = self
                 .0
@@ -94,6 +97,7 @@ impl SloHistory {
         let alert = |(long, short, threshold)| {
             let (long_rate, short_rate) = (rate(long), rate(short));
             BurnRate {
+                service: service.to_string(),
                 window_minutes: long,
                 long_rate,
                 short_rate,

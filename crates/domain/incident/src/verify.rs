@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::detect::{MIN_ERRORS, Symptom};
 use crate::runbook::{Context, request_rate, time_per_request};
 use crate::signals::BACKLOG;
 use crate::statistics::{median, millis, percent, ratio};
 use crate::window::seconds;
-use crate::{Micros, Name, Operation, Period, RecoveryCheck, SECOND, SeriesKey, Tag, Window};
+use crate::{
+    Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Tag, Window,
+};
 
 /// Number and length of the consecutive intervals in which the p95 must be normal.
 const INTERVALS: Micros = 3;
@@ -70,11 +73,48 @@ impl fmt::Display for Measure {
     }
 }
 
+/// Highest normal values of an endpoint.
+#[derive(Debug)]
+pub(crate) struct Limits {
+    p95: f64,
+    errors: f64,
+    /// Whether the service has fallen silent, so that a period without requests is not normal.
+    needs_requests: bool,
+}
+
+impl Limits {
+    pub(crate) fn new(window: &Window, shift: &Question, endpoint: &Operation, p95: f64) -> Self {
+        let errors = window.latency(endpoint, &shift.baseline).errors().value();
+        Self {
+            p95,
+            errors: (1.5 * errors).max(errors + MIN_ERRORS / 2.0),
+            needs_requests: Symptom::of(window, shift) == Symptom::Silence,
+        }
+    }
+
+    /// Returns the symptom of an endpoint in a period; `None` if it is normal.
+    pub(crate) fn symptom(
+        &self,
+        window: &Window,
+        endpoint: &Operation,
+        period: &Period,
+    ) -> Option<Symptom> {
+        let requests = window.latency(endpoint, period);
+        if requests.p95() > self.p95 {
+            Some(Symptom::Latency)
+        } else if requests.errors().value() > self.errors {
+            Some(Symptom::Errors)
+        } else {
+            (self.needs_requests && requests.total() == 0.0).then_some(Symptom::Silence)
+        }
+    }
+}
+
 /// Normal values of an incident. They are stored, because an incident can outlast the window.
 #[derive(Debug)]
 pub(crate) struct Baseline {
     endpoint: Operation,
-    max_p95: f64,
+    limits: Limits,
     pub(crate) goodput: f64,
     backlogs: BTreeMap<SeriesKey, f64>,
     /// Measure of the cause, with its values before and during the incident.
@@ -84,8 +124,8 @@ pub(crate) struct Baseline {
 /// Result of a verification.
 pub(crate) struct Health {
     pub(crate) checks: Vec<RecoveryCheck>,
-    /// Whether the p95 is too high in all intervals.
-    pub(crate) is_slow: bool,
+    /// Latest symptom, if all intervals have one.
+    pub(crate) symptom: Option<Symptom>,
     pub(crate) p95: f64,
     pub(crate) backlog: f64,
 }
@@ -111,7 +151,7 @@ impl Baseline {
         };
         Self {
             endpoint: endpoint.clone(),
-            max_p95: (1.5 * p95).max(p95 + min_shift),
+            limits: Limits::new(window, question, endpoint, (1.5 * p95).max(p95 + min_shift)),
             goodput: goodput(window, &endpoint.service, &usual),
             backlogs: backlogs(window, &endpoint.service, &usual),
             cause: cause.and_then(values),
@@ -133,6 +173,13 @@ impl Baseline {
         ))
     }
 
+    fn check_errors(&self, window: &Window, period: &Period) -> (bool, String) {
+        let errors = window.latency(&self.endpoint, period).errors().value();
+        let [value, limit] = [errors, self.limits.errors].map(|share| number(100.0 * share));
+        let text = format!("Error ratio: {value} % (limit {limit} %)");
+        (errors <= self.limits.errors, text)
+    }
+
     /// Checks the period of a verification before `end`.
     pub(crate) fn verify(&self, window: &Window, end: Micros) -> Health {
         let (period, service) = (end - VERIFICATION..end, &self.endpoint.service);
@@ -146,11 +193,11 @@ impl Baseline {
         let mut checks = vec![
             match p95 > 0.0 {
                 true => (
-                    p95 <= self.max_p95,
+                    p95 <= self.limits.p95,
                     format!(
                         "Highest p95 of {INTERVALS} intervals: {} (limit {})",
                         millis(p95),
-                        millis(self.max_p95)
+                        millis(self.limits.p95)
                     ),
                 ),
                 false => (
@@ -171,24 +218,30 @@ impl Baseline {
                 format!("Backlog: {backlog:.0} additional jobs (limit {SPARE_JOBS})"),
             ),
         ];
+        checks.extend((p95 > 0.0).then(|| self.check_errors(window, &period)));
         checks.extend(self.check_cause(window, &period));
+        let symptoms =
+            intervals(&period).map(|it| self.limits.symptom(window, &self.endpoint, &it));
         Health {
             checks: checks
                 .into_iter()
                 .map(|(passed, text)| RecoveryCheck { text, passed })
                 .collect(),
-            is_slow: levels.iter().all(|level| *level > self.max_p95),
+            symptom: symptoms.reduce(Option::and).flatten(),
             p95: median(&levels),
             backlog,
         }
     }
 }
 
+fn intervals(period: &Period) -> impl Iterator<Item = Period> {
+    let starts = period.clone().step_by(INTERVAL as usize);
+    starts.map(|start| start..(start + INTERVAL).min(period.end))
+}
+
 /// Returns the p95 of each interval of a period.
 fn levels(window: &Window, endpoint: &Operation, period: &Period) -> Vec<f64> {
-    let starts = period.clone().step_by(INTERVAL as usize);
-    let intervals = starts.map(|start| start..(start + INTERVAL).min(period.end));
-    let levels = intervals.map(|interval| window.latency(endpoint, &interval).p95());
+    let levels = intervals(period).map(|interval| window.latency(endpoint, &interval).p95());
     levels.collect()
 }
 

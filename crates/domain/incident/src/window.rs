@@ -1,5 +1,7 @@
 //! Recent telemetry in bounded memory.
 
+mod endpoints;
+mod senders;
 mod series;
 mod templates;
 mod traces;
@@ -10,6 +12,7 @@ use crate::sketch::Sketch;
 use crate::{
     Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
 };
+use senders::Senders;
 pub(crate) use series::Series;
 pub(crate) use templates::Template;
 use templates::Templates;
@@ -18,6 +21,8 @@ use traces::Traces;
 
 /// Interval of the latency sketches.
 pub(crate) const SLOT: Micros = 2 * SECOND;
+/// Time for which the newest telemetry is ignored in any case, because it is incomplete.
+const DELAY: Micros = 4 * SECOND;
 /// Age from which sketches are merged, and their interval afterwards.
 const COARSE_AFTER: Micros = 600 * SECOND;
 const COARSE_SLOT: Micros = 10 * SECOND;
@@ -39,6 +44,8 @@ pub struct WindowConfig {
     pub retention: Micros,
     /// Approximate memory limit. Traces get one half. The other half determines the number of endpoints, series and log templates.
     pub max_bytes: usize,
+    /// Endpoints that are not watched, as `NAME` or `SERVICE:NAME`. A final `*` matches any rest. Their spans stay in the traces.
+    pub excluded: Vec<String>,
 }
 
 impl Default for WindowConfig {
@@ -46,6 +53,7 @@ impl Default for WindowConfig {
         Self {
             retention: 1_800 * SECOND,
             max_bytes: 64 << 20,
+            excluded: Vec::new(),
         }
     }
 }
@@ -81,6 +89,12 @@ impl Defect {
 pub(crate) struct Endpoint {
     pub(crate) is_queue: bool,
     pub(crate) slots: BTreeMap<Micros, Sketch>,
+    /// Number of spans. It decays, so that it describes the last minutes.
+    pub(crate) usage: f64,
+    /// End of the last span.
+    used: Micros,
+    /// Whether the endpoint belongs to this process.
+    is_own: bool,
 }
 
 /// Spans, metrics and logs of a period.
@@ -90,6 +104,7 @@ pub struct Window {
     accepted: Period,
     /// Smallest interval between two points of a series.
     spacing: Micros,
+    senders: Senders,
     pub(crate) endpoints: BTreeMap<Operation, Endpoint>,
     pub(crate) series: BTreeMap<SeriesKey, Series>,
     pub(crate) traces: Traces,
@@ -107,6 +122,7 @@ impl Window {
         Self {
             accepted: -(1 << 55)..1 << 55,
             spacing: 1,
+            senders: Senders::default(),
             endpoints: BTreeMap::new(),
             series: BTreeMap::new(),
             traces: Traces::new(config.max_bytes / 2),
@@ -119,18 +135,19 @@ impl Window {
 
     /// Adds telemetry. Returns the numbers of dropped items.
     pub fn add(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
-        self.add_within(batch, self.config.max_bytes)
+        self.add_within(batch, false)
     }
 
     /// Like [`Window::add`], with a reserve of endpoints, series and templates, so that other senders cannot displace this process.
     pub fn add_own(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
-        self.add_within(batch, self.config.max_bytes + (32 << 20))
+        self.add_within(batch, true)
     }
 
-    fn add_within(&mut self, batch: Batch, bytes: usize) -> BTreeMap<Defect, u64> {
+    fn add_within(&mut self, batch: Batch, is_own: bool) -> BTreeMap<Defect, u64> {
+        let bytes = self.config.max_bytes + if is_own { 32 << 20 } else { 0 };
         let mut results = Vec::new();
         for span in batch.spans {
-            results.push(self.add_span(span, bytes / ENDPOINT_BYTES));
+            results.push(self.add_span(span, bytes / ENDPOINT_BYTES, is_own));
         }
         for point in batch.points {
             results.push(self.add_point(point, bytes / SERIES_BYTES));
@@ -157,7 +174,12 @@ impl Window {
             .ok_or(Defect::WrongTime)
     }
 
-    fn add_span(&mut self, span: Span, max_endpoints: usize) -> Result<(), Defect> {
+    fn add_span(
+        &mut self,
+        mut span: Span,
+        max_endpoints: usize,
+        is_own: bool,
+    ) -> Result<(), Defect> {
         if span.trace == 0 || span.id == 0 || !(0..86_400 * SECOND).contains(&span.duration) {
             return Err(Defect::Invalid);
         }
@@ -165,22 +187,45 @@ impl Window {
         if self.traces.contains(&span) {
             return Err(Defect::Duplicate);
         }
-        if span.is_endpoint() {
-            if !self.endpoints.contains_key(&span.operation) {
-                let siblings = self
-                    .endpoints
-                    .keys()
-                    .filter(|other| other.service == span.operation.service);
-                if self.endpoints.len() >= max_endpoints || siblings.count() >= max_endpoints / 2 {
-                    return Err(Defect::OverLimit);
-                }
-            }
+        if span.kind == SpanKind::Request && !is_own {
+            span.operation.name = endpoints::without_ids(&span.operation.name);
+        }
+        let is_excluded = |pattern: &String| endpoints::matches(pattern, &span.operation);
+        if span.is_endpoint() && !self.config.excluded.iter().any(is_excluded) {
+            let has_evicted = self.make_room(&span.operation, max_endpoints)?;
             let endpoint = self.endpoints.entry(span.operation.clone()).or_default();
             endpoint.is_queue = span.kind == SpanKind::JobWait;
+            endpoint.is_own |= is_own;
+            (endpoint.usage, endpoint.used) = (endpoint.usage + 1.0, span.end());
             let sketch = endpoint.slots.entry(floor(span.end(), SLOT)).or_default();
             sketch.add(span.duration, span.outcome, span.weight);
+            self.senders.add(&span);
+            // Traces with endless names cannot be sampled, and would fill the memory.
+            if has_evicted {
+                return Err(Defect::OverLimit);
+            }
         }
         self.traces.add_span(span)
+    }
+
+    /// Evicts the least used endpoint if a new one exceeds a limit, so that names that occur once displace only each other.
+    /// Returns whether it has done so.
+    fn make_room(&mut self, new: &Operation, max_endpoints: usize) -> Result<bool, Defect> {
+        if self.endpoints.contains_key(new) {
+            return Ok(false);
+        }
+        let has_half = self.endpoints_of(&new.service).count() >= max_endpoints / 2;
+        if !has_half && self.endpoints.len() < max_endpoints {
+            return Ok(false);
+        }
+        let candidates = self.endpoints.iter().filter(|(operation, endpoint)| {
+            !endpoint.is_own && (!has_half || operation.service == new.service)
+        });
+        let least_used = candidates.min_by(|(_, one), (_, other)| {
+            (one.usage.total_cmp(&other.usage)).then(one.used.cmp(&other.used))
+        });
+        let evicted = least_used.ok_or(Defect::OverLimit)?.0.clone();
+        Ok(self.endpoints.remove(&evicted).is_some())
     }
 
     fn add_point(
@@ -225,11 +270,13 @@ impl Window {
     pub fn advance(&mut self, now: Micros) {
         let kept = now - self.config.retention..now + MAX_LEAD;
         self.spacing = self.config.retention / 1_000;
+        self.senders.advance(now);
         let before = std::mem::replace(&mut self.accepted, kept.clone());
         if before.start / COARSE_SLOT == kept.start / COARSE_SLOT {
             return;
         }
         self.endpoints.retain(|_, endpoint| {
+            endpoint.usage *= 0.9;
             let slots = &mut endpoint.slots;
             let fine: Vec<_> = slots
                 .extract_if(..now - COARSE_AFTER, |at, _| at % COARSE_SLOT != 0)
@@ -287,9 +334,36 @@ impl Window {
 
     /// Lists the endpoints of a service, without its queues.
     pub(crate) fn routes(&self, service: &Name) -> impl Iterator<Item = (&Operation, &Endpoint)> {
-        self.endpoints.iter().filter(move |(operation, endpoint)| {
-            operation.service == *service && !endpoint.is_queue
-        })
+        self.endpoints_of(service)
+            .filter(|(_, endpoint)| !endpoint.is_queue)
+    }
+
+    /// Lists the routes and the queues of a service.
+    pub(crate) fn endpoints_of(
+        &self,
+        service: &Name,
+    ) -> impl Iterator<Item = (&Operation, &Endpoint)> {
+        let all = self.endpoints.iter();
+        all.filter(move |(operation, _)| operation.service == *service)
+    }
+
+    /// Lists the services with endpoints.
+    pub(crate) fn services(&self) -> BTreeSet<&Name> {
+        self.endpoints.keys().map(|it| &it.service).collect()
+    }
+
+    /// Returns the end of the last slot in a period in which a service had a request or a job.
+    pub(crate) fn last_request(&self, service: &Name, period: &Period) -> Option<Micros> {
+        self.endpoints_of(service)
+            .filter_map(|(_, endpoint)| within(&endpoint.slots, period).next_back())
+            .map(|(start, _)| start + SLOT)
+            .max()
+    }
+
+    /// Returns the end of the slots for which the requests of a service have arrived.
+    pub(crate) fn watermark(&self, service: &Name, now: Micros) -> Micros {
+        let arrived = self.senders.watermark(service).unwrap_or(now);
+        floor(arrived.min(now - DELAY), SLOT)
     }
 }
 

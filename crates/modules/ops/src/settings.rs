@@ -4,7 +4,7 @@ use stanchion_kernel::settings::{Secret, ServerUrl};
 const MINUTE: i64 = 60 * SECOND;
 
 stanchion_kernel::section! {
-    /// `[incident]`: detection, investigation and mitigation of latency shifts.
+    /// `[incident]`: detection, investigation and mitigation of latency shifts, errors and outages.
     [incident] IncidentSection {
         /// Time for which telemetry is kept.
         window_minutes: u32 = (WindowConfig::default().retention / MINUTE) as u32, Integer(5..=60);
@@ -12,6 +12,9 @@ stanchion_kernel::section! {
         window_bytes: usize = WindowConfig::default().max_bytes, Integer(8 << 20..=4 << 30);
         /// Smallest increase of a p95 that is an incident. The p95 must also double.
         min_shift_ms: u32 = (Detector::default().min_shift / 1_000) as u32, Integer(1..=60_000);
+        /// Endpoints that start no incident and have no burn rate, as in `GET /events` or `gateway:GET /admin/*`. The service before
+        /// the colon is optional, and a final `*` matches any rest.
+        exclude_endpoints: Vec<String> = Vec::new(), Strings;
         /// Longest duration of a request that meets the service level objective.
         slo_latency_ms: u32 = (Slo::default().latency / 1_000) as u32, Integer(1..=60_000);
         /// Allowed number of slow, failed and rejected requests in a million. 1000 is an objective of 99.9 %.
@@ -35,6 +38,7 @@ impl IncidentSection {
         WindowConfig {
             retention: i64::from(self.window_minutes) * MINUTE,
             max_bytes: self.window_bytes,
+            excluded: self.exclude_endpoints.clone(),
         }
     }
 

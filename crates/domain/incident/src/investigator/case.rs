@@ -3,10 +3,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::{ActiveMitigation, Command, InvestigatorConfig};
+use crate::detect::Symptom;
 use crate::runbook::{self, Context};
 use crate::sketch::Sketch;
 use crate::suggest::suggest;
-use crate::verify::{Baseline, Health, Measure, VERIFICATION};
+use crate::verify::{Baseline, Health, Limits, Measure, VERIFICATION};
 use crate::{
     Detector, Incident, IncidentEvent, IncidentStatus, Micros, Name, Operation, Period, Question,
     RecoveryCheck, SECOND, Window, report,
@@ -27,6 +28,8 @@ const ATTEMPT_INTERVAL: Micros = 30 * SECOND;
 /// Time after which the observation ends: in any case, and without requests.
 const MAX_AGE: Micros = 7_200 * SECOND;
 const MAX_IDLE: Micros = 900 * SECOND;
+/// Longest extension of a verification for a flapping symptom.
+const MAX_HOLD: Micros = 66 * SECOND;
 const MAX_EVENTS: usize = 100;
 
 /// An incident with the state of its observation.
@@ -35,9 +38,9 @@ pub(super) struct Case {
     pub(super) incident: Incident,
     endpoint: Operation,
     /// Services in the traces of the endpoint.
-    services: BTreeSet<Name>,
-    /// Other affected endpoints with their highest normal p95.
-    others: BTreeMap<Operation, f64>,
+    pub(super) services: BTreeSet<Name>,
+    /// Other affected endpoints.
+    others: BTreeMap<Operation, Limits>,
     question: Question,
     baseline: Baseline,
     measures: Vec<Measure>,
@@ -46,6 +49,10 @@ pub(super) struct Case {
     requests: Sketch,
     counted: Micros,
     last_request: Micros,
+    /// Time for which the checks must keep passing, so that a pause of a flapping symptom is no recovery.
+    hold: Micros,
+    /// End of the last verification that has failed.
+    last_failure: Micros,
     mitigations: Vec<ActiveMitigation>,
     /// Time of the last start or end of a mitigation.
     changed: Option<Micros>,
@@ -62,11 +69,22 @@ fn examine(
     question: &Question,
 ) -> Option<(Incident, Baseline, Vec<Measure>)> {
     let (context, endpoint) = (Context::new(window, question), question.endpoint.as_ref()?);
+    // A silent endpoint has no traces, so that those of all other endpoints must explain it.
+    let is_silent = Symptom::of(window, question) == Symptom::Silence;
+    let all = Question {
+        endpoint: None,
+        ..question.clone()
+    };
+    let wider = is_silent.then(|| Context::new(window, &all));
     let runbook::Findings {
         mut incident,
         measures,
         ..
-    } = runbook::run(&context, config.slo);
+    } = runbook::run(wider.as_ref().unwrap_or(&context), config.slo);
+    if is_silent {
+        incident.title = Symptom::title(window, question)?;
+        incident.charts = report::charts(window, question, &measures);
+    }
     let own_cause = incident
         .cause
         .as_ref()
@@ -93,16 +111,16 @@ impl Case {
     ) -> Option<Self> {
         let (incident, baseline, measures) = examine(config, window, &question)?;
         let onset = question.incident.start;
-        let services = Context::new(window, &question)
-            .related_services()
-            .into_iter()
-            .cloned()
-            .collect();
+        let endpoint = question.endpoint.clone()?;
+        let event = Symptom::of(window, &question).event();
         let mut case = Self {
-            services,
+            services: BTreeSet::from([endpoint.service.clone()]),
             others: BTreeMap::new(),
             incident: Incident { id, ..incident },
-            endpoint: question.endpoint.clone()?,
+            endpoint,
+            // The detection has needed three episodes, so that a pause is shorter than half of its time.
+            hold: ((question.incident.end - onset) / 2 - VERIFICATION).clamp(0, MAX_HOLD),
+            last_failure: question.incident.end,
             question,
             baseline,
             measures,
@@ -116,7 +134,8 @@ impl Case {
             attempts: 0,
             next_attempt: now,
         };
-        case.note(onset, "The latency rose.".to_owned());
+        case.add_services(window);
+        case.note(onset, format!("{event}."));
         case.note(
             now,
             format!(
@@ -125,6 +144,20 @@ impl Case {
             ),
         );
         Some(case)
+    }
+
+    fn add_services(&mut self, window: &Window) {
+        let context = Context::new(window, &self.question);
+        self.services
+            .extend(context.related_services().into_iter().cloned());
+    }
+
+    /// Returns the time up to which the requests of all related services have arrived, but no time before the detection.
+    pub(super) fn watermark(&self, window: &Window, now: Micros) -> Micros {
+        let watermarks = self.services.iter().map(|it| window.watermark(it, now));
+        watermarks
+            .fold(now, Micros::min)
+            .max(self.question.incident.end)
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -141,31 +174,33 @@ impl Case {
             return false;
         };
         let is_near = |at: Micros| (shift.incident.start - at).abs() <= SAME_ONSET;
-        let is_related = operation.service == self.endpoint.service
-            || self.services.contains(&operation.service);
         if *operation != self.endpoint
-            && is_related
+            && !self.others.contains_key(operation)
             && (is_near(self.question.incident.start) || self.changed.is_some_and(is_near))
         {
-            let usual = window.latency(operation, &shift.baseline).p95();
-            self.others
-                .entry(operation.clone())
-                .or_insert((2.0 * usual).max(usual + detector.min_shift_of(endpoint)));
+            // The spans of a late service were missing when the incident was opened.
+            self.add_services(window);
+            if self.services.contains(&operation.service) {
+                let usual = window.latency(operation, &shift.baseline).p95();
+                let p95 = (2.0 * usual).max(usual + detector.min_shift_of(endpoint));
+                let limits = Limits::new(window, shift, operation, p95);
+                self.others.insert(operation.clone(), limits);
+                if let Some(title) = Symptom::title(window, shift) {
+                    self.note(shift.incident.start, format!("{title}."));
+                }
+            }
         }
         *operation == self.endpoint || self.others.contains_key(operation)
     }
 
     fn check_others(&self, window: &Window, end: Micros) -> Option<RecoveryCheck> {
-        let is_slow = |(endpoint, limit): &(&Operation, &f64)| {
-            window.latency(endpoint, &(end - VERIFICATION..end)).p95() > **limit
-        };
-        let (slow, all) = (
-            self.others.iter().filter(is_slow).count(),
-            self.others.len(),
-        );
+        let period = end - VERIFICATION..end;
+        let others = self.others.iter();
+        let symptoms = others.filter_map(|(it, limits)| limits.symptom(window, it, &period));
+        let (bad, all) = (symptoms.count(), self.others.len());
         (all > 0).then(|| RecoveryCheck {
-            text: format!("Other affected endpoints: {slow} of {all} are slow"),
-            passed: slow == 0,
+            text: format!("Other affected endpoints: {bad} of {all} are slow, failing or silent"),
+            passed: bad == 0,
         })
     }
 
@@ -193,7 +228,7 @@ impl Case {
         let mut health = self.baseline.verify(window, end);
         health.checks.extend(self.check_others(window, end));
         self.follow(mitigations, now);
-        if health.is_slow
+        if health.symptom.is_some()
             && self.changed.is_none()
             && self.reviews_left > 0
             && end >= self.question.incident.end + REVIEW_INTERVAL
@@ -283,10 +318,15 @@ impl Case {
 
     fn update_status(&mut self, health: &Health, delay: &Period) {
         let (is_healthy, now) = (health.checks.iter().all(|check| check.passed), delay.end);
-        let is_unaided = self.mitigations.is_empty() && self.is_settled(delay.start);
+        if !is_healthy {
+            self.last_failure = delay.start;
+        }
+        let is_unaided = self.mitigations.is_empty()
+            && self.is_settled(delay.start)
+            && (self.hold == 0 || delay.start - self.last_failure >= self.hold);
         let text = format!(
             "No relapse for {} seconds without a mitigation",
-            VERIFICATION / SECOND
+            (VERIFICATION + self.hold) / SECOND
         );
         self.incident.checks = [
             &health.checks[..],
@@ -296,11 +336,12 @@ impl Case {
             }],
         ]
         .concat();
-        if health.p95 > 0.0 {
+        if health.p95 > 0.0 || health.symptom.is_some() {
             self.last_request = now;
         }
         let is_expired =
             now - self.question.incident.start > MAX_AGE || now - self.last_request > MAX_IDLE;
+        let relapse = health.symptom.map(|it| format!("{} again.", it.event()));
         let (status, text) = match self.incident.status {
             _ if is_healthy && is_unaided => {
                 (IncidentStatus::Recovered, "The recovery is verified.")
@@ -313,8 +354,8 @@ impl Case {
                 IncidentStatus::Mitigated,
                 "All checks passed with the mitigation.",
             ),
-            IncidentStatus::Mitigated if health.is_slow => {
-                (IncidentStatus::Open, "The latency rose again.")
+            IncidentStatus::Mitigated if let Some(text) = &relapse => {
+                (IncidentStatus::Open, text.as_str())
             }
             _ => return,
         };
@@ -329,7 +370,7 @@ impl Case {
             self.trial = Some((p95.max(health.p95), backlog.max(health.backlog)));
             return None;
         }
-        if !health.is_slow || health.p95 < 0.5 * p95 || health.backlog < 0.9 * backlog {
+        if health.symptom.is_none() || health.p95 < 0.5 * p95 || health.backlog < 0.9 * backlog {
             return None;
         }
         self.note(
@@ -356,7 +397,7 @@ impl Case {
             .as_ref()
             .filter(|suggestion| config.auto.contains(&suggestion.kind))?;
         let is_needed = self.is_open()
-            && health.is_slow
+            && health.symptom.is_some()
             && self.mitigations.is_empty()
             && self.is_settled(delay.start);
         if !is_needed || self.attempts >= MAX_ATTEMPTS || delay.end < self.next_attempt {

@@ -1,3 +1,4 @@
+use crate::detect::Symptom;
 use crate::verify::{Measure, goodput};
 use crate::window::{SLOT, floor};
 use crate::{IncidentChart, Micros, Question, SECOND, Window};
@@ -5,7 +6,7 @@ use crate::{IncidentChart, Micros, Question, SECOND, Window};
 /// Largest number of points in a chart.
 const MAX_POINTS: usize = 240;
 
-/// Returns charts of the latency, the goodput and the metrics of the cause.
+/// Returns charts of the latency, the errors, the goodput and the metrics of the cause.
 pub(crate) fn charts(
     window: &Window,
     question: &Question,
@@ -45,12 +46,24 @@ pub(crate) fn charts(
             ("ms", 1.0),
             p95.filter(|(_, p95)| *p95 > 0.0).collect(),
         ));
+        let errors = starts.clone().filter_map(|at| {
+            let errors = window.latency(endpoint, &(at..at + step)).errors();
+            (errors.trials > 0.0).then_some((at, 100.0 * errors.value()))
+        });
+        let title = format!("Error ratio of {} in %", endpoint.name);
+        let errors = chart(title, errors.collect());
         let rates = starts.map(|at| (at, goodput(window, &endpoint.service, &(at..at + step))));
         charts.push(chart(
             "Successful requests".to_owned(),
             ("req/s", 1.0),
             rates.collect(),
         ));
+        match Symptom::of(window, question) {
+            Symptom::Errors => charts.insert(0, errors),
+            Symptom::Silence => charts.reverse(),
+            Symptom::Latency if errors.values.iter().any(|it| *it > 0.0) => charts.push(errors),
+            Symptom::Latency => {}
+        }
     }
     for measure in measures {
         if let Measure::Series(key) = measure
@@ -67,8 +80,12 @@ pub(crate) fn charts(
 }
 
 /// Appends the newer points, so that a chart can be longer than the window.
-pub(crate) fn extend_charts(charts: &mut [IncidentChart], newer: Vec<IncidentChart>) {
-    for (chart, newer) in charts.iter_mut().zip(newer) {
+pub(crate) fn extend_charts(charts: &mut [IncidentChart], mut newer: Vec<IncidentChart>) {
+    for chart in charts {
+        let Some(place) = newer.iter().position(|it| it.title == chart.title) else {
+            continue;
+        };
+        let newer = newer.remove(place);
         let known = newer
             .seconds
             .partition_point(|at| Some(at) <= chart.seconds.last());

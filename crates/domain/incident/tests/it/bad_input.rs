@@ -11,6 +11,12 @@ fn slow(request: &mut Request) {
     request.statement = 80;
 }
 
+/// Returns a different word without digits for each number.
+fn word(number: u128) -> String {
+    let digits = number.to_string();
+    digits.bytes().map(|it| char::from(it + 49)).collect()
+}
+
 fn small_window() -> Window {
     Window::new(WindowConfig {
         max_bytes: 1 << 20,
@@ -63,7 +69,7 @@ fn wrong_times_and_endless_names_are_counted_and_do_not_displace_the_own_process
     let spans = (1..=2_000).map(|n| {
         Span::request(
             n,
-            Operation::new(&format!("s{}", n % 9), &format!("/{n}")),
+            Operation::new(&format!("s{}", n % 9), &format!("/{}", word(n))),
             10_000 * SECOND,
             1,
         )
@@ -79,6 +85,23 @@ fn wrong_times_and_endless_names_are_counted_and_do_not_displace_the_own_process
     window.advance(20_000 * SECOND);
     assert_eq!(window.trace_bytes(), 0);
     assert!(window.add(second(20_000, |_| {})).is_empty());
+}
+
+#[test]
+fn services_with_endless_names_displace_neither_other_services_nor_their_own_routes() {
+    let mut window = Window::new(WindowConfig::default());
+    for at in 0..END {
+        let mut batch = second(at, |it| it.statement = if at < ONSET { 3 } else { 80 });
+        // The real routes appear when the window is already full.
+        batch.spans.retain(|_| at >= 5);
+        batch.spans.extend((0..120).map(|n| {
+            let (id, service) = (1 + n + 120 * at as u128, ["web", "a", "b"][n as usize % 3]);
+            Span::request(id, Operation::new(service, &word(id)), at * SECOND, 1)
+        }));
+        window.add(batch);
+    }
+    let shifts = Detector::default().shifts(&window, &(0..END * SECOND));
+    assert_eq!(shifts.len(), 2, "{shifts:?}");
 }
 
 #[test]

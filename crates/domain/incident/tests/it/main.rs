@@ -5,6 +5,7 @@
 mod backend;
 mod bad_input;
 mod causes;
+mod detection;
 mod files;
 mod life_cycle;
 mod otlp;

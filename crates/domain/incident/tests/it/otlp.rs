@@ -71,6 +71,19 @@ fn json_has_hexadecimal_ids_and_numbers_with_or_without_quotes() {
 }
 
 #[test]
+fn a_route_names_an_endpoint_and_a_wait_for_messages_is_none() {
+    let json = br#"{"resourceSpans": [{"scopeSpans": [{"spans": [
+        {"name": "/users/ann", "kind": 2, "attributes": [
+            {"key": "http.route", "value": {"stringValue": "/users/:name"}}, {"key": "http.method", "value": {"stringValue": "PUT"}}]},
+        {"name": "poll", "kind": 5, "attributes": [{"key": "messaging.operation.type", "value": {"stringValue": "receive"}}]},
+        {"name": "orders receive", "kind": 5}, {"name": "orders process", "kind": 5}]}]}]}"#;
+    let mut spans = Encoding::Json.decode(Signal::Traces, json).unwrap().spans;
+    spans.retain(|span| span.kind == SpanKind::Request);
+    let names: Vec<_> = spans.iter().map(|span| &*span.operation.name).collect();
+    assert_eq!(names, ["PUT /users/:name", "orders process"]);
+}
+
+#[test]
 fn null_in_json_is_the_default_value() {
     let json = br#"{"resourceLogs": null, "resourceSpans": [{"resource": {"attributes": null}, "scopeSpans": [{"spans": null},
         {"spans": [{"traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": null, "attributes": null}]}]}]}"#;

@@ -27,7 +27,7 @@ pub(crate) struct IncidentPage {
     next_cursor: Option<Uuid>,
     /// `false` if the database is unavailable. The page then contains only recent incidents of this server.
     complete: bool,
-    /// Burn rates of the error budget, from the telemetry that this server has.
+    /// Three burn rates for each service whose telemetry this server has. Its own service is first.
     burn_rates: Vec<BurnRate>,
 }
 

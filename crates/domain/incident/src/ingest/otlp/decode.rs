@@ -60,6 +60,7 @@ impl Process {
             (_, Some("pool")) => SpanKind::PoolWait,
             (_, Some("queue")) => SpanKind::QueueWait,
             (_, Some("job")) => SpanKind::JobWait,
+            (KIND_CONSUMER, _) if is_receive(span) => SpanKind::Internal,
             (KIND_SERVER | KIND_CONSUMER, _) => SpanKind::Request,
             _ if has("db.system") || has("db.system.name") => SpanKind::Statement,
             (KIND_CLIENT | KIND_PRODUCER, _) => SpanKind::Dependency,
@@ -70,6 +71,7 @@ impl Process {
             .or_else(|| text(attributes, "server.address"))
         {
             Some(peer) if kind == SpanKind::Dependency => format!("{} {peer}", span.name).into(),
+            _ if kind == SpanKind::Request => endpoint_name(span),
             _ => span.name.as_str().into(),
         };
         let tags = Tag::ALL
@@ -197,6 +199,25 @@ impl Process {
                 .into(),
             weight: weight(&record.attributes),
         }
+    }
+}
+
+/// Whether a consumer span is the wait for a message, which is long while the queue is idle.
+fn is_receive(span: &messages::Span) -> bool {
+    let keys = ["messaging.operation.type", "messaging.operation"];
+    match keys.iter().find_map(|key| text(&span.attributes, key)) {
+        Some(operation) => operation == "receive",
+        None => span.name.split(' ').any(|word| word == "receive"),
+    }
+}
+
+/// Returns the method and the route of a request, or else the name of its span.
+fn endpoint_name(span: &messages::Span) -> Name {
+    let get = |key| text(&span.attributes, key).filter(|value| !value.is_empty());
+    let method = get("http.request.method").or_else(|| get("http.method"));
+    match get("http.route") {
+        Some(route) => format!("{} {route}", method.unwrap_or_default()).into(),
+        None => span.name.as_str().into(),
     }
 }
 

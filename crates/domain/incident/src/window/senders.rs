@@ -1,0 +1,63 @@
+//! Watermarks: the time up to which the requests of each process have arrived.
+
+use std::collections::BTreeMap;
+
+use super::SLOT;
+use crate::{Micros, Name, SECOND, Span, Tag};
+
+/// Time without a request after which a process no longer delays its service.
+const FORGOTTEN_AFTER: Micros = 150 * SECOND;
+/// Largest number of processes. The spans of further ones count as punctual.
+const MAX_SENDERS: usize = 4_096;
+
+#[derive(Clone, Debug, Default)]
+struct Sender {
+    /// Time of the last export.
+    heard: Micros,
+    /// Age of the oldest request in the last export.
+    delay: Micros,
+    /// End of the newest request.
+    newest: Micros,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Senders {
+    /// Present time; `None` for recorded telemetry, which is complete.
+    now: Option<Micros>,
+    /// Processes by service and instance.
+    by_name: BTreeMap<(Name, Option<Name>), Sender>,
+}
+
+impl Senders {
+    pub(super) fn add(&mut self, request: &Span) {
+        let Some(now) = self.now else { return };
+        let instance = request.tags.iter().find(|(tag, _)| *tag == Tag::Instance);
+        let instance = instance.map(|(_, name)| name.clone());
+        let key = (request.operation.service.clone(), instance);
+        if self.by_name.len() < MAX_SENDERS || self.by_name.contains_key(&key) {
+            let sender = self.by_name.entry(key).or_default();
+            let earlier = if sender.heard == now { sender.delay } else { 0 };
+            *sender = Sender {
+                heard: now,
+                delay: earlier.max(now - request.end()),
+                newest: sender.newest.max(request.end()),
+            };
+        }
+    }
+
+    pub(super) fn advance(&mut self, now: Micros) {
+        self.now = Some(now);
+        self.by_name
+            .retain(|_, sender| (now - sender.heard).abs() < FORGOTTEN_AFTER);
+    }
+
+    /// Returns the watermark of the slowest process. That of an idle or dead process follows the clock with its last delay.
+    pub(super) fn watermark(&self, service: &Name) -> Option<Micros> {
+        let now = self.now?;
+        self.by_name
+            .range((service.clone(), None)..)
+            .take_while(|((other, _), _)| other == service)
+            .map(|(_, sender)| sender.newest.max(now - sender.delay - SLOT))
+            .min()
+    }
+}
