@@ -27,8 +27,10 @@ const MIN_QUEUE_SHIFT: Micros = 2 * SECOND;
 const MIN_DURATION: Micros = 20 * SECOND;
 /// Largest number of slots with requests after the onset of errors or of flapping latency.
 const MAX_SLOTS_AFTER: usize = 90;
+/// Smallest number of these slots that show the symptom.
+const MIN_BAD_SLOTS: usize = 9;
 /// Smallest increases of the error ratio, and of the share of very slow requests.
-pub(crate) const MIN_ERRORS: f64 = 0.02;
+pub(crate) const MIN_ERRORS: f64 = 0.05;
 const MIN_FLAPPING: f64 = 0.1;
 
 /// Detector for a p95 that has at least doubled, for a rising error ratio, and for flapping latency.
@@ -158,14 +160,17 @@ fn rise(
     let (old, new, onset) = (sums[split], between(split, all), *slots[split].0);
     let limit = (MIN_FACTOR * old.value()).max(old.value() + min_rise);
     let bound = |third: usize| split + (third * (all - split)).div_ceil(3);
+    let is_bad = |share: Share| share.value() >= limit.max(new.value() / 4.0);
     let is_high = |third: usize| {
         let share = between(bound(third), bound(third + 1));
-        share.value() >= limit.max(new.value() / 4.0) && share.exceeds(old) >= MIN_LIKELIHOOD / 4.0
+        is_bad(share) && share.exceeds(old) >= MIN_LIKELIHOOD / 4.0
     };
+    let bad_slots = (split..all).filter(|place| is_bad(between(*place, place + 1)));
     let is_confirmed = split >= MIN_POINTS
         && all - split <= MAX_SLOTS_AFTER
         && slots[all - 1].0 + SLOT - onset >= MIN_DURATION
         && likelihood >= MIN_LIKELIHOOD
+        && bad_slots.count() >= MIN_BAD_SLOTS
         && between(all - 3, all).value() >= limit
         && (0..3).all(is_high);
     let start = *slots[split.saturating_sub(MAX_BEFORE)].0;

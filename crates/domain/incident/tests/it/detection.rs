@@ -129,7 +129,7 @@ fn flapping_latency_is_one_incident_that_outlasts_its_pauses() {
     let flap = |at, request: &mut Request| {
         request.statement = if at % 40 < 6 { 200 } else { 3 };
     };
-    Arrivals::of_shop(flap, |at, _| Some(at)).incident(90);
+    Arrivals::of_shop(flap, |at, _| Some(at)).incident(96);
 }
 
 #[test]
@@ -236,7 +236,8 @@ fn each_recorded_fault_opens_one_incident() {
             let onset = label["onset"].as_i64();
             let times: Vec<_> = opened.iter().map(|at| at - onset.unwrap_or(0)).collect();
             let titles: Vec<_> = investigator.incidents().map(|it| &it.title).collect();
-            let in_time = 0..=30 + gateway.max(others);
+            // While the table is locked, a third of the slots has no finished request.
+            let in_time = 0..=if name == "table-lock" { 35 } else { 30 } + gateway.max(others);
             assert!(
                 times.len() == onset.iter().len() && times.iter().all(|it| in_time.contains(it)),
                 "{name}, {gateway} and {others} s late: {titles:?} after {times:?} s"
