@@ -6,7 +6,7 @@ use std::time::Duration;
 use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreError};
+use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
 use crate::Entry;
 
@@ -28,6 +28,11 @@ pub const MIGRATIONS: Migrations = Migrations {
 /// Id of the newest applied entry by subject.
 pub(crate) type Applied = BTreeMap<String, Uuid>;
 
+/// Returns the database with a reserved connection, because mitigations are needed most while the pool is exhausted.
+fn reserved(store: &Store) -> Backend {
+    store.backend().reserved(Reserved::Feed)
+}
+
 /// Appends an entry whose effect ends after `remaining`. A repeated call changes nothing.
 pub(crate) async fn append(
     store: &Store,
@@ -35,7 +40,7 @@ pub(crate) async fn append(
     remaining: Duration,
 ) -> Result<(), StoreError> {
     let (id, subject, json) = (entry.id, entry.action.subject(), to_json(entry));
-    match store.backend() {
+    match &reserved(store) {
         Backend::Sqlite(sqlite) => {
             let ends_at = store.clock().now().saturating_add(remaining).as_micros();
             let append = move |connection: &Connection| -> Result<(), StoreError> {
@@ -84,7 +89,7 @@ pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), S
 
 /// Reads the newest entry of each subject with its remaining time. Entries with switches of a newer release are skipped.
 pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, StoreError> {
-    let rows: Vec<(String, i64)> = match store.backend() {
+    let rows: Vec<(String, i64)> = match &reserved(store) {
         Backend::Sqlite(sqlite) => {
             let now = [store.clock().now().as_micros()];
             let read = move |connection: &Connection| {
@@ -112,7 +117,7 @@ pub(crate) async fn history(
     before: Uuid,
     limit: u32,
 ) -> Result<Vec<Entry>, StoreError> {
-    let rows: Vec<(String,)> = match store.backend() {
+    let rows: Vec<(String,)> = match &reserved(store) {
         Backend::Sqlite(sqlite) => {
             let page = (*before.as_bytes(), limit);
             let read = move |connection: &Connection| {
@@ -140,7 +145,7 @@ pub(crate) async fn register(
     lifetime: Duration,
 ) -> Result<(), StoreError> {
     let (server, applied) = (server.to_owned(), to_json(applied));
-    match store.backend() {
+    match &reserved(store) {
         Backend::Sqlite(sqlite) => {
             let now = store.clock().now();
             let register = move |connection: &Connection| -> Result<(), StoreError> {
@@ -167,7 +172,7 @@ pub(crate) async fn register(
 
 /// Lists up to 1,000 registered servers by name.
 pub(crate) async fn servers(store: &Store) -> Result<Vec<(String, Applied)>, StoreError> {
-    let rows: Vec<(String, String)> = match store.backend() {
+    let rows: Vec<(String, String)> = match &reserved(store) {
         Backend::Sqlite(sqlite) => {
             let now = [store.clock().now().as_micros()];
             let read = move |connection: &Connection| {

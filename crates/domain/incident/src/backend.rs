@@ -5,7 +5,7 @@ use std::time::Duration;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreError};
+use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
 use crate::Incident;
 
@@ -134,7 +134,8 @@ pub async fn acquire(
     holder: &str,
     lifetime: Duration,
 ) -> Result<Option<i64>, StoreError> {
-    match store.backend() {
+    // An exhausted pool can be the reason for the mitigation.
+    match &store.backend().reserved(Reserved::Feed) {
         Backend::Sqlite(sqlite) => {
             let now = store.clock().now();
             let row = (

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::json;
+use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{
     Postgres, PostgresOptions, Process, Redis, RedisOptions, TempDir, assert_contains, eventually,
     hold,
@@ -15,6 +16,7 @@ use crate::process::{
     Arguments as _, DEADLINE, directory_with_database, fail, new_key, stanchion, succeed,
 };
 use crate::server::{Fetch as _, Server, product, serve, status};
+use crate::site::Site;
 
 const NO_SEARCH: &str = "start quiet --disable search --reason outage --author Ann --ttl";
 
@@ -111,6 +113,46 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     assert_contains(&complaint, &servers[0].base);
     assert!(is_search_off(&servers[1]).await);
     postgres.resume().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_mitigation_reaches_all_servers_while_their_pools_are_exhausted() {
+    const WAITING: &str = "SELECT count(*) >= 4 FROM pg_stat_activity \
+        WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let site = Site::on_postgres().await.migrated().await;
+    let start = || {
+        // One connection of each pool listens for notifications.
+        let process = site.serve().env("STANCHION_DATABASE__MAX_CONNECTIONS", "3");
+        let process = process.env("STANCHION_STOCK__DEADLINE_MS", "60000");
+        let process = process.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "3600000");
+        let process = process.env("STANCHION_DATABASE__STATEMENT_TIMEOUT_MS", "3600000");
+        Server::with_key(process.env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "3600000"))
+    };
+    let servers = [start().await, start().await];
+    let other = PgConnection::connect(site.postgres().url()).await;
+    let mut other = other.expect("a session");
+    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_stock.stock");
+    lock.execute(&mut other).await.expect("a lock");
+    for n in 0..40 {
+        let read = servers[n % 2].request(Method::GET, &format!("/v1/stock/{n}"));
+        tokio::spawn(read.send());
+    }
+    let is_exhausted = || async { site.postgres().psql(WAITING).await.trim() == "t" };
+    eventually("all connections wait", DEADLINE, is_exhausted).await;
+
+    // The server has never seen this key, so that it must query the database.
+    let key = new_key(site.command(&[]), "ops").await;
+    let run = |n: usize, line: &str| succeed(mitigate(site.path(), &key, &servers[n..=n], line));
+    let start = "start calm --limit class:lists --rate 1 --reason pool --ttl 10m";
+    assert_contains(&run(0, &format!("{start} --dry-run")).await, "dry run");
+    for (line, is_active) in [(start, true), ("end calm", false)] {
+        run(0, line).await;
+        let has_arrived = || async { run(1, "list").await.contains("calm") == is_active };
+        eventually("the other server follows", DEADLINE, has_arrived).await;
+    }
+    assert_contains(&run(1, "history").await, "calm");
+    assert!(is_exhausted().await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
