@@ -126,6 +126,12 @@ impl Mitigations {
         (class != Class::Control).then(|| self.0.traffic.route(name, class))
     }
 
+    /// Lists the registered routes of a class, in any order.
+    #[must_use]
+    pub fn routes_of(&self, class: Class) -> Vec<String> {
+        self.0.traffic.routes_of(class)
+    }
+
     /// Counts a request that depends on a switch, and returns the value of the switch.
     #[must_use]
     pub fn check_switch(&self, switch: &Switch) -> SwitchState {

@@ -109,6 +109,12 @@ impl Traffic {
         }))
     }
 
+    pub(crate) fn routes_of(&self, class: Class) -> Vec<String> {
+        let routes = self.routes.lock().unwrap_or_else(PoisonError::into_inner);
+        let routes = routes.values().filter(|route| route.class == class);
+        routes.map(|route| route.name.clone()).collect()
+    }
+
     pub(crate) fn add(&self, request: &Request<'_>, now_us: u64) {
         request.route.requests.add(now_us);
         self.classes[request.route.class as usize].add(now_us);

@@ -11,7 +11,7 @@ use crate::slo::SloHistory;
 use crate::verify::VERIFICATION;
 use crate::{
     BurnRate, Detector, Incident, Micros, Name, Question, SECOND, Slo, Suggestion, SuggestionKind,
-    Window,
+    TrafficClass, Window,
 };
 use case::Case;
 
@@ -36,6 +36,8 @@ pub struct InvestigatorConfig {
     pub max_share: f64,
     /// Time to live of mitigations.
     pub ttl_seconds: u32,
+    /// Classes of traffic, the most important first.
+    pub classes: Vec<TrafficClass>,
 }
 
 impl InvestigatorConfig {
@@ -49,6 +51,7 @@ impl InvestigatorConfig {
             auto: Vec::new(),
             max_share: 0.2,
             ttl_seconds: 300,
+            classes: Vec::new(),
         }
     }
 }
@@ -103,6 +106,11 @@ impl Investigator {
             cases: Vec::new(),
             services: BTreeMap::new(),
         }
+    }
+
+    /// Replaces [`InvestigatorConfig::classes`], because a server registers its routes later.
+    pub fn set_classes(&mut self, classes: Vec<TrafficClass>) {
+        self.config.classes = classes;
     }
 
     /// Looks for new incidents, and updates the open ones. Call it every two seconds.

@@ -26,4 +26,5 @@ pub use investigator::{ActiveMitigation, Command, Investigator, InvestigatorConf
 pub use model::*;
 pub use runbook::{Question, investigate};
 pub use slo::{BurnRate, Slo};
+pub use suggest::TrafficClass;
 pub use window::{Defect, Window, WindowConfig};

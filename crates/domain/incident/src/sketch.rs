@@ -76,6 +76,17 @@ impl Sketch {
         self.admitted() - self.count(&[Outcome::Success, Outcome::Failure], duration)
     }
 
+    /// Estimates the total duration of the admitted requests.
+    pub(crate) fn time(&self) -> f64 {
+        let counts = self.counts.iter();
+        counts
+            .filter(|((_, outcome), _)| *outcome != Outcome::Rejection)
+            .map(|((bucket, _), count)| {
+                f64::from(*count) * (f64::from(*bucket) / PER_OCTAVE).exp2()
+            })
+            .sum()
+    }
+
     /// Returns a quantile of the admitted requests in microseconds; 0 without requests.
     pub(crate) fn quantile(&self, quantile: f64) -> f64 {
         let mut rank = quantile * self.admitted();

@@ -4,9 +4,46 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::runbook::{Context, request_rate, slow_group};
+use crate::sketch::Sketch;
 use crate::statistics::ratio;
 use crate::window::seconds;
-use crate::{CauseKind, IncidentCause, Name, Operation, Suggestion, SuggestionKind, Tag};
+use crate::{
+    CauseKind, IncidentCause, InvestigatorConfig, Name, Operation, Period, Suggestion,
+    SuggestionKind, Tag,
+};
+
+/// Class with the reservations, and class that needs no database.
+const SALES: &str = "sales";
+const SEARCHES: &str = "searches";
+/// Smallest share of the time of all requests for which the shedding of a class is a real relief.
+const MIN_LOAD: f64 = 0.1;
+
+/// Routes of the same importance, which a mitigation can limit together.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TrafficClass {
+    /// Name, such as `lists`.
+    pub name: String,
+    /// Routes, such as `GET /v1/products`.
+    pub routes: Vec<String>,
+}
+
+impl TrafficClass {
+    fn requests(&self, context: &Context<'_>, service: &str, period: &Period) -> Sketch {
+        let latency = |name: &String| {
+            context
+                .window
+                .latency(&Operation::new(service, name), period)
+        };
+        Sketch::sum(&Vec::from_iter(self.routes.iter().map(latency)))
+    }
+
+    fn rate(&self, context: &Context<'_>, service: &str, period: &Period) -> f64 {
+        ratio(
+            self.requests(context, service, period).admitted(),
+            seconds(period),
+        )
+    }
+}
 
 /// Kind, target and requests per second of all servers.
 type Choice = (SuggestionKind, String, f64);
@@ -15,10 +52,10 @@ type Choice = (SuggestionKind, String, f64);
 pub(crate) fn suggest(
     context: &Context<'_>,
     cause: &IncidentCause,
-    ttl_seconds: u32,
+    config: &InvestigatorConfig,
 ) -> Option<Suggestion> {
-    let service = Name::from(cause.service.as_str());
-    let (kind, target, rate) = choose(context, &service, cause)?;
+    let (service, ttl_seconds) = (&config.service, config.ttl_seconds);
+    let (kind, target, rate) = choose(context, config, cause.kind, &cause.subject)?;
     // Targets come from telemetry, and operators paste the command into a shell.
     if !target
         .chars()
@@ -29,7 +66,7 @@ pub(crate) fn suggest(
     let requests = context.traces[1]
         .iter()
         .flat_map(|trace| &trace.spans)
-        .filter(|span| span.operation.service == service);
+        .filter(|span| span.operation.service == *service);
     let servers: BTreeSet<_> = requests
         .flat_map(|span| &span.tags)
         .filter(|(tag, _)| *tag == Tag::Instance)
@@ -47,7 +84,7 @@ pub(crate) fn suggest(
     let command = format!(
         "stanchion mitigate start {name} {effect} --ttl {ttl_seconds}s --reason '{reason}'"
     );
-    let affected_share = affected_share(context, &service, (kind, &target, rate)).clamp(0.0, 1.0);
+    let affected_share = affected_share(context, config, (kind, &target, rate)).clamp(0.0, 1.0);
     Some(Suggestion {
         kind,
         target,
@@ -59,9 +96,10 @@ pub(crate) fn suggest(
 
 fn affected_share(
     context: &Context<'_>,
-    service: &Name,
+    config: &InvestigatorConfig,
     (kind, target, limit): (SuggestionKind, &str, f64),
 ) -> f64 {
+    let service = &config.service;
     let period = if kind == SuggestionKind::Limit {
         &context.rate_baseline()
     } else {
@@ -73,7 +111,10 @@ fn affected_share(
     let affected = match kind {
         SuggestionKind::Limit => with(Tag::Client),
         SuggestionKind::Disable => with(Tag::Feature),
-        SuggestionKind::Shed => of_route(name) - limit,
+        SuggestionKind::Shed => match config.classes.iter().find(|class| class.name == name) {
+            Some(class) => class.rate(context, service, period) - limit,
+            None => of_route(name) - limit,
+        },
         SuggestionKind::Degrade => of_route("GET /v1/products") + of_route("GET /v1/categories"),
         SuggestionKind::Pause => 0.0,
     };
@@ -83,36 +124,34 @@ fn affected_share(
     )
 }
 
-fn choose(context: &Context<'_>, service: &Name, cause: &IncidentCause) -> Option<Choice> {
+fn choose(
+    context: &Context<'_>,
+    config: &InvestigatorConfig,
+    kind: CauseKind,
+    subject: &str,
+) -> Option<Choice> {
     use CauseKind::*;
-    let subject = &cause.subject;
+    let service = &config.service;
+    let is_sale = |route: &str| {
+        let mut sales = config.classes.iter().filter(|class| class.name == SALES);
+        sales.any(|class| class.routes.iter().any(|it| it == route))
+    };
+    let slow_route = || {
+        let endpoint = context.question.endpoint.as_ref()?;
+        let (route, _) = context.window.routes(service).find(|it| it.0 == endpoint)?;
+        Some(shed(route, rates(context, route)[0] / 2.0))
+    };
     let feature = || {
         slow_group(context, Tag::Feature)
             .map(|feature| (SuggestionKind::Disable, feature.to_string(), 0.0))
     };
-    match cause.kind {
-        GreedyClient => {
-            let group = (Tag::Client, subject.as_str().into());
-            let usual = request_rate(
-                context.window,
-                service,
-                Some(&group),
-                &context.rate_baseline(),
-            );
-            let scope = if subject.parse::<IpAddr>().is_ok() {
-                "client"
-            } else {
-                "key"
-            };
-            Some((
-                SuggestionKind::Limit,
-                format!("{scope}:{subject}"),
-                (1.5 * usual).max(1.0),
-            ))
-        }
-        ExpensiveFeature => Some((SuggestionKind::Disable, subject.clone(), 0.0)),
+    match kind {
+        GreedyClient => Some(limit_client(context, service, subject)),
+        ExpensiveFeature => Some((SuggestionKind::Disable, subject.to_owned(), 0.0)),
         PoisonJobs => Some((SuggestionKind::Pause, format!("queue.{subject}"), 0.0)),
-        HotSku | TrafficSurge => limit_growth(context, service, |_| true),
+        HotSku => limit_growth(context, service, |_| true),
+        TrafficSurge => limit_growth(context, service, |route| !is_sale(route))
+            .or_else(|| limit_growth(context, service, |_| true)),
         QueueBacklog => limit_growth(context, service, |route| {
             ["/jobs", "/jobs/bulk", "/images"]
                 .iter()
@@ -120,25 +159,57 @@ fn choose(context: &Context<'_>, service: &Name, cause: &IncidentCause) -> Optio
         }),
         ColdCache | NetworkDelay => Some((SuggestionKind::Degrade, "stale-reads".to_owned(), 0.0)),
         SlowStatement | SlowCode | SlowDependency | RepeatedCalls => feature(),
-        LockPileUp | PoolExhaustion | Queueing | CpuLoad | MemoryPressure | IoSaturation => {
-            feature().or_else(|| {
-                let endpoint = context.question.endpoint.as_ref()?;
-                let (route, _) = context
-                    .window
-                    .routes(service)
-                    .find(|(route, _)| *route == endpoint)?;
-                Some(shed(route, rates(context, route)[0] / 2.0))
-            })
-        }
+        // Other routes do not hold the lock or fill the queue, and a limit on sales would also reject the buyers of other SKUs.
+        LockPileUp | Queueing => feature()
+            .or_else(|| slow_route().filter(|it| !is_sale(it.1.trim_start_matches("route:")))),
+        PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
+            .or_else(|| shed_class(context, config, kind))
+            .or_else(slow_route),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment => None,
     }
+}
+
+/// Limits a key or an address to 1.5 times its usual rate.
+fn limit_client(context: &Context<'_>, service: &Name, client: &str) -> Choice {
+    let (group, period) = ((Tag::Client, client.into()), context.rate_baseline());
+    let usual = request_rate(context.window, service, Some(&group), &period);
+    let target = match client.parse::<IpAddr>() {
+        Ok(_) => format!("client:{client}"),
+        Err(_) => format!("key:{client}"),
+    };
+    (SuggestionKind::Limit, target, (1.5 * usual).max(1.0))
+}
+
+/// Limits a class other than sales to half of its usual rate: the least important one with a real load, or else the busiest one.
+fn shed_class(
+    context: &Context<'_>,
+    config: &InvestigatorConfig,
+    kind: CauseKind,
+) -> Option<Choice> {
+    let (service, incident) = (&config.service, &context.question.incident);
+    let needs_database = matches!(kind, CauseKind::PoolExhaustion | CauseKind::IoSaturation);
+    let classes = config.classes.iter().filter(|class| {
+        class.name != SALES
+            && !(needs_database && class.name == SEARCHES)
+            && class.rate(context, service, incident) > 1.0
+    });
+    let time = |class: &TrafficClass| class.requests(context, service, incident).time();
+    let least = MIN_LOAD * context.window.requests(service, incident).time();
+    let class = (classes.clone().rfind(|class| time(class) >= least))
+        .or_else(|| classes.max_by(|one, other| time(one).total_cmp(&time(other))))?;
+    let rate = class.rate(context, service, &context.rate_baseline()) / 2.0;
+    Some((
+        SuggestionKind::Shed,
+        format!("class:{}", class.name),
+        rate.max(1.0),
+    ))
 }
 
 /// Limits the route with the most additional requests to 1.5 times its usual rate.
 fn limit_growth(
     context: &Context<'_>,
     service: &Name,
-    is_candidate: fn(&str) -> bool,
+    is_candidate: impl Fn(&str) -> bool,
 ) -> Option<Choice> {
     let routes = context
         .window
@@ -167,4 +238,49 @@ fn shed(route: &Operation, rate: f64) -> Choice {
         format!("route:{}", route.name),
         rate.max(1.0),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Batch, Question, SECOND, Span, Window, WindowConfig};
+
+    /// Returns the target for slow sales, if each class has one route with these requests per second.
+    fn target(kind: CauseKind, rates: [i64; 4]) -> Option<String> {
+        let mut config = InvestigatorConfig::new("shop");
+        let (mut window, mut batch) = (Window::new(WindowConfig::default()), Batch::default());
+        for (name, rate) in [SALES, "reads", "lists", SEARCHES].into_iter().zip(rates) {
+            let route = Operation::new("shop", &format!("GET /{name}"));
+            let (name, routes) = (name.to_owned(), vec![route.name.to_string()]);
+            config.classes.push(TrafficClass { name, routes });
+            for n in 0..20 * rate {
+                let trace = batch.spans.len() as u128 + 1;
+                batch
+                    .spans
+                    .push(Span::request(trace, route.clone(), n * SECOND / rate, 900));
+            }
+        }
+        window.add(batch);
+        let question = Question {
+            endpoint: Some(Operation::new("shop", "GET /sales")),
+            baseline: 0..10 * SECOND,
+            incident: 10 * SECOND..20 * SECOND,
+        };
+        Some(choose(&Context::new(&window, &question), &config, kind, "")?.1)
+    }
+
+    #[test]
+    fn the_least_important_class_with_a_real_load_is_shed_and_sales_are_last() {
+        use CauseKind::*;
+        for (kind, rates, expected) in [
+            (CpuLoad, [20, 20, 20, 20], Some("class:searches")),
+            (MemoryPressure, [20, 20, 20, 2], Some("class:lists")),
+            (PoolExhaustion, [20, 20, 20, 20], Some("class:lists")),
+            (IoSaturation, [90, 4, 2, 0], Some("class:reads")),
+            (CpuLoad, [20, 0, 0, 0], Some("route:GET /sales")),
+            (LockPileUp, [20, 20, 20, 20], None),
+        ] {
+            assert_eq!(target(kind, rates).as_deref(), expected, "{kind:?}");
+        }
+    }
 }

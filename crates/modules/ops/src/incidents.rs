@@ -108,6 +108,7 @@ impl Incidents {
             window.advance(now);
             count(&window.add_own(own));
             gauge!("stanchion_incident_trace_bytes").set(window.trace_bytes() as f64);
+            investigator.set_classes(inner.actions.classes());
             let commands = investigator.tick(window, now, &inner.actions.active());
             lock(&inner.published).update(investigator, now);
             commands

@@ -50,6 +50,7 @@ impl IncidentSection {
             auto: self.auto.clone(),
             max_share: f64::from(self.auto_max_percent) / 100.0,
             ttl_seconds: self.ttl_seconds,
+            classes: Vec::new(),
         }
     }
 

@@ -89,7 +89,7 @@ fn examine(
         .cause
         .as_ref()
         .filter(|cause| cause.service == *config.service);
-    incident.suggestion = own_cause.and_then(|cause| suggest(&context, cause, config.ttl_seconds));
+    incident.suggestion = own_cause.and_then(|cause| suggest(&context, cause, config));
     incident.status = IncidentStatus::Open;
     let min_shift = config
         .detector

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use crate::CauseKind;
 
-/// A latency shift with its causes, evidence and history.
+/// A latency shift, a rise of errors or an outage, with its causes, evidence and history.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
 pub struct Incident {
     /// Id; nil for recorded telemetry.
@@ -165,7 +165,7 @@ pub struct Evidence {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SuggestionKind {
-    /// Limit the rate of a route.
+    /// Limit the rate of a route or of a class of traffic.
     Shed,
     /// Limit the rate of a client.
     Limit,

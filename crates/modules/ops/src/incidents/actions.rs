@@ -7,8 +7,10 @@ use std::error::Error;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use stanchion_guard::{Action, Active, Effect, Mitigation, Mitigations, Origin};
-use stanchion_incident::{ActiveMitigation, Command, Suggestion, SuggestionKind, backend};
+use stanchion_guard::{Action, Active, Class, Effect, Mitigation, Mitigations, Origin};
+use stanchion_incident::{
+    ActiveMitigation, Command, Suggestion, SuggestionKind, TrafficClass, backend,
+};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
 
@@ -42,6 +44,14 @@ impl Actions {
             incident: self.incident_of(active),
         };
         self.mitigations.active().iter().map(describe).collect()
+    }
+
+    pub(super) fn classes(&self) -> Vec<TrafficClass> {
+        let describe = |class: Class| TrafficClass {
+            name: class.as_str().to_owned(),
+            routes: self.mitigations.routes_of(class),
+        };
+        Class::ALL.map(describe).into()
     }
 
     fn incident_of(&self, active: &Active) -> Option<Uuid> {
