@@ -118,6 +118,13 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         }
     }
 
+    /// Marks a page that an operator needs during an incident. No mitigation or rate limit applies, and it is shed last.
+    #[must_use]
+    pub fn for_operators(mut self) -> Self {
+        self.info.class = Class::Control;
+        self
+    }
+
     /// Sets the limits on concurrency and time.
     #[must_use]
     pub fn kind(mut self, kind: RouteKind) -> Self {

@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use stanchion_web::conditional::IfNoneMatch;
 use stanchion_web::problem::{Problem, ProblemKind};
-use stanchion_web::{Host, Module, Route, RouteKind};
+use stanchion_web::{Host, Module, Route};
 
 use crate::files::{self, File};
 
@@ -65,10 +65,9 @@ impl Console {
 
 impl Module for Console {
     fn routes() -> Vec<Route<Arc<Self>>> {
-        // Light routes are not shed, and an operator needs the console most when the server is overloaded.
         vec![
-            Route::page("/", index).kind(RouteKind::Light),
-            Route::page("/console/{*path}", file).kind(RouteKind::Light),
+            Route::page("/", index).for_operators(),
+            Route::page("/console/{*path}", file).for_operators(),
         ]
     }
 

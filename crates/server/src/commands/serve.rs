@@ -159,8 +159,12 @@ fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> S
     };
     // Browsers do not send a fragment, so that the key reaches no log.
     let sign_in = key.map(|key| format!("#key={key}")).unwrap_or_default();
+    let console = match session.config.console.enabled {
+        true => format!("\n  console    {base}/{sign_in}"),
+        false => String::new(),
+    };
     let mut text = format!(
-        "Stanchion {} listens on {base}\n  console    {base}/{sign_in}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
+        "Stanchion {} listens on {base}{console}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
          metrics    {metrics}/metrics\n  database   {}",
         env!("CARGO_PKG_VERSION"),
         session.config.database.url

@@ -15,8 +15,8 @@ use stanchion_web::keys::{Keys, NewKey};
 
 use crate::demo;
 
-/// Name of the demo keys. Older demo keys are found by it.
-const KEY_NAME: &str = "demo admin";
+/// Scope that marks the keys of a filled demo. It allows nothing, and no user can give it to a key.
+const MARK: &str = "demo";
 /// Number of products in a transaction.
 const BATCH: usize = 500;
 /// One of this number of products has views. It is prime, so that they belong to different categories.
@@ -33,22 +33,25 @@ const KEYS: u32 = 200;
 /// The key is created last. So a database with a demo key, even a revoked one, began as a demo and is not filled again.
 pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<ApiKey> {
     let earlier = demo_keys(keys).await?;
+    let mut scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
     if earlier.is_empty() {
         ensure!(
             may_fill(products.catalog()).await?,
             "cannot start a demo: the database has products and did not begin as a demo; leave out `--demo`, or start in an empty \
              directory"
         );
-        match products.check_writable() {
-            Ok(()) => fill(products.catalog(), products.stock()).await?,
-            Err(error) => tracing::warn!(%error, "cannot fill the demo catalog"),
+        if let Err(error) = products.check_writable() {
+            tracing::warn!(%error, "cannot fill the demo catalog");
+            return new_key(keys, scopes).await;
         }
+        fill(products.catalog(), products.stock()).await?;
     }
     // The keys of a server that has crashed are useless, but lists would show them as valid.
     for id in earlier {
         keys.revoke_with_descendants(id).await?;
     }
-    new_key(keys).await
+    scopes.push(MARK.to_owned());
+    new_key(keys, scopes).await
 }
 
 async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
@@ -187,10 +190,9 @@ async fn may_fill(catalog: &Catalog) -> anyhow::Result<bool> {
     Ok(true)
 }
 
-async fn new_key(keys: &Keys) -> anyhow::Result<ApiKey> {
-    let scopes = Scope::ALL.map(|scope| scope.to_string()).to_vec();
+async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
     let new = NewKey {
-        name: KEY_NAME.to_owned(),
+        name: "demo admin".to_owned(),
         scopes,
         expires_in: None,
         created_by: None,
@@ -212,12 +214,8 @@ async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<stanchion_kernel::Uuid>> {
         let page = keys.list(before, KEYS).await?;
         found.extend(
             page.iter()
-                .filter(|key| key.name == KEY_NAME && key.created_by.is_none())
+                .filter(|key| key.scopes.iter().any(|scope| scope == MARK))
                 .map(|key| key.id),
-        );
-        ensure!(
-            found.len() < 10_000,
-            "there are too many keys named {KEY_NAME:?}"
         );
         match page.last() {
             Some(last) if page.len() == KEYS as usize => before = Some(last.id),

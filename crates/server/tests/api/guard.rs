@@ -298,6 +298,18 @@ async fn a_limit_of_a_key_affects_neither_other_callers_nor_its_own_end() {
 }
 
 #[tokio::test]
+async fn no_mitigation_locks_an_operator_out_of_the_console() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::Ops]).await;
+    let limit = json!({"scope": "class:lists", "requests_per_second": 0});
+    start(&world, &key, "lists", limit).await;
+    assert_eq!(world.get("/v1/products").status().await, 503);
+    for path in ["/", "/console/main.js", "/v1/keys/current", "/v1/overview"] {
+        assert_eq!(world.get_as(&key, path).status().await, 200, "{path}");
+    }
+}
+
+#[tokio::test]
 async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
     let world = World::start().await;
     let key = world.key(&Scope::ALL).await;

@@ -355,7 +355,7 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
     let known = world.get_as(&reader, "/v1/products").fetch().await;
     assert_eq!(known.status(), StatusCode::OK);
     assert!(!known.headers().contains_key("ratelimit"));
-    for path in ["/healthz", "/readyz", "/metrics"] {
+    for path in ["/healthz", "/readyz", "/metrics", "/console/main.js"] {
         let probe = world.get(path).fetch().await;
         assert_eq!(probe.status(), StatusCode::OK, "{path}");
         assert!(!probe.headers().contains_key("ratelimit"), "{path}");

@@ -212,6 +212,8 @@ async fn a_demo_start_refuses_a_catalog_with_other_products() {
     let directory = TempDir::new().expect("a directory");
     let line = crate::server::product("KIT-000001").to_string();
     import(stanchion(directory.path()), line.as_bytes()).await;
+    let lookalike = ["key", "create", "--name", "demo admin", "--scopes", "ops"];
+    succeed(stanchion(directory.path()).args(lookalike)).await;
     let complaint = fail(serve(directory.path()).arg("--demo")).await;
     assert_contains(&complaint, "did not begin as a demo");
     let exported = succeed(stanchion(directory.path()).arg("export")).await;

@@ -114,9 +114,10 @@ impl RouteState {
                 info.kind,
                 RouteKind::Ordinary | RouteKind::Light | RouteKind::Download
             );
-        // An orchestrator restarts a server whose probes fail. A probe with credentials is limited, because a client could guess them.
-        let limits = match (info.kind, info.access) {
-            (RouteKind::Probe, Access::Open) => &[],
+        // An orchestrator restarts a server whose probes fail, and an operator needs the console. A route with credentials is limited,
+        // because a client could guess them.
+        let limits = match (info.class, info.access) {
+            (Class::Control, Access::Open) => &[],
             _ => shared.services.route_limits.as_slice(),
         };
         Self {
