@@ -63,14 +63,13 @@ async function download(id) {
 }
 
 /** @param {Incident} incident */
-function summary({ cause, causes, impact }) {
+function summary({ cause, impact }) {
   /** @param {string} label @param {string} value @param {Child} detail */
   const cell = (label, value, detail) => h("div", {}, h("span", {}, label), h("strong", {}, value), h("small", {}, detail));
-  const others = causes.slice(1).map((other) => `; also ${causeOf(other)} in ${other.service}`);
   return h(
     "section",
     { class: "card summary", "aria-label": "Finding" },
-    cell("Cause", causeOf(cause), cause ? [`in ${cause.service}`, others] : "No candidate has enough evidence."),
+    cell("Cause", causeOf(cause), cause ? `in ${cause.service}` : "No candidate has enough evidence."),
     cell("Confidence", percent(cause?.confidence), "estimated from the evidence"),
     cell("Slow or failed", number(impact.bad_requests), `of ${plural(impact.requests, "request")}`),
     cell("Error budget used", `${number(100 * impact.budget_used, 2)}%`, "of the budget for 30 days"),
