@@ -2,11 +2,18 @@
 
 /** @typedef {number | null | undefined} Value */
 
+/** @type {Record<string, Intl.NumberFormat>} Creating a format is slow, and a keystroke in the catalog formats hundreds of numbers. */
+const formats = {};
+
+/** @param {Value} value @param {Intl.NumberFormatOptions} options */
+const format = (value, options) =>
+  value == null ? "–" : (formats[JSON.stringify(options)] ??= new Intl.NumberFormat(undefined, options)).format(value);
+
 /** @param {Value} value @param {number} [digits] Largest number of decimal places. */
-export const number = (value, digits = 0) => value?.toLocaleString(undefined, { maximumFractionDigits: digits }) ?? "–";
+export const number = (value, digits = 0) => format(value, { maximumFractionDigits: digits });
 
 /** @param {Value} ratio From 0 to 1. */
-export const percent = (ratio) => ratio?.toLocaleString(undefined, { style: "percent", maximumFractionDigits: 1 }) ?? "–";
+export const percent = (ratio) => format(ratio, { style: "percent", maximumFractionDigits: 1 });
 
 /** Returns "1 product" or "2 products". @param {number} count @param {string} noun */
 export const plural = (count, noun) => `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
@@ -24,7 +31,7 @@ function decimals(currency) {
 /** @param {number} amount In minor units. @param {string} currency */
 export function money(amount, currency) {
   const digits = decimals(currency);
-  return (amount / 10 ** digits).toLocaleString(undefined, { style: "currency", currency, minimumFractionDigits: digits });
+  return format(amount / 10 ** digits, { style: "currency", currency, minimumFractionDigits: digits });
 }
 
 /** Converts minor units to the value of an input, such as "12.90". @param {Value} amount @param {string} currency */
