@@ -10,9 +10,10 @@ import { duration, number } from "./format.js";
 const TIME_STEPS = [10, 30, 60, 120, 300, 900, 1800, 3600];
 
 /** Formats a value with its unit. @param {Point["y"]} value @param {string} unit */
-function quantity(value, unit) {
+export function quantity(value, unit) {
   if (value == null) return "–";
   if (unit === "ms" && value >= 1) return duration(value);
+  if (value === 1 && /^\w{3,}s$/.test(unit)) return `1 ${unit.slice(0, -1)}`;
   return `${number(value, value < 1 ? 2 : value < 100 ? 1 : 0)}${/^\w/.test(unit) ? " " : ""}${unit}`.trim();
 }
 
@@ -84,7 +85,7 @@ export function chart({ title, unit, points: all, tone = "info", top: least = 0 
   const figure = svg("svg", description, grid, times, marks, stretched, cursor);
   const plot = h("div", { class: "plot", onpointermove, onpointerleave: () => select(points.at(-1)) }, figure);
   select(points.at(-1));
-  return h("figure", { class: `chart ${tone}` }, h("figcaption", {}, h("span", { class: "truncate", title }, title), reading), plot);
+  return h("figure", { class: `chart ${tone}` }, h("figcaption", {}, h("span", { class: "clamp", title }, title), reading), plot);
 }
 
 /** Explains the marks that are visible on an axis. @param {Axis} axis */

@@ -1,10 +1,10 @@
 // The incidents of all servers, and the burn rates of the error budget.
 import { api } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { duration, number, percent } from "../lib/format.js";
+import { duration, number } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { badge, empty, notice, page, paged, stat, table, time } from "../lib/ui.js";
-import { causeOf, statusBadge } from "./incidents/finding.js";
+import { causeOf, confidenceOf, statusBadge } from "./incidents/finding.js";
 import { report } from "./incidents/report.js";
 
 /** @type {Columns<Schemas["IncidentSummary"]>} */
@@ -12,7 +12,7 @@ const COLUMNS = [
   { title: "Incident", kind: "wide", cell: ({ id, title }) => h("a", { href: href(["incidents", id]) }, title) },
   { title: "Status", cell: ({ status }) => statusBadge(status) },
   { title: "Cause", kind: "wide", cell: ({ cause }) => causeOf(cause) },
-  { title: "Confidence", kind: "number", cell: ({ cause }) => percent(cause?.confidence) },
+  { title: "Confidence", kind: "number", cell: ({ cause }) => confidenceOf(cause) },
   { title: "Onset", kind: "number", cell: ({ onset }) => time(onset) },
 ];
 

@@ -1,5 +1,5 @@
 // The words for an incident that the overview, the list and the report share.
-import { words } from "../../lib/format.js";
+import { percent, words } from "../../lib/format.js";
 import { stateBadge } from "../../lib/ui.js";
 
 /** @param {Schemas["IncidentStatus"]} status */
@@ -16,3 +16,6 @@ export function causeOf(cause) {
   if (!cause) return "No known cause";
   return cause.subject ? `${nameOf(cause.kind)}: ${cause.subject}` : nameOf(cause.kind);
 }
+
+/** Rounds the confidence as the report of the server does. @param {Schemas["IncidentCause"] | null | undefined} cause */
+export const confidenceOf = (cause) => percent(cause && Math.round(100 * cause.confidence) / 100);

@@ -1,12 +1,12 @@
 // The report of an incident. Its texts come from telemetry, which any sender controls.
 import { api, send } from "../../lib/api.js";
-import { chart, legend } from "../../lib/chart.js";
+import { chart, legend, quantity } from "../../lib/chart.js";
 import { fill, h, icon, svg } from "../../lib/dom.js";
-import { clock, dateTime, duration, number, percent, plural, words } from "../../lib/format.js";
+import { clock, dateTime, number, plural, words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { badge, button, card, notice, page, region } from "../../lib/ui.js";
 import { isStoryOf, story } from "../overview/story.js";
-import { causeOf, isUnresolved, statusBadge } from "./finding.js";
+import { causeOf, confidenceOf, isUnresolved, statusBadge } from "./finding.js";
 import { findMitigation, suggestionCard } from "./mitigation.js";
 
 /** @typedef {Schemas["Incident"]} Incident */
@@ -16,7 +16,7 @@ const EVENTS = [
   { pattern: /^The shift was detected/, label: "Detected", tone: "info" },
   { pattern: /^The mitigation \S+ started/, label: "Mitigation started", tone: "good" },
   { pattern: /^The mitigation \S+ ended/, label: "Mitigation ended", tone: "neutral" },
-  { pattern: /^The latency rose/, tone: "bad" },
+  { pattern: / again\.$/, tone: "bad" },
   { pattern: /^(All checks passed|The recovery is verified)/, tone: "good" },
 ];
 
@@ -36,7 +36,7 @@ export async function report(view, id) {
   }
   /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
   function render({ incident, active }) {
-    fill(subtitle, statusBadge(incident.status), `Since ${dateTime(incident.onset)}`);
+    fill(subtitle, statusBadge(incident.status), `Began ${dateTime(incident.onset)}`);
     const { suggestion, exemplar, limitations } = incident;
     const advice = suggestion && suggestionCard(suggestion, { active, isNeeded: isUnresolved(incident), changed: content.refresh });
     const main = h("div", { class: "stack" }, advice, exemplar && waterfall(exemplar), runbook(incident.steps, opened));
@@ -70,7 +70,7 @@ function summary({ cause, impact }) {
     "section",
     { class: "card summary", "aria-label": "Finding" },
     cell("Cause", causeOf(cause), cause ? `in ${cause.service}` : "No candidate has enough evidence."),
-    cell("Confidence", percent(cause?.confidence), "estimated from the evidence"),
+    cell("Confidence", confidenceOf(cause), "estimated from the evidence"),
     cell("Slow or failed", number(impact.bad_requests), `of ${plural(impact.requests, "request")}`),
     cell("Error budget used", `${number(100 * impact.budget_used, 2)}%`, "of the budget for 30 days"),
   );
@@ -100,7 +100,7 @@ function waterfall({ trace_id, spans, logs }) {
     label.style.setProperty("--depth", String(Math.min(depth, 8)));
     const width = Math.max(0.5, (100 * duration_ms) / total);
     const bar = svg("rect", { x: `${Math.min((100 * start_ms) / total, 100 - width)}%`, width: `${width}%`, height: "100%", rx: 2 });
-    return h("li", {}, label, svg("svg", { "aria-hidden": "true" }, bar), h("span", { class: "muted" }, duration(duration_ms)));
+    return h("li", {}, label, svg("svg", { "aria-hidden": "true" }, bar), h("span", { class: "muted" }, quantity(duration_ms, "ms")));
   });
   return card(
     { title: "A slow request", subtitle: h("span", { class: "mono" }, `trace ${trace_id}`) },
@@ -126,9 +126,10 @@ function runbook(steps, opened) {
 }
 
 /** @param {Incident} incident */
-function timeline({ timeline }) {
+function timeline({ timeline, onset }) {
+  const toneOf = (/** @type {Schemas["IncidentEvent"]} */ event) => (event.at === onset ? "bad" : (kindOf(event)?.tone ?? "neutral"));
   const items = timeline.map((event) =>
-    h("li", { class: kindOf(event)?.tone ?? "neutral" }, h("small", { class: "muted" }, clock(event.at)), h("p", {}, event.text)),
+    h("li", { class: toneOf(event) }, h("small", { class: "muted" }, clock(event.at)), h("p", {}, event.text)),
   );
   return card({ title: "Timeline" }, h("ol", { class: "timeline" }, items));
 }

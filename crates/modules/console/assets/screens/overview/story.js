@@ -1,10 +1,9 @@
 // The guided incident of the demo. Its progress is derived from the server, so it survives a reload and a visit to another screen.
 import { api, hasStatus } from "../../lib/api.js";
 import { h, icon } from "../../lib/dom.js";
-import { percent } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { button, card, linkButton, notice, region, time } from "../../lib/ui.js";
-import { causeOf, isUnresolved } from "../incidents/finding.js";
+import { causeOf, confidenceOf, isUnresolved } from "../incidents/finding.js";
 import { applySuggestion, effectOf, endMitigation, findMitigation } from "../incidents/mitigation.js";
 import { startDrill } from "./drills.js";
 
@@ -116,11 +115,9 @@ function narrate({ story, step, incident, mitigation }) {
   return [
     null,
     step === 1 && ["The server learns what is normal. The fault starts ", time(story.faultAt), "."],
-    step === 2
-      ? "Detection takes about 25 seconds. Watch the charts."
-      : cause && `${causeOf(cause)}, ${percent(cause.confidence)} confident.`,
+    step === 2 ? "Detection takes about 25 seconds. Watch the charts." : cause && `${causeOf(cause)}, ${confidenceOf(cause)} confident.`,
     step === 3 && (mitigation ? `Applied. The server watches its effect: ${passed}` : advice),
-    step === 4 ? `The cause is fixed and the mitigation has ended. ${passed}` : step === 5 && "The latency is normal without a mitigation.",
+    step === 4 ? `Fault and mitigation have ended. ${passed}` : step === 5 && "The latency is normal without a mitigation.",
   ];
 }
 

@@ -23,21 +23,17 @@ async function capture(page, name, viewport) {
 
 async function takeAll(user) {
   const { page } = user;
-  await user.until("/v1/search?limit=24", ({ items }) => items.length > 0 && items.every(({ image }) => image?.state === "ready"));
+  // The rendering of the images would disturb the latencies of the tour.
+  await user.until("/v1/queues", ({ items, backlog, in_flight }) => items.length > 0 && backlog + in_flight === 0, 600_000);
   await user.signIn();
-  await user.link("Catalog").click();
-  await page.locator(".product img").first().waitFor();
-  await capture(page, "console-catalog.png", { width: 1360, height: 880 });
-
-  // Rendering would disturb the latencies of the tour.
-  await user.until("/v1/queues", ({ backlog, in_flight }) => backlog + in_flight === 0, 600_000);
-  await user.link("Overview").click();
   await user.press("Start the tour");
   await user.reach("You mitigate");
+  // A person reads the finding first, which also keeps the marks in the charts apart.
+  await page.waitForTimeout(10_000);
   await user.press("Apply the mitigation");
   await user.confirm("Apply");
-  await user.reach("Recovery is verified");
-  await capture(page, "console-overview.png", { width: 1360, height: 1000 });
+  await page.waitForTimeout(20_000);
+  await capture(page, "console-overview.png", { width: 1360, height: 980 });
 
   await page.getByText("The latency is normal").waitFor({ timeout: 180_000 });
   const report = await user.link("Open the report").getAttribute("href");
@@ -46,6 +42,10 @@ async function takeAll(user) {
   await user.open(report.slice("#/".length));
   await user.sees("Investigation");
   await capture(page, "console-incident.png", { width: 1360, height: 1000 });
+
+  await user.link("Catalog").click();
+  await page.locator(".product img").first().waitFor();
+  await capture(page, "console-catalog.png", { width: 1360, height: 880 });
 
   await page.setExtraHTTPHeaders({ authorization: `Bearer ${user.key}` });
   await page.goto(`${user.base}/v1${report.slice(1)}/report?format=html`);
