@@ -16,6 +16,7 @@ fuzz_target!(|bytes: &[u8]| {
         endpoint: None,
         baseline: 0..1 << 40,
         incident: 1 << 40..1 << 55,
+        is_searched: false,
     };
     drop(investigate(&window, &question, Slo::default()));
 });

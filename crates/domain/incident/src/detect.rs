@@ -89,6 +89,7 @@ impl Detector {
                 endpoint: Some(operation.clone()),
                 incident: baseline.end..period.end,
                 baseline,
+                is_searched: false,
             };
             Some((added, question))
         };

@@ -3,6 +3,7 @@
 mod activity;
 pub mod backend;
 mod cause;
+mod conventions;
 mod detect;
 mod error;
 pub mod ingest;

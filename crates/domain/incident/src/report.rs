@@ -124,7 +124,7 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     blocks.extend(section(
         "Candidates",
         candidates
-            .chain([format!("None of these ({})", percent(rest))])
+            .chain([format!("None of these ({})", percent(rest.max(0.0)))])
             .collect(),
     ));
     blocks.extend(section("Limitations", incident.limitations.clone()));
@@ -143,6 +143,15 @@ fn summary(incident: &Incident) -> Vec<String> {
         format!("Onset: {}", time(incident.onset)),
         format!("Status: {status}"),
     ];
+    if let Some(cause) = &incident.cause {
+        let confidence = percent(cause.service_confidence);
+        lines.insert(
+            1,
+            format!("Service: {} (confidence {confidence})", cause.service),
+        );
+    }
+    let further = incident.causes.iter().skip(1);
+    lines.extend(further.map(|cause| format!("Further cause: {cause}")));
     let impact = &incident.impact;
     if impact.requests > 0 {
         lines.push(format!(

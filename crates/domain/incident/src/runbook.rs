@@ -1,15 +1,19 @@
 //! The runbook: compares an incident with its baseline.
 
 mod critical_path;
+mod groups;
 mod logs;
 mod metrics;
+mod resources;
 mod scope;
+mod symptoms;
 mod traces;
 
 use std::collections::BTreeSet;
 
 use stanchion_kernel::{Timestamp, Uuid};
 
+use crate::signals::SWITCH;
 use crate::statistics::{millis, percent, ratio};
 use crate::verify::Measure;
 use crate::window::{Trace, seconds};
@@ -34,6 +38,8 @@ pub struct Question {
     pub baseline: Period,
     /// Period from the onset.
     pub incident: Period,
+    /// Whether the onset is the best of several that were tried. A cause then needs more evidence.
+    pub is_searched: bool,
 }
 
 /// Independent source of evidence. Only the strongest observation of each source counts for a cause.
@@ -55,6 +61,10 @@ pub(crate) struct Observation {
     pub(crate) evidence: Evidence,
     /// Quantity that shows the end of the cause.
     pub(crate) measure: Option<Measure>,
+    /// Probability of the kind if the service is right. It is below 1 if other kinds would leave the same evidence.
+    pub(crate) certainty: f64,
+    /// Whether this is a large part of the added time or of the failures, which no other service can have caused.
+    pub(crate) is_independent: bool,
 }
 
 /// Input of the steps.
@@ -92,6 +102,16 @@ impl<'a> Context<'a> {
         endpoint.is_some_and(|endpoint| endpoint.is_queue)
     }
 
+    fn is_stanchion(&self, service: &Name) -> bool {
+        let mut keys = self.window.series.keys();
+        keys.any(|key| key.service == *service && &*key.metric == SWITCH)
+    }
+
+    /// Whether there are enough traces of requests to show the symptoms, so that metrics need not replace them.
+    fn has_requests(&self) -> bool {
+        !self.window.endpoints.is_empty() && self.traces.iter().all(|traces| traces.len() >= 10)
+    }
+
     /// Lists the services in the traces of the endpoint; empty without an endpoint.
     pub(crate) fn related_services(&self) -> BTreeSet<&Name> {
         let endpoint = self.question.endpoint.as_ref();
@@ -122,36 +142,132 @@ pub(crate) struct Findings {
     pub(crate) score: f64,
 }
 
-pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
-    let (window, question) = (context.window, context.question);
+/// Ranked evidence for one set of requests.
+struct Analysis<'a> {
+    paths: traces::Paths<'a>,
+    observations: Vec<Observation>,
+    limitations: Vec<String>,
+    ranking: cause::Ranking,
+}
+
+fn analyze<'a>(context: &Context<'a>) -> Analysis<'a> {
     let paths = traces::Paths::new(context);
-    let mut observations = [
-        scope::observe(context),
-        metrics::observe(context),
-        paths.observe(),
-        logs::observe(context),
-    ]
-    .concat();
+    let resources = resources::observe(context, &paths);
+    let mut observations = symptoms::observe(context, &paths, &resources);
+    let has_symptom = observations
+        .iter()
+        .any(|symptom| symptom.evidence.score >= cause::NONE);
+    let mut traffic = scope::observe(context);
+    if !has_symptom && context.question.endpoint.is_none() {
+        // More traffic without an effect is no incident.
+        for change in &mut traffic {
+            change.evidence.score = change.evidence.score.min(1.0);
+        }
+    }
+    observations.extend(
+        [
+            traffic,
+            resources.observations,
+            metrics::observe(context),
+            logs::observe(context),
+        ]
+        .into_iter()
+        .flatten(),
+    );
     let related = context.related_services();
     for observation in &mut observations {
-        if !related.is_empty() && !related.contains(&observation.service) {
+        // A service that is down has no spans.
+        if !related.is_empty()
+            && !related.contains(&observation.service)
+            && observation.source != Source::Traces
+        {
             observation.evidence.score *= UNRELATED;
         }
     }
     observations.sort_by(|one, other| other.evidence.score.total_cmp(&one.evidence.score));
     let (quality, limitations) = quality(context, &paths);
-    let ranking = cause::rank(&observations, quality);
+    let ranking = cause::rank(&observations, quality, context.question.is_searched);
+    Analysis {
+        paths,
+        observations,
+        limitations,
+        ranking,
+    }
+}
+
+/// Adds the findings for all requests, which include the callers of the endpoint and faults on other paths.
+fn widen<'a>(narrow: &mut Analysis<'a>, mut wide: Analysis<'a>, endpoint: &Operation) {
+    let is_own = wide
+        .ranking
+        .causes
+        .first()
+        .is_some_and(|cause| cause.service == *endpoint.service);
+    if is_own && wide.ranking.score > narrow.ranking.score {
+        *narrow = wide;
+    } else if !narrow.ranking.causes.is_empty() {
+        let causes = &mut narrow.ranking.causes;
+        wide.observations
+            .retain(|seen| causes.iter().all(|cause| cause.service != *seen.service));
+        let is_independent = |service: &str| {
+            wide.observations
+                .iter()
+                .any(|seen| seen.is_independent && *seen.service == *service)
+        };
+        causes.extend(
+            wide.ranking
+                .causes
+                .into_iter()
+                .filter(|cause| is_independent(&cause.service)),
+        );
+        causes.truncate(cause::MAX_CAUSES);
+        let further = wide
+            .observations
+            .into_iter()
+            .filter(|seen| seen.is_independent);
+        narrow.observations.extend(further);
+        narrow
+            .observations
+            .sort_by(|one, other| other.evidence.score.total_cmp(&one.evidence.score));
+    }
+}
+
+pub(crate) fn run(context: &Context<'_>, slo: Slo) -> Findings {
+    let (window, question) = (context.window, context.question);
+    let all = Question {
+        endpoint: None,
+        ..question.clone()
+    };
+    let mut analysis = analyze(context);
+    if let Some(endpoint) = &question.endpoint
+        && window
+            .endpoints
+            .keys()
+            .any(|other| other.service != endpoint.service)
+    {
+        widen(
+            &mut analysis,
+            analyze(&Context::new(window, &all)),
+            endpoint,
+        );
+    }
+    let Analysis {
+        paths,
+        observations,
+        limitations,
+        ranking,
+    } = analysis;
     let incident = Incident {
         id: Uuid::nil(),
         status: IncidentStatus::Unverified,
         title: title(context),
         onset: Timestamp::from_micros(question.incident.start),
         updated_at: Timestamp::from_micros(question.incident.end),
-        cause: ranking.cause,
+        cause: ranking.causes.first().cloned(),
+        causes: ranking.causes,
         candidates: ranking.candidates,
         services: ranking.services,
         limitations,
-        steps: steps(context, &observations),
+        steps: steps(context, &paths, &observations),
         suggestion: None,
         checks: Vec::new(),
         impact: impact(context, slo).unwrap_or_default(),
@@ -246,7 +362,11 @@ fn quality(context: &Context<'_>, paths: &traces::Paths<'_>) -> (f64, Vec<String
     (factor, reasons.map(|(_, reason)| reason).collect())
 }
 
-fn steps(context: &Context<'_>, observations: &[Observation]) -> Vec<RunbookResult> {
+fn steps(
+    context: &Context<'_>,
+    paths: &traces::Paths<'_>,
+    observations: &[Observation],
+) -> Vec<RunbookResult> {
     use RunbookStep::*;
     let result = |step| {
         let all: Vec<_> = observations
@@ -279,24 +399,18 @@ fn steps(context: &Context<'_>, observations: &[Observation]) -> Vec<RunbookResu
             evidence.truncate(4);
             evidence.push(distribution);
         }
+        if step == Traces && changed > 0 {
+            finding = format!("{}{finding}", paths.describe());
+        }
         RunbookResult {
             step,
             finding,
             evidence,
         }
     };
-    [
-        Scope,
-        Saturation,
-        Database,
-        Cache,
-        Queues,
-        Dependencies,
-        Traces,
-        Logs,
-    ]
-    .map(result)
-    .into()
+    #[rustfmt::skip]
+    let steps = [Scope, Saturation, Database, Cache, Queues, Dependencies, Traces, Logs];
+    steps.map(result).into()
 }
 
 /// Returns a TraceQL selector for the spans of an operation, with a further condition.

@@ -1,4 +1,4 @@
-//! Meaning of metrics.
+//! Metrics of Stanchion that the runbook checks.
 
 use crate::CauseKind::{self, *};
 
@@ -116,19 +116,6 @@ impl Signal {
     }
 }
 
-/// Starts of words in the names of other metrics. The first match decides.
-const WORDS: &[(&[&str], CauseKind)] = &[
-    (&["limit", "committed", "free", "idle"], MetricShift),
-    (&["mem", "rss", "heap", "oom"], MemoryPressure),
-    (&["gc"], GarbageCollection),
-    (&["cpu"], CpuLoad),
-    (&["disk", "fds", "socket"], IoSaturation),
-    (&["err", "fail", "avail", "success"], Errors),
-    (&["pending"], PoolExhaustion),
-    (&["backlog", "lag"], QueueBacklog),
-    (&["lat", "duration"], SlowCode),
-];
-
 /// Whether a word of a metric's name starts with one of the prefixes.
 pub(crate) fn has_word(metric: &str, prefixes: &[&str]) -> bool {
     let starts = |word: &str, prefix: &str| {
@@ -138,12 +125,4 @@ pub(crate) fn has_word(metric: &str, prefixes: &[&str]) -> bool {
     metric
         .split(|c: char| !c.is_ascii_alphanumeric())
         .any(|word| prefixes.iter().any(|prefix| starts(word, prefix)))
-}
-
-/// Infers the meaning of a metric of another service from its name.
-pub(crate) fn kind_of(metric: &str) -> CauseKind {
-    WORDS
-        .iter()
-        .find(|(prefixes, _)| has_word(metric, prefixes))
-        .map_or(MetricShift, |(_, kind)| *kind)
 }

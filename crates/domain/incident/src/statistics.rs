@@ -55,6 +55,15 @@ pub(crate) fn temper(ratio: f64) -> f64 {
     4.0 * (ratio.min(100.0) / 4.0).asinh()
 }
 
+/// Rises linearly from 0 at `low` to 1 at `high`; 0 for a value that is not a number.
+pub(crate) fn ramp(value: f64, low: f64, high: f64) -> f64 {
+    if value > low {
+        ((value - low) / (high - low)).min(1.0)
+    } else {
+        0.0
+    }
+}
+
 /// Divides two numbers; 0 unless the divisor is positive.
 pub(crate) fn ratio(dividend: f64, divisor: f64) -> f64 {
     if divisor > 0.0 {

@@ -165,7 +165,8 @@ fn choose(
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_class(context, config, kind))
             .or_else(slow_route),
-        MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment => None,
+        MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
+        | RetryStorm | ServiceDown | SlowInstance => None,
     }
 }
 

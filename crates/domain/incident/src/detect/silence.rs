@@ -39,6 +39,7 @@ pub(crate) fn silence(window: &Window, service: &Name, period: &Period) -> Optio
         endpoint: Some(route.clone()),
         baseline,
         incident: onset..period.end,
+        is_searched: false,
     })
 }
 

@@ -160,7 +160,10 @@ impl Recording {
                     (1..ONSET_STEPS).map(|step| start + (end - start) / ONSET_STEPS * step);
                 let scored = onsets.map(|onset| (self.score(onset), onset));
                 let best = scored.max_by(|one, other| one.0.total_cmp(&other.0));
-                self.split(best.map_or(start, |(_, onset)| onset))
+                Question {
+                    is_searched: true,
+                    ..self.split(best.map_or(start, |(_, onset)| onset))
+                }
             }
         }
     }
@@ -176,6 +179,7 @@ impl Recording {
             endpoint: None,
             baseline: self.period.start..onset,
             incident: onset..self.period.end,
+            is_searched: false,
         }
     }
 

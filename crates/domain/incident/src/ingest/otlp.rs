@@ -1,5 +1,6 @@
 //! The OpenTelemetry protocol, version 1, as protobuf and as JSON.
 
+mod attributes;
 mod decode;
 mod encode;
 mod messages;

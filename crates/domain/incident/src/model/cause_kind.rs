@@ -10,14 +10,18 @@ use crate::RunbookStep;
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum CauseKind {
-    /// A metric without a known meaning has changed.
-    MetricShift,
     /// Requests wait in a queue of the service.
     Queueing,
-    /// The service itself needs more time.
-    SlowCode,
     /// More operations fail.
     Errors,
+    /// The service fails, and its callers wait between their retries.
+    RetryStorm,
+    /// The service itself needs more time.
+    SlowCode,
+    /// Calls fail without reaching the service, or it has stopped sending telemetry.
+    ServiceDown,
+    /// A metric without a known meaning has changed. This locates a service, but names no cause.
+    MetricShift,
     /// Requests skip a part of the code, because of an exception or an early return.
     SkippedCode,
     /// Requests make more calls than before.
@@ -36,6 +40,8 @@ pub enum CauseKind {
     ColdCache,
     /// Round trips need more time.
     NetworkDelay,
+    /// One instance is slower than the others.
+    SlowInstance,
     /// Disks or file descriptors are saturated.
     IoSaturation,
     /// The CPU is saturated or throttled.
@@ -64,15 +70,21 @@ impl CauseKind {
     /// Whether `symptom` can be an effect of this cause within one service.
     pub(crate) fn explains(self, symptom: Self) -> bool {
         use CauseKind::*;
-        let is_slowness = matches!(symptom, Queueing | SlowCode | Errors | PoolExhaustion);
+        let is_slowness = matches!(
+            symptom,
+            Queueing | SlowCode | Errors | RetryStorm | PoolExhaustion
+        );
         symptom < self
             && match self {
-                MetricShift | Queueing | Errors | QueueBacklog => false,
-                SkippedCode => symptom == Errors,
+                Queueing | Errors | QueueBacklog => false,
+                SkippedCode | RetryStorm => symptom == Errors,
+                ServiceDown => matches!(symptom, Errors | RetryStorm),
+                MetricShift => matches!(symptom, Errors | SlowCode),
                 SlowCode | RepeatedCalls | SlowDependency | PoolExhaustion | SlowStatement => {
                     is_slowness
                 }
-                LockPileUp | ColdCache | IoSaturation => is_slowness || symptom == SlowStatement,
+                ColdCache => is_slowness || matches!(symptom, SlowStatement | RepeatedCalls),
+                LockPileUp | IoSaturation => is_slowness || symptom == SlowStatement,
                 NetworkDelay => {
                     is_slowness || matches!(symptom, SlowStatement | SlowDependency | LockPileUp)
                 }
@@ -81,9 +93,8 @@ impl CauseKind {
                 CpuLoad | GarbageCollection | MemoryPressure | LogStorm | PoisonJobs => {
                     !matches!(symptom, SkippedCode | RepeatedCalls | ColdCache)
                 }
-                Deployment | TrafficSurge | ExpensiveFeature | GreedyClient | HotSku => {
-                    symptom != Deployment
-                }
+                SlowInstance | Deployment | TrafficSurge | ExpensiveFeature | GreedyClient
+                | HotSku => symptom != Deployment,
             }
     }
 
@@ -91,16 +102,14 @@ impl CauseKind {
     pub(crate) fn step(self) -> RunbookStep {
         use CauseKind::*;
         match self {
-            MetricShift | Deployment | TrafficSurge | ExpensiveFeature | GreedyClient | HotSku => {
-                RunbookStep::Scope
-            }
+            MetricShift | SlowInstance | Deployment | TrafficSurge | ExpensiveFeature
+            | GreedyClient | HotSku => RunbookStep::Scope,
             IoSaturation | CpuLoad | GarbageCollection | MemoryPressure => RunbookStep::Saturation,
             PoolExhaustion | SlowStatement | LockPileUp => RunbookStep::Database,
             ColdCache => RunbookStep::Cache,
             Queueing | QueueBacklog | PoisonJobs => RunbookStep::Queues,
-            SlowCode | Errors | SlowDependency | NetworkDelay | RepeatedCalls => {
-                RunbookStep::Dependencies
-            }
+            SlowCode | Errors | SlowDependency | NetworkDelay | RepeatedCalls | RetryStorm
+            | ServiceDown => RunbookStep::Dependencies,
             SkippedCode | LogStorm => RunbookStep::Logs,
         }
     }
@@ -109,7 +118,10 @@ impl CauseKind {
     #[rustfmt::skip]
     pub(crate) fn texts(self) -> (&'static str, &'static str) {
         match self {
-            Self::MetricShift => ("Changed metric", "Check the meaning of the metric with the owner of the service."),
+            Self::MetricShift => ("Related change", "The cause is unknown. Check the meaning of the metric with the owner of the service."),
+            Self::RetryStorm => ("Retry storm", "Correct the failing service, and give its callers a retry budget."),
+            Self::ServiceDown => ("Service down", "Check the exit status and the last log lines of the service, and restart it."),
+            Self::SlowInstance => ("Slow instance", "Remove the instance from the load balancer, and compare its host with the others."),
             Self::Queueing => ("Queueing", "Find the work that occupies the queue, or add servers."),
             Self::SlowCode => ("Slow code", "Profile the service, and add spans around its calls."),
             Self::Errors => ("Errors", "Read the log lines of a failed request."),

@@ -23,6 +23,8 @@ pub struct Incident {
     pub updated_at: Timestamp,
     /// Most likely cause; `null` for "none of these".
     pub cause: Option<IncidentCause>,
+    /// Up to three independent causes, `cause` first.
+    pub causes: Vec<IncidentCause>,
     /// Up to ten candidates, the most likely first.
     pub candidates: Vec<IncidentCause>,
     /// Up to ten services with candidates, the most likely first.
@@ -87,8 +89,10 @@ pub struct IncidentCause {
     pub service: String,
     /// Statement, queue, client or other object; may be empty.
     pub subject: String,
-    /// Estimated probability from 0 to 1. The remainder of all candidates belongs to "none of these".
+    /// Estimated probability from 0 to 1 that both the service and the kind are right.
     pub confidence: f64,
+    /// Estimated probability from 0 to 1 that the service is right.
+    pub service_confidence: f64,
 }
 
 impl fmt::Display for IncidentCause {

@@ -177,6 +177,8 @@ pub enum Tag {
     Instance,
     /// Version of the service.
     Version,
+    /// Any other attribute. The value has the form `key=value`.
+    Other,
 }
 
 impl Tag {
@@ -188,7 +190,7 @@ impl Tag {
         Self::Version,
     ];
 
-    /// Returns the name of the attribute in OTLP.
+    /// Returns the name of the attribute in OTLP; empty for [`Tag::Other`].
     #[must_use]
     pub const fn attribute(self) -> &'static str {
         match self {
@@ -197,6 +199,15 @@ impl Tag {
             Self::Feature => "feature_flag.key",
             Self::Instance => "service.instance.id",
             Self::Version => "service.version",
+            Self::Other => "",
+        }
+    }
+
+    /// Returns the key and the value of the attribute in OTLP.
+    pub(crate) fn pair(self, value: &str) -> (&str, &str) {
+        match self {
+            Self::Other => value.split_once('=').unwrap_or(("", value)),
+            _ => (self.attribute(), value),
         }
     }
 

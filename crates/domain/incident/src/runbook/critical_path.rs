@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use foldhash::HashMap;
 
 use crate::window::Trace;
-use crate::{Micros, Period, Span, SpanKind};
+use crate::{Micros, Outcome, Period, Span, SpanKind};
 
 /// Largest depth of a trace. Deeper spans count for their ancestor.
 const MAX_DEPTH: u32 = 64;
@@ -31,7 +31,10 @@ pub(super) struct Segment<'a> {
     pub(super) time: f64,
     /// Span of the callee. `time` is then the gap between client and server.
     pub(super) callee: Option<&'a Span>,
-    pub(super) has_failed_child: bool,
+    /// Time on the critical path between this failed call and its retry.
+    pub(super) pause: f64,
+    /// Whether the span has failed although all spans below it have succeeded.
+    pub(super) is_first_failure: bool,
 }
 
 impl<'a> Tree<'a> {
@@ -118,28 +121,57 @@ impl<'a> Tree<'a> {
         };
         let mut claims: Vec<_> = children.iter().map(claim).collect();
         claims.sort_unstable();
+        let pauses = take_pauses(spans, &claims, &mut free);
         let own: Micros = free.iter().map(|period| period.end - period.start).sum();
-        let has_failed_child = children
-            .iter()
-            .any(|child| spans[*child].outcome == crate::Outcome::Failure);
+        let first = segments.len();
         segments.push(Segment {
             span,
             depth,
             offset,
             time: critical * own as f64,
             callee,
-            has_failed_child,
+            pause: 0.0,
+            is_first_failure: false,
         });
-        for (start, child, time) in claims {
-            let share = time as f64 / spans[child].duration.max(1) as f64;
-            self.visit(
-                child,
-                (depth + 1, offset + start),
-                critical * share,
-                segments,
-            );
+        let has_failed_call = children.iter().any(|child| is_failed_call(&spans[*child]));
+        for ((start, child, time), pause) in claims.into_iter().zip(pauses) {
+            let share = critical * time as f64 / spans[child].duration.max(1) as f64;
+            let top = segments.len();
+            self.visit(child, (depth + 1, offset + start), share, segments);
+            segments[top].pause = critical * pause as f64;
+            // Some clients report the connection attempt as a sibling of the call.
+            segments[top].is_first_failure &=
+                !has_failed_call || spans[child].kind != SpanKind::Internal;
         }
+        segments[first].is_first_failure = span.outcome == Outcome::Failure
+            && segments[first + 1..]
+                .iter()
+                .all(|below| below.span.outcome != Outcome::Failure);
     }
+}
+
+/// Removes the time between each failed call and its retry from the free periods. A claim has the start and the place of a child.
+fn take_pauses(
+    spans: &[Span],
+    claims: &[(Micros, usize, Micros)],
+    free: &mut Vec<Period>,
+) -> Vec<Micros> {
+    let pause = |(next, (start, child, _)): (usize, &(Micros, usize, Micros))| {
+        let call = Some(&spans[*child]).filter(|call| is_failed_call(call))?;
+        let mut later = claims[next..].iter().take(8);
+        let (retry, ..) = later.find(|(_, other, _)| spans[*other].kind == call.kind)?;
+        Some(take(free, &(start + call.duration..*retry)))
+    };
+    (1..)
+        .zip(claims)
+        .map(pause)
+        .map(Option::unwrap_or_default)
+        .collect()
+}
+
+fn is_failed_call(span: &Span) -> bool {
+    span.outcome == Outcome::Failure
+        && matches!(span.kind, SpanKind::Dependency | SpanKind::Statement)
 }
 
 fn is_remote_call(parent: &Span, child: &Span) -> bool {
@@ -181,16 +213,17 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_parts_add_up_to_the_duration(spans in prop::collection::vec((0..12_u64, 0..900_i64, 0..900_i64, any::<bool>()), 1..12)) {
-            let span = |((parent, start, duration, is_remote), id)| {
-                let kind = if is_remote { SpanKind::Request } else { SpanKind::Internal };
-                Span { id, parent, kind, ..Span::request(1, Operation::default(), start, duration) }
+        fn the_parts_add_up_to_the_duration(spans in prop::collection::vec((0..12_u64, 0..900_i64, 0..900_i64, 0..3_usize), 1..12)) {
+            let span = |((parent, start, duration, kind), id): ((u64, i64, i64, usize), u64)| {
+                let kind = [SpanKind::Request, SpanKind::Internal, SpanKind::Dependency][kind];
+                let outcome = if start % 2 == 0 { Outcome::Failure } else { Outcome::Success };
+                Span { id, parent, kind, outcome, ..Span::request(1, Operation::default(), start, duration) }
             };
             let mut window = Window::new(WindowConfig::default());
             window.add(Batch { spans: spans.into_iter().zip(1..).map(span).collect(), ..Batch::default() });
             let tree = Tree::new(window.traces.within(&(0..2_000))[0]);
             for root in &tree.roots {
-                let sum: f64 = tree.segments(*root).iter().map(|segment| segment.time).sum();
+                let sum: f64 = tree.segments(*root).iter().map(|segment| segment.time + segment.pause).sum();
                 prop_assert!((sum - tree.trace.spans[*root].duration as f64).abs() < 1e-6);
             }
         }

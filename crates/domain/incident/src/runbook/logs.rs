@@ -5,8 +5,8 @@ use foldhash::{HashMap, HashSet};
 use super::{Context, Observation, Source};
 use crate::statistics::{Share, number, ratio, temper};
 use crate::verify::Measure;
-use crate::window::{Template, seconds};
-use crate::{CauseKind, Evidence, Operation, RunbookStep};
+use crate::window::{Template, Trace, seconds};
+use crate::{CauseKind, Evidence, Operation, Outcome, RunbookStep};
 
 /// Smallest rate of a log storm in lines per second, and its smallest growth.
 const STORM_RATE: f64 = 100.0;
@@ -34,6 +34,8 @@ fn observation(template: &Template, kind: CauseKind, text: String, score: f64) -
             score,
         },
         measure: None,
+        certainty: 1.0,
+        is_independent: false,
     }
 }
 
@@ -115,7 +117,17 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
     let mut counts: HashMap<Succession<'a>, [f64; 2]> = HashMap::default();
     for (phase, traces) in context.traces.iter().enumerate() {
         // A trace without any line can be the result of lost or late logs.
-        for trace in traces.iter().filter(|trace| !trace.logs.is_empty()) {
+        // A failed request skips lines in all its callers, and its spans already show where it failed.
+        let has_failed = |trace: &Trace| {
+            trace
+                .spans
+                .iter()
+                .any(|span| span.outcome == Outcome::Failure)
+        };
+        for trace in traces
+            .iter()
+            .filter(|trace| !trace.logs.is_empty() && !has_failed(trace))
+        {
             let mut logs = trace.logs.clone();
             logs.sort_unstable();
             logs.dedup();

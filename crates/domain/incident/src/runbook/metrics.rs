@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Context, Observation, Source};
-use crate::signals::{SWITCH, Signal, has_word, kind_of};
+use crate::conventions::{Quantity, locality};
+use crate::signals::{SWITCH, Signal, has_word};
 use crate::statistics::{median, quantile, ratio};
 use crate::verify::Measure;
 use crate::window::Series;
@@ -15,20 +16,23 @@ const RECENT: Micros = 1_800 * SECOND;
 const ABOVE_THRESHOLD: f64 = 3.0;
 /// Score of a changed switch. It is small, because most changes before an incident are unrelated.
 const SWITCH_PRIOR: f64 = 1.0;
-
+/// Largest score of a related change if spans show where the time went.
+const RELATED: f64 = 1.0;
+/// Certainty of a finding that locates a service without naming a cause.
+const LOCATION_ONLY: f64 = 0.4;
 /// Score of a service that has stopped sending metrics.
 const SILENCE: f64 = 4.0;
 
 /// Change of a series. It does not depend on the unit.
-struct Shift {
-    before: f64,
-    after: f64,
+pub(super) struct Shift {
+    pub(super) before: f64,
+    pub(super) after: f64,
     /// Size of the change as a multiple of the changes in the baseline.
-    surprise: f64,
+    pub(super) surprise: f64,
 }
 
 impl Shift {
-    fn new(key: &SeriesKey, series: &Series, question: &Question) -> Option<Self> {
+    pub(super) fn new(key: &SeriesKey, series: &Series, question: &Question) -> Option<Self> {
         let (baseline, incident) = (&question.baseline, &question.incident);
         let (all, values) = (series.values(baseline), series.values(incident));
         if all.len() < 2 || values.is_empty() {
@@ -94,13 +98,23 @@ fn extreme(values: &[f64], level: f64) -> f64 {
 }
 
 pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
-    let series = context.window.series.iter();
+    let is_symptom = |key: &SeriesKey| {
+        matches!(
+            Quantity::of(&key.metric),
+            Some(Quantity::Latency | Quantity::Outcomes)
+        )
+    };
+    let series = context
+        .window
+        .series
+        .iter()
+        .filter(|(key, _)| is_symptom(key) || Quantity::of(&key.metric).is_none());
     let shifts: Vec<_> = series
         .filter_map(|(key, series)| Some((key, Shift::new(key, series, context.question)?)))
         .collect();
     let mut found: Vec<_> = shifts
         .iter()
-        .map(|(key, shift)| observation(key, shift, has_twin(context, key)))
+        .map(|(key, shift)| scored(context, key, shift))
         .collect();
     if !context.window.calls.is_empty() {
         for kind in [CauseKind::SlowCode, CauseKind::Errors] {
@@ -108,12 +122,6 @@ pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
         }
     }
     // Without any effect on latency or errors, a changed resource is probably harmless.
-    let is_symptom = |key: &SeriesKey| {
-        matches!(
-            kind_of(&key.metric),
-            CauseKind::SlowCode | CauseKind::Errors
-        )
-    };
     let symptom = shifts
         .iter()
         .filter(|(key, _)| is_symptom(key))
@@ -144,14 +152,16 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
         step: RunbookStep::Dependencies,
         source: Source::Metrics,
         service: service.clone(),
-        kind: CauseKind::Errors,
-        subject: "no metrics".into(),
+        kind: CauseKind::ServiceDown,
+        subject: Name::default(),
         evidence: Evidence {
             text: format!("{service} has sent no metrics since the onset."),
             query: format!("count({{job={}}})", service.quoted()),
             score: SILENCE,
         },
         measure: None,
+        certainty: 1.0,
+        is_independent: false,
     };
     silent.map(observation).collect()
 }
@@ -168,15 +178,51 @@ fn has_twin(context: &Context<'_>, key: &SeriesKey) -> bool {
     })
 }
 
-fn observation(key: &SeriesKey, shift: &Shift, names_instance: bool) -> Observation {
-    let instance = match names_instance {
+/// Scores a signal of Stanchion, a symptom, or an unknown metric.
+fn scored(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
+    let is_worse =
+        (shift.after > shift.before) != is_success_share(&key.metric) || shift.surprise <= 1.0;
+    let surprise = shift.surprise.max(1.0).ln();
+    let signal = Signal::named(&key.metric);
+    let (kind, score) = match (signal, Quantity::of(&key.metric)) {
+        (Some(signal), _) => (signal.kind, known_score(signal, shift)),
+        (_, Some(Quantity::Latency)) if is_worse => (CauseKind::SlowCode, surprise),
+        (_, Some(Quantity::Outcomes)) if is_worse => (CauseKind::Errors, surprise),
+        _ if is_worse => (CauseKind::MetricShift, locality(&key.metric) * surprise),
+        _ => (CauseKind::MetricShift, 0.3 * surprise),
+    };
+    let mut found = observation(context, key, shift, kind);
+    found.evidence.score = score;
+    if signal.is_none() {
+        found.certainty = if kind == CauseKind::Errors {
+            1.0
+        } else {
+            LOCATION_ONLY
+        };
+        // The logarithm keeps the order of the changes.
+        if context.has_requests() {
+            found.evidence.score = (score.ln_1p() / 2.0).min(RELATED);
+        }
+    }
+    found
+}
+
+/// Describes the change of a series, with a score of 0.
+pub(super) fn observation(
+    context: &Context<'_>,
+    key: &SeriesKey,
+    shift: &Shift,
+    kind: CauseKind,
+) -> Observation {
+    let instance = match has_twin(context, key) {
         true => format!(" on {}", key.instance),
         false => String::new(),
     };
     let signal = Signal::named(&key.metric);
-    let (kind, score) = match signal {
-        Some(signal) => (signal.kind, known_score(signal, shift)),
-        None => inferred_score(&key.metric, shift),
+    let related = if kind == CauseKind::MetricShift && shift.surprise > 1.0 {
+        " This is a related change, not a cause."
+    } else {
+        ""
     };
     let measure = Measure::Series(key.clone());
     let selector = || {
@@ -193,18 +239,20 @@ fn observation(key: &SeriesKey, shift: &Shift, names_instance: bool) -> Observat
         subject: if signal.is_some() {
             key.labels.clone()
         } else {
-            key.metric.clone()
+            format!("{}{instance}", key.metric).into()
         },
         evidence: Evidence {
             text: format!(
-                "{measure}{instance}: {} before, {} after.",
+                "{measure}{instance}: {} before, {} after.{related}",
                 measure.format(shift.before),
                 measure.format(shift.after)
             ),
             query: signal.map_or_else(selector, Signal::promql),
-            score,
+            score: 0.0,
         },
         measure: (&*key.metric != SWITCH).then_some(measure),
+        certainty: 1.0,
+        is_independent: false,
     }
 }
 
@@ -219,28 +267,6 @@ fn known_score(signal: &Signal, shift: &Shift) -> f64 {
         CauseKind::SlowStatement => score.min(1.0),
         _ => score + score.min(ABOVE_THRESHOLD),
     }
-}
-
-/// Scores a metric of another service. Resources weigh more than latency and errors, because the latter spread to all callers.
-fn inferred_score(metric: &str, shift: &Shift) -> (CauseKind, f64) {
-    let is_worse = (shift.after > shift.before) != has_word(metric, &["avail", "success"]);
-    let kind = if is_worse || shift.surprise <= 1.0 {
-        kind_of(metric)
-    } else {
-        CauseKind::MetricShift
-    };
-    // Level relative to the static threshold, if the unit is known.
-    let level = match kind {
-        CauseKind::GarbageCollection => shift.after / 0.05,
-        _ if has_word(metric, &["utilization"]) => shift.after / 0.8,
-        _ => 1.0,
-    };
-    let weight = match kind {
-        CauseKind::MetricShift => 0.3,
-        CauseKind::SlowCode | CauseKind::Errors => 1.0,
-        _ => 2.0 * level.clamp(0.15, 1.0),
-    };
-    (kind, weight * shift.surprise.max(1.0).ln())
 }
 
 /// Weights the latency or the errors of each service by the part that its callees do not explain.

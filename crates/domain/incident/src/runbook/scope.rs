@@ -1,9 +1,8 @@
 //! Affected requests, and changes of the traffic.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Context, Observation, Source, traceql};
-use crate::signals::SWITCH;
 use crate::statistics::{millis, number, percent, ratio};
 use crate::verify::Measure;
 use crate::window::{Trace, seconds};
@@ -27,6 +26,8 @@ struct Load {
 #[derive(Default)]
 struct Loads<'a> {
     total: Load,
+    /// Number of traces, which retries and repeated calls do not increase.
+    traces: f64,
     groups: BTreeMap<&'a (Tag, Name), Load>,
 }
 
@@ -37,8 +38,9 @@ impl<'a> Loads<'a> {
             let requests = trace.spans.iter().filter(|span| {
                 span.kind == SpanKind::Request && span.outcome != Outcome::Rejection
             });
-            for span in requests.filter(|span| is_included(span)) {
+            for (place, span) in requests.filter(|span| is_included(span)).enumerate() {
                 let weight = trace.weight * f64::from(span.weight);
+                loads.traces += if place == 0 { weight } else { 0.0 };
                 let add = |load: &mut Load| {
                     load.requests += weight;
                     load.time += weight * span.duration as f64;
@@ -77,9 +79,24 @@ pub(crate) fn request_rate(
     ratio(requests, seconds(period))
 }
 
+/// Returns the mean number of requests in progress in a service, by Little's law.
+pub(super) fn concurrency(window: &Window, service: &Name, period: &Period) -> f64 {
+    ratio(
+        Loads::of_service(window, service, period).total.time / 1e6,
+        seconds(period),
+    )
+}
+
 pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
-    let services = context.related_services().into_iter();
-    let services = services.filter(|service| context.window.routes(service).next().is_some());
+    let spans = context
+        .traces
+        .iter()
+        .flatten()
+        .flat_map(|trace| &trace.spans);
+    let services: BTreeSet<&Name> = spans.map(|span| &span.operation.service).collect();
+    let services = services
+        .into_iter()
+        .filter(|service| context.window.routes(service).next().is_some());
     services
         .flat_map(|service| traffic(context, service))
         .collect()
@@ -91,9 +108,13 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
     let total = periods.map(|period| request_rate(context.window, service, None, period));
     // One request per second is added, so that small rates cannot have a large growth.
     let growth = |[old, new]: [f64; 2]| (new.max(0.0) + 1.0) / (old.max(0.0) + 1.0);
+    let calls_per_trace =
+        [&before, &after].map(|loads| ratio(loads.total.requests, loads.traces).max(1.0));
+    let amplification = (calls_per_trace[1] / calls_per_trace[0]).max(1.0);
+    let outside = growth(total) / amplification;
     // Most requests create no jobs.
-    let surge = if growth(total) >= 2.0 && !context.is_queue() {
-        3.0 * growth(total).ln()
+    let surge = if outside >= 2.0 && !context.is_queue() {
+        1.0 + 3.0 * outside.ln()
     } else {
         0.0
     };
@@ -114,10 +135,12 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
             ratio(load.requests, after.total.requests).max(ratio(load.time, after.total.time));
         // A proxy, or the only client, carries every surge without being its cause.
         let was_dominant = ratio(rates[0], total[0]) > 0.8;
-        let is_surge = relative >= MIN_GROWTH && share >= MIN_SHARE && !was_dominant;
+        let is_surge =
+            relative >= MIN_GROWTH && share >= MIN_SHARE && !was_dominant && amplification < 1.5;
         let score = 3.0 + relative.ln();
         let (kind, score) = match group.0 {
             Tag::Client if is_surge => (CauseKind::GreedyClient, score),
+            Tag::Other if is_surge && outside >= 1.5 => (CauseKind::GreedyClient, score),
             Tag::Sku if is_surge => (CauseKind::HotSku, score),
             Tag::Feature if is_surge => (CauseKind::ExpensiveFeature, score),
             Tag::Version if rates[0] == 0.0 => (CauseKind::Deployment, DEPLOYMENT_PRIOR),
@@ -137,9 +160,10 @@ fn observation(
 ) -> Observation {
     let [old, new] = rates.map(number);
     let (with, filter) = group.map_or_else(Default::default, |(tag, value)| {
+        let (key, value) = tag.pair(value);
         (
-            format!(" with {} {value}", tag.attribute()),
-            format!(" && .{} = {}", tag.attribute(), value.quoted()),
+            format!(" with {key} {value}"),
+            format!(" && .{key} = {}", Name::from(value).quoted()),
         )
     });
     Observation {
@@ -157,6 +181,8 @@ fn observation(
             score,
         },
         measure: Some(Measure::Requests(service.clone(), group.cloned())),
+        certainty: 1.0,
+        is_independent: false,
     }
 }
 
@@ -207,14 +233,10 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
             millis(new.quantile(quantile))
         )
     };
-    let is_stanchion = window
-        .series
-        .keys()
-        .any(|key| key.service == endpoint.service && &*key.metric == SWITCH);
     let p95 =
         |buckets: String| format!("histogram_quantile(0.95, sum by (le) (rate({buckets}[1m])))");
     let query = match endpoint.name.split_once(' ') {
-        _ if !is_stanchion => format!(
+        _ if !context.is_stanchion(&endpoint.service) => format!(
             "{} | quantile_over_time(duration, .95)",
             traceql(endpoint, "")
         ),

@@ -1,48 +1,75 @@
-//! Compares the critical paths of requests before and after the onset.
+//! Splits the latency of requests before and after the onset into the parts of their critical paths.
 
 use foldhash::{HashMap, HashSet};
 
+use super::Context;
 use super::critical_path::{Segment, Tree};
-use super::{Context, Observation, Source, traceql};
-use crate::statistics::{Share, millis, number, percent, ratio, temper};
-use crate::verify::Measure;
+use crate::statistics::{Share, percent, ratio, temper};
 use crate::window::Trace;
-use crate::{
-    CauseKind, Evidence, Exemplar, ExemplarSpan, Name, Operation, Outcome, Period, RunbookStep,
-    Span, SpanKind, Window,
-};
+use crate::{Exemplar, ExemplarSpan, Name, Operation, Outcome, Period, Span, SpanKind, Window};
 
 /// Smallest increase that makes a part of a request slow, in microseconds.
 const MIN_INCREASE: f64 = 2_000.0;
+/// Added time that matters for the fastest and for the slowest requests, in microseconds. Between them, the latency must double.
+const NOTICEABLE: [f64; 2] = [20_000.0, 100_000.0];
+/// Score from which a part counts as changed.
+pub(super) const CHANGED: f64 = 3.0;
+
+/// Use of the time in a part.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Role<'a> {
+    /// The span itself, without its children.
+    Own,
+    /// Gap between a client span and the server span of this callee.
+    Gap(&'a Name),
+    /// Pause between a failed call and its retry.
+    Pause,
+    /// Failed call without spans of the callee.
+    Unreached,
+}
 
 /// A part of the critical path.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct Part<'a> {
-    operation: &'a Operation,
-    kind: SpanKind,
-    /// Callee, if the part is the gap between client and server.
-    callee: Option<&'a Name>,
+pub(super) struct Part<'a> {
+    pub(super) operation: &'a Operation,
+    pub(super) kind: SpanKind,
+    pub(super) role: Role<'a>,
 }
 
 /// Use of a part by one request.
 #[derive(Clone, Copy, Default)]
-struct Usage {
-    request: usize,
+pub(super) struct Usage {
+    /// Place in [`Phase::requests`].
+    pub(super) request: usize,
     weight: f64,
-    time: f64,
+    pub(super) time: f64,
     /// Duration of the calls, including their children.
-    duration: f64,
-    calls: f64,
-    has_failed: bool,
+    pub(super) duration: f64,
+    pub(super) calls: f64,
+    /// Number of calls without failure.
+    pub(super) successes: f64,
+    pub(super) has_failed: bool,
+}
+
+impl Usage {
+    pub(super) fn per_call(&self) -> f64 {
+        self.time / self.calls
+    }
+}
+
+pub(super) struct Request<'a> {
+    pub(super) span: &'a Span,
+    pub(super) trace: &'a Trace,
+    root: usize,
+    weight: f64,
 }
 
 /// Requests of the baseline or of the incident.
 #[derive(Default)]
-struct Phase<'a> {
+pub(super) struct Phase<'a> {
     parts: HashMap<Part<'a>, Vec<Usage>>,
-    /// Duration, weight, trace and place of each request.
-    requests: Vec<(i64, f64, &'a Trace, usize)>,
-    weight: f64,
+    pub(super) requests: Vec<Request<'a>>,
+    pub(super) weight: f64,
     damaged: Share,
 }
 
@@ -61,10 +88,14 @@ impl<'a> Phase<'a> {
             phase.damaged.trials += 1.0;
             phase.damaged.events += f64::from(tree.is_damaged);
             for root in tree.outermost(matches) {
-                let weight = trace.weight * f64::from(trace.spans[root].weight);
-                phase
-                    .requests
-                    .push((trace.spans[root].duration, weight, trace, root));
+                let span = &trace.spans[root];
+                let weight = trace.weight * f64::from(span.weight);
+                phase.requests.push(Request {
+                    span,
+                    trace,
+                    root,
+                    weight,
+                });
                 phase.weight += weight;
                 tree.segments(root)
                     .iter()
@@ -75,41 +106,50 @@ impl<'a> Phase<'a> {
     }
 
     fn add(&mut self, segment: &Segment<'a>, weight: f64) {
-        let (span, request) = (segment.span, self.requests.len());
-        let callee = segment.callee.map(|callee| &callee.operation.service);
-        let usages = self
-            .parts
-            .entry(Part {
+        let (span, request) = (segment.span, self.requests.len() - 1);
+        let mut add = |role, time, has_failed: bool| {
+            let part = Part {
                 operation: &span.operation,
                 kind: span.kind,
-                callee,
-            })
-            .or_default();
-        let mut usage = usages
-            .pop_if(|last| last.request == request)
-            .unwrap_or(Usage {
-                request,
-                weight,
-                ..Usage::default()
-            });
-        usage.time += segment.time;
-        usage.duration += span.duration as f64;
-        usage.calls += 1.0;
-        usage.has_failed |= span.outcome == Outcome::Failure && !segment.has_failed_child;
-        usages.push(usage);
+                role,
+            };
+            let usages = self.parts.entry(part).or_default();
+            let mut usage = usages
+                .pop_if(|last| last.request == request)
+                .unwrap_or(Usage {
+                    request,
+                    weight,
+                    ..Usage::default()
+                });
+            usage.time += time;
+            usage.duration += span.duration as f64;
+            usage.calls += 1.0;
+            usage.successes += f64::from(span.outcome != Outcome::Failure);
+            usage.has_failed |= has_failed;
+            usages.push(usage);
+        };
+        let role = match segment.callee {
+            Some(callee) => Role::Gap(&callee.operation.service),
+            None if span.kind == SpanKind::Dependency && segment.is_first_failure => {
+                Role::Unreached
+            }
+            None => Role::Own,
+        };
+        add(role, segment.time, segment.is_first_failure);
+        if segment.pause > 0.0 {
+            add(Role::Pause, segment.pause, false);
+        }
     }
 
-    fn usages(&self, part: &Part<'a>) -> &[Usage] {
+    pub(super) fn usages(&self, part: &Part<'a>) -> &[Usage] {
         self.parts.get(part).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the mean of a quantity for all requests.
     fn mean(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
+        let usages = self.usages(part).iter();
         ratio(
-            self.usages(part)
-                .iter()
-                .map(|usage| usage.weight * quantity(usage))
-                .sum(),
+            usages.map(|usage| usage.weight * quantity(usage)).sum(),
             self.weight,
         )
     }
@@ -147,20 +187,154 @@ pub(crate) fn time_per_request(
         / 1e3
 }
 
+/// Change of the time in a part.
+pub(super) struct Change<'a> {
+    pub(super) part: Part<'a>,
+    /// Requests of each phase that could have the part. They are compared, because the mix of requests varies.
+    pub(super) peers: [Vec<usize>; 2],
+    /// Whether the baseline rarely has the part.
+    pub(super) is_new: bool,
+    /// Time from which one call is slow.
+    pub(super) limit: f64,
+    /// Added time for each request of the incident, and for each of the peers.
+    pub(super) growth: f64,
+    pub(super) delay: f64,
+    /// Score for more slow calls, reduced if the delay is too small to matter.
+    pub(super) score: f64,
+}
+
+/// Added time of a request in one service, in microseconds.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Split {
+    /// Self time, waits, and gaps before and after the server spans.
+    pub(super) inside: f64,
+    /// Statements and calls.
+    pub(super) outside: f64,
+}
+
 pub(super) struct Paths<'a> {
-    endpoint: Option<&'a Operation>,
-    phases: [Phase<'a>; 2],
+    pub(super) endpoint: Option<&'a Operation>,
+    pub(super) phases: [Phase<'a>; 2],
+    /// Parts of the incident in a fixed order.
+    pub(super) changes: Vec<Change<'a>>,
+    /// Service that responds to a client span; `None` if there are several.
+    callees: HashMap<&'a Operation, Option<&'a Name>>,
 }
 
 impl<'a> Paths<'a> {
     pub(super) fn new(context: &Context<'a>) -> Self {
-        let endpoint = context.question.endpoint.as_ref();
-        Self {
+        let (window, question) = (context.window, context.question);
+        let endpoint = question.endpoint.as_ref();
+        let phases = context
+            .traces
+            .each_ref()
+            .map(|traces| Phase::new(traces, endpoint));
+        let mut callees = HashMap::default();
+        for part in phases.iter().flat_map(|phase| phase.parts.keys()) {
+            if let Role::Gap(callee) = part.role {
+                let known = callees.entry(part.operation).or_insert(Some(callee));
+                known.take_if(|known| *known != callee);
+            }
+        }
+        let mut parts: Vec<_> = phases[1].parts.keys().copied().collect();
+        parts.sort_unstable();
+        let mut paths = Self {
             endpoint,
-            phases: context
-                .traces
-                .each_ref()
-                .map(|traces| Phase::new(traces, endpoint)),
+            phases,
+            changes: Vec::new(),
+            callees,
+        };
+        // The slow requests of an endpoint can be few, and its operator can care about a few milliseconds.
+        let is_slow = endpoint.is_some_and(|endpoint| {
+            let [old, new] = [&question.baseline, &question.incident]
+                .map(|period| window.latency(endpoint, period).p95());
+            new >= 1.8 * old && !paths.has_more_failures()
+        });
+        paths.changes = parts
+            .into_iter()
+            .map(|part| paths.change(window, part, is_slow))
+            .collect();
+        paths
+    }
+
+    fn has_more_failures(&self) -> bool {
+        let [old, new] = self.phases.each_ref().map(|phase| {
+            let failed = phase
+                .requests
+                .iter()
+                .filter(|request| request.span.outcome == Outcome::Failure);
+            ratio(failed.map(|request| request.weight).sum(), phase.weight)
+        });
+        new > old + 0.05
+    }
+
+    fn change(&self, window: &Window, part: Part<'a>, is_slow: bool) -> Change<'a> {
+        let users = self.phases.each_ref().map(|phase| {
+            phase
+                .usages(&part)
+                .iter()
+                .map(|usage| usage.request)
+                .collect::<Vec<_>>()
+        });
+        let roots: HashSet<_> = users[1]
+            .iter()
+            .map(|request| &self.phases[1].requests[*request].span.operation)
+            .collect();
+        let similar = self.phases.each_ref().map(|phase| {
+            let places = 0..phase.requests.len();
+            places
+                .filter(|place| roots.contains(&phase.requests[*place].span.operation))
+                .collect::<Vec<_>>()
+        });
+        // A late onset leaves a few uses in the baseline.
+        let [old, new] =
+            [0, 1].map(|phase| ratio(users[phase].len() as f64, similar[phase].len() as f64));
+        let is_new = match self.endpoint {
+            Some(_) => self.phases[0].mean(&part, |_| 1.0) < 0.05_f64.max(new / 8.0),
+            // Spans without kinds do not tell which requests are similar.
+            None => old < new / 8.0 && roots.iter().any(|root| window.endpoints.contains_key(root)),
+        };
+        let peers = if is_new || self.endpoint.is_some() {
+            similar
+        } else {
+            users
+        };
+        let [old, new] = self.means(&part, |usage| usage.time);
+        let mut change = Change {
+            part,
+            peers,
+            is_new,
+            limit: 0.0,
+            growth: (new - old).max(0.0),
+            delay: 0.0,
+            score: 0.0,
+        };
+        change.limit = 2.0 * self.usual(&change, Usage::per_call) + MIN_INCREASE;
+        let [old, new] = [0, 1].map(|phase| self.peer_mean(&change, phase, |usage| usage.time));
+        change.delay = (new - old).max(0.0);
+        let durations = change.peers[0]
+            .iter()
+            .map(|place| &self.phases[0].requests[*place]);
+        let usual = weighted_quantile(
+            durations
+                .map(|request| (request.span.duration as f64, request.weight))
+                .collect(),
+            0.5,
+        );
+        let size = if is_slow {
+            1.0
+        } else {
+            (change.delay / usual.clamp(NOTICEABLE[0], NOTICEABLE[1])).min(1.0)
+        };
+        change.score = size * size * self.score(&change, |usage| usage.per_call() > change.limit);
+        change
+    }
+
+    pub(super) fn callee(&self, part: &Part<'a>) -> Option<&'a Name> {
+        match part.role {
+            Role::Gap(callee) => Some(callee),
+            Role::Own => None,
+            Role::Pause | Role::Unreached => *self.callees.get(part.operation)?,
         }
     }
 
@@ -168,72 +342,97 @@ impl<'a> Paths<'a> {
         self.phases[1].damaged.value()
     }
 
-    /// Returns the share of the added time in calls without spans of the callee, if other such calls have these spans.
-    pub(super) fn lost_callee_share(&self) -> f64 {
-        let parts = self.phases.iter().flat_map(|phase| phase.parts.keys());
-        let traced: HashSet<&Operation> = parts
-            .filter(|part| part.callee.is_some())
-            .map(|part| part.operation)
-            .collect();
-        let is_lost = |part: &&Part<'a>| {
-            part.kind == SpanKind::Dependency
-                && part.callee.is_none()
-                && traced.contains(part.operation)
-        };
-        let parts = self.parts().into_iter();
+    /// Returns the share of some parts in the added time.
+    pub(super) fn share(&self, is_included: impl Fn(&Change<'a>) -> bool) -> f64 {
+        let included = self.changes.iter().filter(|change| is_included(change));
         ratio(
-            parts
-                .clone()
-                .filter(is_lost)
-                .map(|part| self.growth(part))
-                .sum(),
-            parts.map(|part| self.growth(part)).sum(),
+            included.map(|change| change.growth).sum(),
+            self.changes.iter().map(|change| change.growth).sum(),
         )
     }
 
-    /// Lists the parts of the incident in a fixed order.
-    fn parts(&self) -> Vec<&Part<'a>> {
-        let mut parts: Vec<_> = self.phases[1].parts.keys().collect();
-        parts.sort_unstable();
-        parts
+    /// Returns the share of the added time in calls without spans of the callee, if other such calls have these spans.
+    pub(super) fn lost_callee_share(&self) -> f64 {
+        self.share(|Change { part, .. }| {
+            part.kind == SpanKind::Dependency
+                && part.role == Role::Own
+                && self.callees.contains_key(part.operation)
+        })
     }
 
-    /// Returns the added time of a part for each request.
-    fn growth(&self, part: &Part<'a>) -> f64 {
-        let [old, new] = self.means(part, |usage| usage.time);
-        (new - old).max(0.0)
+    /// Returns the added time in a service; `None` if it has none.
+    pub(super) fn split(&self, service: &Name) -> Option<Split> {
+        let mut split = Split::default();
+        for Change { part, delay, .. } in
+            self.changes.iter().filter(|change| change.score >= CHANGED)
+        {
+            let is_own = part.operation.service == *service;
+            match (part.role, part.kind) {
+                (Role::Gap(callee), _) if is_own || callee == service => split.inside += delay,
+                (Role::Own, SpanKind::Statement | SpanKind::Dependency) if is_own => {
+                    split.outside += delay;
+                }
+                (Role::Own, _) if is_own => split.inside += delay,
+                _ => {}
+            }
+        }
+        (split.inside + split.outside > 0.0).then_some(split)
     }
 
-    fn means(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> [f64; 2] {
+    /// Says where the added time went.
+    pub(super) fn describe(&self) -> String {
+        let class = |Change { part, .. }: &Change<'_>| match (part.role, part.kind) {
+            (Role::Own, SpanKind::Statement) => 0,
+            (Role::Own | Role::Unreached, SpanKind::Dependency) => 1,
+            (Role::Own, SpanKind::Request | SpanKind::Internal) => 3,
+            _ => 2,
+        };
+        let [database, calls, waiting, own] =
+            [0, 1, 2, 3].map(|wanted| percent(self.share(|change| class(change) == wanted)));
+        match self.changes.iter().any(|change| change.score >= CHANGED) {
+            true => format!(
+                "Added time: {database} database, {calls} other calls, {waiting} waiting, {own} self time. "
+            ),
+            false => String::new(),
+        }
+    }
+
+    /// Returns the means of a quantity for all requests of the baseline and of the incident.
+    pub(super) fn means(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> [f64; 2] {
         self.phases
             .each_ref()
             .map(|phase| phase.mean(part, &quantity))
     }
 
+    fn peer_mean(
+        &self,
+        change: &Change<'a>,
+        phase: usize,
+        quantity: impl Fn(&Usage) -> f64,
+    ) -> f64 {
+        let (peers, phase) = (change.peers[phase].iter(), &self.phases[phase]);
+        let weight = peers.map(|place| phase.requests[*place].weight).sum();
+        ratio(phase.mean(&change.part, quantity) * phase.weight, weight)
+    }
+
     /// Returns the score for a larger share of requests with a property.
-    ///
-    /// Without an endpoint, only requests with the part are compared, because the mix of requests varies.
-    fn score(&self, part: &Part<'a>, has_property: impl Fn(&Usage) -> bool) -> f64 {
-        let [old, new] = self.phases.each_ref().map(|phase| {
-            let share = phase.mean(part, |usage| has_property(usage).into());
-            let (share, trials) = match self.endpoint {
-                Some(_) => (share, phase.requests.len()),
-                None => (
-                    ratio(share, phase.mean(part, |_| 1.0)),
-                    phase.usages(part).len(),
-                ),
-            };
-            Share::new(share * trials as f64, trials as f64)
+    pub(super) fn score(&self, change: &Change<'a>, has_property: impl Fn(&Usage) -> bool) -> f64 {
+        let [old, new] = [0, 1].map(|phase| {
+            let share = self
+                .peer_mean(change, phase, |usage| has_property(usage).into())
+                .min(1.0);
+            let trials = change.peers[phase].len() as f64;
+            Share::new(share * trials, trials)
         });
         temper(new.exceeds(old))
     }
 
-    /// Returns the 90th percentile of a quantity in the baseline. A part that few requests of the endpoint had counts as new.
-    fn usual(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
-        if self.endpoint.is_some() && self.phases[0].mean(part, |_| 1.0) < 0.05 {
-            return 0.0;
-        }
-        let usages = self.phases[0].usages(part).iter();
+    /// Returns the 90th percentile of a quantity in the baseline; 0 for a new part.
+    pub(super) fn usual(&self, change: &Change<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
+        let usages = self.phases[0]
+            .usages(&change.part)
+            .iter()
+            .filter(|_| !change.is_new);
         weighted_quantile(
             usages
                 .map(|usage| (quantity(usage), usage.weight))
@@ -242,150 +441,16 @@ impl<'a> Paths<'a> {
         )
     }
 
-    pub(super) fn observe(&self) -> Vec<Observation> {
-        let parts = self.parts();
-        let total: f64 = parts.iter().map(|part| self.growth(part)).sum();
-        let mut found: Vec<_> = parts.iter().map(|part| self.latency(part, total)).collect();
-        // A delay at the network interface of a service also affects its own calls.
-        let is_delay = |observation: &Observation| {
-            observation.kind == CauseKind::NetworkDelay && observation.evidence.score >= 1.0
-        };
-        let delayed: Vec<Name> = found
-            .iter()
-            .filter(|observation| is_delay(observation))
-            .map(|delay| delay.service.clone())
-            .collect();
-        for (observation, part) in found.iter_mut().zip(&parts) {
-            if is_delay(observation) && delayed.contains(&part.operation.service) {
-                observation.service = part.operation.service.clone();
-            }
-        }
-        found.extend(parts.iter().filter_map(|part| self.failures(part)));
-        found.extend(
-            parts
-                .iter()
-                .filter_map(|part| self.repetitions(part, total)),
-        );
-        found
-    }
-
-    fn latency(&self, part: &Part<'a>, total_growth: f64) -> Observation {
-        let per_call = |usage: &Usage| usage.time / usage.calls;
-        let limit = 2.0 * self.usual(part, per_call) + MIN_INCREASE;
-        let [old, new] = self.means(part, |usage| usage.time);
-        let share = ratio((new - old).max(0.0), total_growth);
-        let Operation { service, name } = part.operation;
-        let (kind, description) = match (part.callee, part.kind) {
-            (Some(callee), _) => (
-                CauseKind::NetworkDelay,
-                format!("Gap between {service} and {callee}"),
-            ),
-            (_, SpanKind::Request | SpanKind::Internal) => (
-                CauseKind::SlowCode,
-                format!("Self time of {name} in {service}"),
-            ),
-            (_, SpanKind::Statement) => (CauseKind::SlowStatement, format!("Statement {name}")),
-            (_, SpanKind::Dependency) => (
-                CauseKind::SlowDependency,
-                format!("Call of {name} without spans of the callee"),
-            ),
-            (_, SpanKind::PoolWait) => (
-                CauseKind::PoolExhaustion,
-                format!("Wait for a connection of {name}"),
-            ),
-            (_, SpanKind::QueueWait) => (CauseKind::Queueing, format!("Wait for {name}")),
-            (_, SpanKind::JobWait) => {
-                (CauseKind::QueueBacklog, format!("Wait in the queue {name}"))
-            }
-        };
-        let evidence = Evidence {
-            text: format!(
-                "{description}: {} per request before, {} after. This is {} of the added time.",
-                millis(old),
-                millis(new),
-                percent(share)
-            ),
-            query: traceql(
-                part.operation,
-                &format!(" && duration > {:.0}ms", limit / 1e3),
-            ),
-            score: self.score(part, |usage| per_call(usage) > limit)
-                * (2.0 * share).min(share.sqrt()),
-        };
-        Observation {
-            service: part.callee.unwrap_or(service).clone(),
-            ..self.observation(part, kind, evidence)
-        }
-    }
-
-    /// Finds errors that start in a part.
-    fn failures(&self, part: &Part<'a>) -> Option<Observation> {
-        let [old, new] = self.means(part, |usage| usage.has_failed.into());
-        let evidence = (new > old).then(|| Evidence {
-            text: format!(
-                "{} failed in {} of the requests before, and in {} after.",
-                part.operation.name,
-                percent(old),
-                percent(new)
-            ),
-            query: traceql(part.operation, " && status = error"),
-            score: self.score(part, |usage| usage.has_failed) / 2.0,
-        })?;
-        Some(Observation {
-            measure: None,
-            ..self.observation(part, CauseKind::Errors, evidence)
-        })
-    }
-
-    /// Finds retries and a larger fan-out.
-    fn repetitions(&self, part: &Part<'a>, total_growth: f64) -> Option<Observation> {
-        let is_call = part.callee.is_some()
-            || matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
-        let [old, new] = self.means(part, |usage| usage.calls);
-        let evidence = (is_call && new > 1.2 * old).then(|| {
-            let limit = 2.0 * self.usual(part, |usage| usage.calls).max(1.0);
-            // The additional calls are valued at their usual duration.
-            let added = (new - old) * ratio(self.means(part, |usage| usage.duration)[0], old);
-            Evidence {
-                text: format!(
-                    "Calls of {} per request: {} before, {} after.",
-                    part.operation.name,
-                    number(old),
-                    number(new)
-                ),
-                query: format!("{} | count() >= {limit}", traceql(part.operation, "")),
-                score: self.score(part, |usage| usage.calls >= limit)
-                    * ratio(added, total_growth).min(1.0),
-            }
-        })?;
-        Some(self.observation(part, CauseKind::RepeatedCalls, evidence))
-    }
-
-    fn observation(&self, part: &Part<'a>, kind: CauseKind, evidence: Evidence) -> Observation {
-        Observation {
-            step: RunbookStep::Traces,
-            source: Source::Traces,
-            service: part.operation.service.clone(),
-            kind,
-            subject: part.operation.name.clone(),
-            evidence,
-            measure: Some(Measure::Time(
-                self.endpoint.cloned(),
-                part.operation.clone(),
-            )),
-        }
-    }
-
     /// Returns the request at the 97th percentile of the incident.
     pub(super) fn exemplar(&self, window: &Window) -> Option<Exemplar> {
         let requests = &self.phases[1].requests;
         let durations = requests
             .iter()
-            .map(|(duration, weight, ..)| (*duration as f64, *weight));
+            .map(|request| (request.span.duration as f64, request.weight));
         let typical = weighted_quantile(durations.collect(), 0.97) as i64;
-        let (_, _, trace, root) = requests
+        let Request { trace, root, .. } = requests
             .iter()
-            .find(|(duration, ..)| *duration == typical)?;
+            .find(|request| request.span.duration == typical)?;
         let bar = |segment: &Segment<'_>| ExemplarSpan {
             name: format!(
                 "{}: {}",

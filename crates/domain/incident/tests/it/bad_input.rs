@@ -211,7 +211,7 @@ fn a_name_cannot_start_a_markdown_block() {
         ("# cpu", r"* \# cpu"),
         ("12) cpu", r"* 12\) cpu"),
     ] {
-        let incident = incident(slow, metric("<img>", name, |_| 1.0));
+        let incident = incident(slow, metric("shop", name, |at| (at / ONSET) as f64));
         assert_contains(&report::markdown(&incident), item);
     }
 }
@@ -249,7 +249,7 @@ fn the_clock_of_a_callee_does_not_move_traces_out_of_the_incident() {
 
 #[test]
 fn queries_keep_combining_marks_and_escape_quotes() {
-    let add = metric("cafe\u{301} \"a\"", "cpu", |_| 1.0);
+    let add = metric("cafe\u{301} \"a\"", "process.cpu.time", |_| 1.0);
     let text = report::plain(&incident(slow, add));
     assert!(text.contains("job=\"cafe\u{301} \\\"a\\\"\"}"), "{text}");
 }

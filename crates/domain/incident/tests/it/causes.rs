@@ -1,11 +1,14 @@
 use stanchion_incident::CauseKind::*;
 use stanchion_incident::*;
+use stanchion_testkit::assert_contains;
 
 use crate::shop::*;
 
+type Fault = fn(&mut Request);
+
 #[test]
 fn each_fault_is_charged_to_the_callee() {
-    let faults: [(fn(&mut Request), _); 6] = [
+    let faults: [(Fault, _); 6] = [
         (|request| request.statement = 80, SlowStatement),
         (|request| request.network = 80, NetworkDelay),
         (|request| request.code = 80, SlowCode),
@@ -56,16 +59,174 @@ fn a_short_spike_is_no_shift_also_after_outliers() {
 }
 
 #[test]
-fn a_saturated_resource_explains_slow_code_in_any_unit_but_only_in_its_service() {
-    for (service, unit, kind) in [
-        ("shop", 1e-3, CpuLoad),
-        ("shop", 1e6, CpuLoad),
-        ("other", 1.0, SlowCode),
-    ] {
-        let load = |at| unit * (at % 3 + if at < ONSET { 5 } else { 95 }) as f64;
-        let incident = incident(|request| request.code = 80, metric(service, "cpu", load));
-        assert_cause(&incident, kind, "shop");
+fn a_resource_explains_only_the_time_that_it_can_produce() {
+    let (code, statement, gap): (Fault, Fault, Fault) = (
+        |it| it.code = 80,
+        |it| it.statement = 80,
+        |it| it.network = 80,
+    );
+    #[rustfmt::skip]
+    let cases = [
+        (code, "shop", "process.cpu.utilization", 0.95, CpuLoad),
+        (code, "shop", "process_cpu_seconds_total", 0.95, CpuLoad),
+        (code, "shop", "process.cpu.utilization", 0.1, SlowCode),
+        (code, "other", "process.cpu.utilization", 0.95, SlowCode),
+        (code, "shop", "v8js.gc.duration", 0.4, GarbageCollection),
+        (code, "shop", "v8js.gc.duration", 0.01, SlowCode),
+        (code, "shop", "db.client.connection.pending_requests", 5.0, PoolExhaustion),
+        (code, "shop", "cpython.gc.collected_objects", 1e6, SlowCode),
+        (code, "shop", "cpu", 1e6, SlowCode),
+        (statement, "shop", "jvm.gc.duration", 0.4, SlowStatement),
+        (gap, "shop", "nodejs.eventloop.delay.p99", 0.2, CpuLoad),
+        (gap, "web", "nodejs.eventloop.delay.p99", 0.2, CpuLoad),
+    ];
+    for (fault, service, name, level, kind) in cases {
+        let value = |at| if at < ONSET { 0.001 } else { level };
+        let blamed = if service == "other" { "shop" } else { service };
+        assert_cause(&incident(fault, metric(service, name, value)), kind, blamed);
     }
+}
+
+#[test]
+fn memory_must_keep_growing() {
+    for kind in [MemoryPressure, SlowCode] {
+        let bytes = |at: i64| match kind {
+            MemoryPressure => (30 + (at - ONSET).max(0)) as f64 * 1e6,
+            _ if at > ONSET + 2 => 80e6,
+            _ => 30e6,
+        };
+        let heap = metric("shop", "v8js.memory.heap.used", bytes);
+        assert_cause(&incident(|request| request.code = 80, heap), kind, "shop");
+    }
+}
+
+#[test]
+fn a_gap_is_the_network_only_if_the_metrics_of_the_callee_show_that_it_is_idle() {
+    for (name, is_sure) in [("process.cpu.utilization", true), ("unknown", false)] {
+        let incident = incident(
+            |request| request.network = 80,
+            metric("shop", name, |_| 0.1),
+        );
+        let cause = incident.cause.unwrap();
+        assert_eq!(
+            (cause.confidence > 0.7, cause.subject.contains("too busy")),
+            (is_sure, !is_sure)
+        );
+        assert!(cause.kind == NetworkDelay && cause.service_confidence > 0.9);
+    }
+}
+
+#[test]
+fn failed_calls_and_the_pauses_between_them_belong_to_the_callee() {
+    for (pause, kind) in [(400_000, RetryStorm), (0, ServiceDown)] {
+        let retry = |at, batch: &mut Batch| {
+            if at < ONSET {
+                return;
+            }
+            batch
+                .spans
+                .retain(|span| span.id < if pause == 0 { 3 } else { 4 });
+            let calls = batch.spans.iter().filter(|span| span.id == 2 && pause > 0);
+            let retries: Vec<_> = calls
+                .map(|call| Span {
+                    id: 9,
+                    start: call.start + pause,
+                    ..call.clone()
+                })
+                .collect();
+            batch
+                .spans
+                .iter_mut()
+                .filter(|span| span.id == 1)
+                .for_each(|root| root.duration += pause);
+            batch.spans.extend(
+                retries
+                    .into_iter()
+                    .filter(|retry| retry.trace % 2 == 0)
+                    .map(|retry| Span {
+                        outcome: Outcome::Success,
+                        ..retry
+                    }),
+            );
+        };
+        assert_cause(
+            &incident(|request| request.outcome = Outcome::Failure, retry),
+            kind,
+            "shop",
+        );
+    }
+}
+
+#[test]
+fn an_attribute_of_only_the_slow_requests_is_named() {
+    for (tag, [slow, normal], kind) in [
+        (Tag::Instance, ["shop-b", "shop-a"], SlowInstance),
+        (Tag::Version, ["2.1", "2.0"], Deployment),
+        (Tag::Other, ["tenant=acme", "tenant=other"], SlowCode),
+    ] {
+        let label = spans(
+            |span| span.id == 3,
+            |span| {
+                let value = if span.duration > 50_000 { slow } else { normal };
+                span.tags = vec![(tag, value.into()), (Tag::Other, "region=eu".into())];
+            },
+        );
+        let incident = incident(
+            |request| request.code = if request.number < 6 { 200 } else { 1 },
+            label,
+        );
+        assert_cause(&incident, kind, "shop");
+        assert_contains(&incident.cause.unwrap().subject, slow);
+    }
+}
+
+#[test]
+fn faults_in_two_services_are_two_causes() {
+    let late = |span: &Span| span.id == 1 && span.start >= ONSET * SECOND;
+    let incident = incident(
+        |request| request.statement = 80,
+        spans(late, |span| span.duration += 60_000),
+    );
+    let causes: Vec<_> = incident
+        .causes
+        .iter()
+        .map(|cause| (cause.kind, &*cause.service, cause.service_confidence > 0.9))
+        .collect();
+    assert_eq!(
+        causes,
+        [(SlowStatement, "shop", true), (SlowCode, "web", true)]
+    );
+}
+
+#[test]
+fn a_wait_that_ends_with_another_request_is_a_pool() {
+    // The statements of 10 ms start every 25 ms, or directly after each other in groups of four.
+    for (is_queued, kind) in [(true, PoolExhaustion), (false, SlowCode)] {
+        let wait = spans(
+            |span| span.start >= ONSET * SECOND,
+            |span| {
+                let wait = 100_000 - i64::from(is_queued) * (span.start / 25_000 % 4) * 15_000;
+                match span.id {
+                    4 => (span.start, span.duration) = (span.start + wait, 10_000),
+                    _ => span.duration = wait + 10_000 + (3 - span.id as i64) * 1_000,
+                }
+            },
+        );
+        assert_cause(&incident(|_| {}, wait), kind, "shop");
+    }
+}
+
+#[test]
+fn the_same_delay_of_all_statements_is_the_network() {
+    let rename = spans(
+        |span| span.id == 4,
+        |span| span.operation.name = (span.trace % 3).to_string().into(),
+    );
+    assert_cause(
+        &incident(|request| request.statement = 80, rename),
+        NetworkDelay,
+        "shop",
+    );
 }
 
 #[test]
@@ -108,14 +269,20 @@ fn a_small_loss_of_availability_is_significant() {
 fn evidence_names_the_service_and_one_of_several_instances() {
     let add = |at, batch: &mut Batch| {
         for (instance, value) in [("a", 0.1), ("b", if at < ONSET { 0.1 } else { 0.9 })] {
-            let mut cpu = point("shop", "cpu", at, value);
+            let mut cpu = point("shop", "process.cpu.utilization", at, value);
             cpu.key.instance = instance.into();
             batch.points.push(cpu);
         }
-        batch.points.push(point("shop", "pending", at, 1.0));
+        batch
+            .points
+            .push(point("shop", "hikaricp.connections.pending", at, 1.0));
     };
     let text = report::plain(&incident(|request| request.code = 80, add));
-    for evidence in ["cpu in shop on b: ", "pending in shop: ", "Requests to "] {
+    for evidence in [
+        "utilization in shop on b: ",
+        "pending in shop: ",
+        "Requests to ",
+    ] {
         assert!(text.contains(evidence), "{text}");
     }
 }

@@ -9,5 +9,6 @@ mod detection;
 mod files;
 mod life_cycle;
 mod otlp;
+mod recordings;
 mod shop;
 mod tap;

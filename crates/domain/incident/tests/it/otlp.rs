@@ -1,4 +1,5 @@
 use proptest::prelude::*;
+use serde_json::json;
 use stanchion_incident::ingest::otlp::{Encoding, Signal, encode};
 use stanchion_incident::*;
 
@@ -81,6 +82,42 @@ fn a_route_names_an_endpoint_and_a_wait_for_messages_is_none() {
     spans.retain(|span| span.kind == SpanKind::Request);
     let names: Vec<_> = spans.iter().map(|span| &*span.operation.name).collect();
     assert_eq!(names, ["PUT /users/:name", "orders process"]);
+}
+
+#[test]
+fn spans_keep_sql_peers_and_plain_attributes_but_no_secrets() {
+    let span = |attributes: &[(&str, &str)]| {
+        let attributes = attributes
+            .iter()
+            .map(|(key, value)| json!({"key": key, "value": {"stringValue": value}}));
+        let span = json!({"name": "get", "kind": 3, "attributes": attributes.collect::<Vec<_>>()});
+        let request = json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]}).to_string();
+        let mut batch = Encoding::Json
+            .decode(Signal::Traces, request.as_bytes())
+            .unwrap();
+        batch.spans.remove(0)
+    };
+    for (system, text, name) in [
+        ("mysql", "SELECT a WHERE b = 'x'", "SELECT a WHERE b = ?"),
+        ("redis", "get session:x", "get"),
+    ] {
+        assert_eq!(
+            &*span(&[("db.system", system), ("db.statement", text)])
+                .operation
+                .name,
+            name
+        );
+    }
+    let call = span(&[
+        ("http.url", "http://me:x@bank:81/?x"),
+        ("app.authToken", "x"),
+        ("contact", "x@y.z"),
+        ("tenant", "acme"),
+    ]);
+    assert_eq!(
+        (&*call.operation.name, call.tags),
+        ("get bank:81", vec![(Tag::Other, "tenant=acme".into())])
+    );
 }
 
 #[test]

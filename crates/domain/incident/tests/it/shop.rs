@@ -170,6 +170,7 @@ pub(crate) fn explain(window: &Window) -> Incident {
         endpoint: Some(Operation::new("web", "GET /page")),
         baseline: 0..ONSET * SECOND,
         incident: ONSET * SECOND..END * SECOND,
+        is_searched: false,
     };
     investigate(window, &question, Slo::default())
 }

@@ -1,13 +1,22 @@
 //! Converts OTLP messages by the semantic conventions of OpenTelemetry.
 
+use super::attributes::{call, comparable, statement};
 use super::messages::{self, *};
 use super::{REJECTED, WAIT, WEIGHT};
-use crate::signals::{has_word, kind_of};
+use crate::conventions::{Quantity, scale};
 use crate::statistics::ratio;
 use crate::{
-    Batch, CauseKind, LogLine, Micros, Name, Operation, Outcome, Point, SeriesKey, Span, SpanKind,
-    Tag, Value,
+    Batch, LogLine, Micros, Name, Operation, Outcome, Point, SeriesKey, Span, SpanKind, Tag, Value,
 };
+
+/// Names of the spans in which common database clients wait for a connection.
+const POOL_SPANS: [&str; 5] = [
+    "pg-pool.connect",
+    "generic-pool.acquire",
+    "pool.acquire",
+    "connect",
+    "HikariDataSource.getConnection",
+];
 
 pub(super) fn add(request: &JsonRequest, batch: &mut Batch) {
     for group in &request.resource_spans {
@@ -35,6 +44,7 @@ struct Process {
     service: Name,
     instance: Name,
     tags: [Option<Name>; Tag::ALL.len()],
+    others: Vec<(Tag, Name)>,
 }
 
 impl Process {
@@ -48,13 +58,18 @@ impl Process {
                 .unwrap_or("unknown_service")
                 .into(),
             instance: instance.unwrap_or_default().into(),
-            tags: Tag::ALL.map(|tag| text(attributes, tag.attribute()).map(Name::from)),
+            tags: Tag::ALL.map(|tag| match tag {
+                Tag::Instance => instance.map(Name::from),
+                _ => text(attributes, tag.attribute()).map(Name::from),
+            }),
+            others: comparable(attributes).collect(),
         }
     }
 
     fn span(&self, span: &messages::Span) -> Span {
         let attributes = &span.attributes;
         let has = |key| text(attributes, key).is_some();
+        let is_database = has("db.system") || has("db.system.name");
         let parent = u64::from_be_bytes(id(&span.parent_span_id));
         let kind = match (span.kind, text(attributes, WAIT)) {
             (_, Some("pool")) => SpanKind::PoolWait,
@@ -62,30 +77,20 @@ impl Process {
             (_, Some("job")) => SpanKind::JobWait,
             (KIND_CONSUMER, _) if is_receive(span) => SpanKind::Internal,
             (KIND_SERVER | KIND_CONSUMER, _) => SpanKind::Request,
-            _ if has("db.system") || has("db.system.name") => SpanKind::Statement,
+            _ if POOL_SPANS.contains(&&*span.name) && (is_database || span.name != "connect") => {
+                SpanKind::PoolWait
+            }
+            _ if is_database => SpanKind::Statement,
             (KIND_CLIENT | KIND_PRODUCER, _) => SpanKind::Dependency,
             (0, _) if parent == 0 => SpanKind::Request,
             _ => SpanKind::Internal,
         };
-        let name = match text(attributes, "peer.service")
-            .or_else(|| text(attributes, "server.address"))
-        {
-            Some(peer) if kind == SpanKind::Dependency => format!("{} {peer}", span.name).into(),
-            _ if kind == SpanKind::Request => endpoint_name(span),
+        let name = match kind {
+            SpanKind::Dependency => call(&span.name, attributes),
+            SpanKind::Statement => statement(&span.name, attributes),
+            SpanKind::Request => endpoint_name(span),
             _ => span.name.as_str().into(),
         };
-        let tags = Tag::ALL
-            .into_iter()
-            .zip(&self.tags)
-            .filter(|_| kind == SpanKind::Request);
-        let tags = tags.filter_map(|(tag, shared)| {
-            Some((
-                tag,
-                text(attributes, tag.attribute())
-                    .map(Name::from)
-                    .or(shared.clone())?,
-            ))
-        });
         Span {
             trace: u128::from_be_bytes(id(&span.trace_id)),
             id: u64::from_be_bytes(id(&span.span_id)),
@@ -103,8 +108,23 @@ impl Process {
                 _ => Outcome::Success,
             },
             weight: weight(attributes),
-            tags: tags.collect(),
+            tags: self.tags(kind, attributes),
         }
+    }
+
+    /// Returns the comparable attributes of a span. Those of the process are stored once for each request.
+    fn tags(&self, kind: SpanKind, attributes: &[KeyValue]) -> Vec<(Tag, Name)> {
+        let mut tags = Vec::new();
+        if kind == SpanKind::Request {
+            for (tag, shared) in Tag::ALL.into_iter().zip(&self.tags) {
+                let value = text(attributes, tag.attribute()).map(Name::from);
+                tags.extend(value.or(shared.clone()).map(|value| (tag, value)));
+            }
+            tags.extend_from_slice(&self.others);
+        }
+        tags.extend(comparable(attributes));
+        tags.shrink_to_fit();
+        tags
     }
 
     fn series(&self, metric: &Name, attributes: &[KeyValue]) -> SeriesKey {
@@ -119,14 +139,16 @@ impl Process {
     fn points(&self, metric: &Metric) -> Vec<Point> {
         let name = Name::from(metric.name.as_str());
         // The share of the time in pauses shows their effect. Their mean duration does not.
-        let is_pause = kind_of(&name) == CauseKind::GarbageCollection
-            && has_word(&name, &["duration", "pause", "time"]);
+        let is_pause = Quantity::of(&name) == Some(Quantity::Pauses);
+        let scale = scale(&name, &metric.unit);
         let mut points = Vec::new();
         let mut add =
             |attributes: &[KeyValue], (start, end): (u64, u64), temporality: i32, value: Value| {
                 let value = match value {
-                    Value::Mean(sum, _) if is_pause => Value::Counter(sum),
-                    other => other,
+                    Value::Mean(sum, _) if is_pause => Value::Counter(sum * scale),
+                    Value::Mean(sum, count) => Value::Mean(sum * scale, count),
+                    Value::Counter(sum) => Value::Counter(sum * scale),
+                    Value::Gauge(number) => Value::Gauge(number * scale),
                 };
                 let value = if temporality == DELTA {
                     of_delta(value, end.saturating_sub(start))
@@ -142,18 +164,17 @@ impl Process {
             };
         for numbers in metric.gauge.iter().chain(&metric.sum) {
             for point in &numbers.data_points {
-                let number = point
-                    .as_double
-                    .or(point.as_int.map(|number| number as f64))
-                    .unwrap_or(f64::NAN);
-                let value = if numbers.is_monotonic {
-                    Value::Counter(number)
+                let number = point.as_double.or(point.as_int.map(|number| number as f64));
+                let kind = if numbers.is_monotonic {
+                    Value::Counter
                 } else {
-                    Value::Gauge(number)
+                    Value::Gauge
                 };
+                let value = kind(number.unwrap_or(f64::NAN));
+                let times = (point.start_time_unix_nano, point.time_unix_nano);
                 add(
                     &point.attributes,
-                    (point.start_time_unix_nano, point.time_unix_nano),
+                    times,
                     numbers.aggregation_temporality,
                     value,
                 );
@@ -239,7 +260,7 @@ fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
         .as_ref()
 }
 
-fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {
+pub(super) fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {
     value(attributes, key)?.string_value.as_deref()
 }
 
@@ -256,15 +277,20 @@ fn labels(attributes: &[KeyValue]) -> Name {
     let values = attributes
         .iter()
         .filter_map(|attribute| attribute.value.as_ref());
-    let texts = values.filter_map(|value| {
-        value
-            .string_value
-            .clone()
-            .or(value.int_value.map(|number| number.to_string()))
-            .or(value.double_value.map(|number| number.to_string()))
-            .or(value.bool_value.map(|flag| flag.to_string()))
-    });
-    texts.collect::<Vec<_>>().join(",").into()
+    values
+        .filter_map(scalar)
+        .collect::<Vec<_>>()
+        .join(",")
+        .into()
+}
+
+pub(super) fn scalar(value: &AnyValue) -> Option<String> {
+    value
+        .string_value
+        .clone()
+        .or(value.int_value.map(|number| number.to_string()))
+        .or(value.double_value.map(|number| number.to_string()))
+        .or(value.bool_value.map(|flag| flag.to_string()))
 }
 
 /// Returns the bytes of an id; zeros if it has a wrong length.

@@ -78,10 +78,7 @@ fn span(span: &Span) -> messages::Span {
         SpanKind::QueueWait => (KIND_INTERNAL, Some((WAIT, "queue"))),
         SpanKind::JobWait => (KIND_INTERNAL, Some((WAIT, "job"))),
     };
-    let tags = span
-        .tags
-        .iter()
-        .map(|(tag, value)| (tag.attribute(), &**value));
+    let tags = span.tags.iter().map(|(tag, value)| tag.pair(value));
     let rejected = (span.outcome == Outcome::Rejection).then_some((REJECTED, "true"));
     messages::Span {
         trace_id: id(&span.trace.to_be_bytes()),
@@ -162,7 +159,7 @@ fn record(line: &LogLine) -> LogRecord {
 
 /// Creates attributes, without empty strings and without a weight of 1.
 fn attributes<'a>(
-    texts: impl IntoIterator<Item = (&'static str, &'a str)>,
+    texts: impl IntoIterator<Item = (&'a str, &'a str)>,
     weight: f32,
 ) -> Vec<KeyValue> {
     let texts = texts

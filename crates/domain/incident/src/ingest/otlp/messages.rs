@@ -76,6 +76,7 @@ messages! {
     ScopeMetrics { #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] metrics: Vec<Metric>, }
     Metric {
         #[prost(string, tag = 1)] #[serde(deserialize_with = "nullable")] name: String,
+        #[prost(string, tag = 3)] #[serde(deserialize_with = "nullable")] unit: String,
         #[prost(message, optional, tag = 5)] gauge: Option<Numbers>,
         #[prost(message, optional, tag = 7)] sum: Option<Numbers>,
         #[prost(message, optional, tag = 9)] histogram: Option<Histogram>,

@@ -1,0 +1,244 @@
+//! CPU, garbage collection, memory and connection pools of other services. A resource must be large enough to produce the added time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::metrics::{Shift, observation};
+use super::traces::Paths;
+use super::{Context, Observation};
+use crate::conventions::Quantity::{self, *};
+use crate::statistics::{median, quantile, ramp, ratio};
+use crate::window::{Series, seconds};
+use crate::{CauseKind, Name, SECOND, SeriesKey};
+
+/// Score of a resource that can produce all of the added time.
+const SUFFICIENT: f64 = 7.0;
+/// Factor for a metric of the host, which says little about one process.
+const HOST: f64 = 0.3;
+/// Growth in a third of an incident that caches and buffers of a healthy process do not reach.
+const LEAK_BYTES: f64 = (8 << 20) as f64;
+
+/// Series of one metric in one process.
+type Parts<'a> = Vec<(&'a SeriesKey, &'a Series)>;
+
+/// State of the processes.
+#[derive(Default)]
+pub(super) struct Resources {
+    pub(super) observations: Vec<Observation>,
+    /// Services whose metrics show that they have enough CPU.
+    pub(super) idle: BTreeSet<Name>,
+    /// Services whose processes stand still for a part of the time.
+    pub(super) stalled: BTreeSet<Name>,
+}
+
+pub(super) fn observe(context: &Context<'_>, paths: &Paths<'_>) -> Resources {
+    let mut metrics: BTreeMap<_, (Quantity, Parts<'_>)> = BTreeMap::new();
+    for (key, series) in &context.window.series {
+        let quantity =
+            Quantity::of(&key.metric).filter(|it| *it != HostCpu || key.labels.contains("idle"));
+        if let Some(quantity) = quantity {
+            let metric = metrics.entry((&key.service, &key.instance, &key.metric));
+            metric
+                .or_insert((quantity, Vec::new()))
+                .1
+                .push((key, series));
+        }
+    }
+    let (mut found, mut doubtful) = (Resources::default(), BTreeSet::new());
+    for ((service, instance, _), (quantity, parts)) in &metrics {
+        let limits = metrics
+            .iter()
+            .filter(|(key, _)| (key.0, key.1) == (service, instance));
+        let resource = Resource {
+            context,
+            paths,
+            parts,
+            limits: limits.map(|(_, metric)| metric).collect(),
+            total: total(*quantity, parts),
+        };
+        let Some((shift, kind, size)) = resource.measure(*quantity) else {
+            continue;
+        };
+        let mut seen = observation(context, resource.largest(), &shift, kind);
+        seen.evidence.score =
+            size * ramp(shift.surprise, 1.0, 2.0) * SUFFICIENT.max(2.0 * shift.surprise.ln());
+        if kind == CauseKind::CpuLoad && *quantity != HostCpu {
+            found.idle.insert(seen.service.clone());
+        }
+        if seen.evidence.score >= 1.5 || (kind == CauseKind::MemoryPressure && size >= 0.15) {
+            doubtful.insert(seen.service.clone());
+        }
+        if seen.evidence.score >= 4.0 && kind != CauseKind::PoolExhaustion {
+            found.stalled.insert(seen.service.clone());
+        }
+        found.observations.push(seen);
+    }
+    compare(&mut found.observations);
+    found.idle.retain(|service| !doubtful.contains(service));
+    found
+}
+
+/// Adjusts the findings that several processes share.
+fn compare(all: &mut [Observation]) {
+    let mut severe = all.to_vec();
+    severe.retain(|seen| seen.evidence.score >= 4.0);
+    let starved = severe.iter().filter(|seen| seen.kind == CauseKind::CpuLoad);
+    let starved: BTreeSet<_> = starved.map(|seen| &seen.service).collect();
+    for seen in all {
+        // Several services that lack CPU at the same time probably share a busy host.
+        if seen.kind == CauseKind::CpuLoad {
+            seen.certainty /= (starved.len().max(1) as f64).sqrt();
+        }
+        // The subject names an instance only if the others are healthy.
+        let metric = seen.subject.split(' ').next().unwrap_or_default();
+        let mut others = severe.iter().filter(|other| other.service == seen.service);
+        if others.any(|other| other.subject != seen.subject && other.subject.starts_with(metric)) {
+            seen.subject = metric.into();
+        }
+    }
+}
+
+/// Adds the series of a metric, such as those of each heap space.
+fn total(quantity: Quantity, parts: &Parts<'_>) -> Series {
+    let longest = parts
+        .iter()
+        .map(|(_, series)| &series.points)
+        .max_by_key(|points| points.len());
+    let point = |(at, _): &(i64, f64)| {
+        let latest = parts
+            .iter()
+            .filter_map(|(_, series)| series.within(&(at - 60 * SECOND..at + SECOND / 2)).last());
+        let values = latest.map(|(_, value)| *value);
+        (
+            *at,
+            match quantity {
+                HostCpu => 1.0 - values.sum::<f64>() / parts.len() as f64,
+                LoopDelay | PoolWait => values.fold(0.0, f64::max),
+                _ => values.sum(),
+            },
+        )
+    };
+    let mut total = Series::default();
+    total
+        .points
+        .extend(longest.into_iter().flatten().map(point));
+    total
+}
+
+/// One metric of one process.
+struct Resource<'a> {
+    context: &'a Context<'a>,
+    paths: &'a Paths<'a>,
+    parts: &'a Parts<'a>,
+    /// All known metrics of the process.
+    limits: Vec<&'a (Quantity, Parts<'a>)>,
+    total: Series,
+}
+
+impl Resource<'_> {
+    /// Returns the change, its kind, and the share of the added time that it can produce.
+    fn measure(&self, quantity: Quantity) -> Option<(Shift, CauseKind, f64)> {
+        use CauseKind::*;
+        let (key, incident) = (self.parts[0].0, &self.context.question.incident);
+        let shift = Shift::new(key, &self.total, self.context.question)?;
+        let (after, rise) = (shift.after, shift.after - shift.before);
+        let split = self.paths.split(&key.service);
+        // Whether a delay of each request is comparable to the added time. Without traces, that time is unknown.
+        let covers = |delay: f64| {
+            split.map_or(1.0, |split| {
+                ramp(delay * 1e6 / split.inside.max(1.0), 0.05, 0.25)
+            })
+        };
+        // Without traces of requests, even a small load is the best hint at a service.
+        let low = if self.context.has_requests() {
+            0.25
+        } else {
+            0.0
+        };
+        let (kind, size) = match quantity {
+            CpuShare => (CpuLoad, ramp(after, low, 0.7)),
+            CpuCores => (
+                CpuLoad,
+                ramp(after / self.limit(CpuLimit).max(1.0), low, 0.7),
+            ),
+            HostCpu => (CpuLoad, HOST * ramp(after, 0.8, 0.95)),
+            LoopDelay => (CpuLoad, ramp(rise, 0.05, 0.15) * covers(rise / 4.0)),
+            Pauses => {
+                // A pause delays all requests in progress, and at least one.
+                let rate = ratio(
+                    self.context
+                        .window
+                        .requests(&key.service, incident)
+                        .admitted(),
+                    seconds(incident),
+                );
+                let exposure = ratio(1.0, rate).max(split.map_or(0.0, |split| split.inside / 1e6));
+                (
+                    GarbageCollection,
+                    ramp(rise, 0.02, 0.1) * covers(rise * exposure),
+                )
+            }
+            Memory => (
+                MemoryPressure,
+                self.leak()
+                    .max(ramp(ratio(after, self.limit(MemoryLimit)), 0.55, 0.8)),
+            ),
+            MemoryShare => (MemoryPressure, ramp(after, 0.8, 0.95)),
+            PoolWaiters => (PoolExhaustion, ramp(rise, 0.0, 1.0)),
+            PoolWait => (PoolExhaustion, ramp(rise, 0.002, 0.01) * covers(rise / 2.0)),
+            CpuLimit | MemoryLimit | Latency | Outcomes => return None,
+        };
+        // A process that stands still also ends its calls late, but it cannot delay only them.
+        let fit = match split {
+            Some(split) => ramp(split.inside / (split.inside + split.outside), 0.1, 0.3),
+            None if self.context.has_requests() => 0.3,
+            None => 1.0,
+        };
+        Some((shift, kind, if rise > 0.0 { size * fit } else { 0.0 }))
+    }
+
+    /// Returns the limit for the parts of this metric; 0 if it is unknown.
+    fn limit(&self, wanted: Quantity) -> f64 {
+        let applies = |key: &SeriesKey| {
+            key.labels.is_empty() || self.parts.iter().any(|(part, _)| part.labels == key.labels)
+        };
+        let limits = self
+            .limits
+            .iter()
+            .find(|(quantity, _)| *quantity == wanted)
+            .into_iter()
+            .flat_map(|(_, parts)| parts);
+        limits
+            .filter(|(key, _)| applies(key))
+            .filter_map(|(_, series)| Some(series.points.last()?.1))
+            .sum()
+    }
+
+    /// Rates the growth of the memory from 0 to 1. Its lowest and highest levels must keep rising, unlike those of garbage.
+    fn leak(&self) -> f64 {
+        let values = self.total.values(&self.context.question.incident);
+        let third =
+            |number: usize| &values[values.len() * number / 3..values.len() * (number + 1) / 3];
+        let rises = [(0, 0.0), (1, 0.0), (0, 1.0), (1, 1.0)].map(|(number, level)| {
+            quantile(third(number + 1), level) - quantile(third(number), level)
+        });
+        let rise = if values.len() < 3 {
+            0.0
+        } else {
+            quantile(&rises, 0.0)
+        };
+        ramp(rise, 0.0, LEAK_BYTES) * ramp(ratio(rise, quantile(&values, 0.0)), 0.03, 0.15)
+    }
+
+    /// Returns the series with the largest increase, which later shows the recovery.
+    fn largest(&self) -> &SeriesKey {
+        let question = self.context.question;
+        let rise = |series: &Series| {
+            median(&series.values(&question.incident)) - median(&series.values(&question.baseline))
+        };
+        let largest = self
+            .parts
+            .iter()
+            .max_by(|one, other| rise(one.1).total_cmp(&rise(other.1)));
+        largest.unwrap_or(&self.parts[0]).0
+    }
+}

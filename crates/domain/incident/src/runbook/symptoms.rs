@@ -1,0 +1,332 @@
+//! Charges the added time and the failures to services. Waiting belongs to the service that is waited for.
+
+use super::resources::Resources;
+use super::traces::{CHANGED, Change, Paths, Role, Usage};
+use super::{Context, Observation, Source, groups, scope, traceql};
+use crate::statistics::{millis, number, percent, quantile, ratio};
+use crate::verify::Measure;
+use crate::{CauseKind, Evidence, Name, Operation, RunbookStep, SpanKind};
+
+/// Smallest share in the added time, and smallest score, of a further cause.
+const INDEPENDENT_SHARE: f64 = 0.15;
+const INDEPENDENT_SCORE: f64 = 5.0;
+/// Certainty of a kind that has one likely alternative, and of one whose usual alternatives the metrics exclude.
+const AMBIGUOUS: f64 = 0.55;
+const LIKELY: f64 = 0.85;
+
+/// An observation with the affected requests of the incident.
+pub(super) struct Symptom<'a> {
+    pub(super) seen: Observation,
+    pub(super) change: &'a Change<'a>,
+    pub(super) affected: Vec<usize>,
+}
+
+struct Symptoms<'a> {
+    context: &'a Context<'a>,
+    paths: &'a Paths<'a>,
+    resources: &'a Resources,
+}
+
+pub(super) fn observe(
+    context: &Context<'_>,
+    paths: &Paths<'_>,
+    resources: &Resources,
+) -> Vec<Observation> {
+    let symptoms = Symptoms {
+        context,
+        paths,
+        resources,
+    };
+    let mut found = symptoms.latencies();
+    found.extend(
+        paths
+            .changes
+            .iter()
+            .filter_map(|change| symptoms.failures(change)),
+    );
+    found.extend(
+        paths
+            .changes
+            .iter()
+            .filter_map(|change| symptoms.repetitions(change)),
+    );
+    let explanations = groups::observe(context, paths, &mut found);
+    found
+        .into_iter()
+        .map(|symptom| symptom.seen)
+        .chain(explanations)
+        .collect()
+}
+
+impl<'a> Symptoms<'a> {
+    fn latencies(&self) -> Vec<Symptom<'a>> {
+        let changes = &self.paths.changes;
+        let owners: Vec<_> = changes.iter().map(|change| self.owner(change)).collect();
+        let total: f64 = changes.iter().map(|change| change.growth).sum();
+        let symptom = |(change, owner): (&'a Change<'a>, &(&Name, CauseKind))| {
+            // The calls to the instances of a service count together, and the largest part names the subject.
+            let joins = |other: &Change<'_>| other.part.role != Role::Own && other.score >= CHANGED;
+            let together = changes
+                .iter()
+                .zip(&owners)
+                .filter(|(other, its)| joins(change) && joins(other) && *its == owner);
+            let growth = together
+                .map(|(other, _)| other.growth)
+                .sum::<f64>()
+                .max(change.growth);
+            let share = ratio(growth, total);
+            let score = change.score
+                * (2.0 * share).min(share.sqrt())
+                * (0.95 + 0.05 * ratio(change.growth, growth));
+            // Ordinary outliers also exceed the limit, but by much less than the affected requests.
+            let times = self.paths.phases[1]
+                .usages(&change.part)
+                .iter()
+                .map(Usage::per_call);
+            let slow: Vec<f64> = times.filter(|time| *time > change.limit).collect();
+            let affected = change.limit.max(quantile(&slow, 0.75) / 5.0);
+            let [old, new] = self
+                .paths
+                .means(&change.part, |usage| usage.time)
+                .map(millis);
+            let text = format!(
+                "{}: {old} per request before, {new} after. This is {} of the added time.",
+                self.description(change),
+                percent(ratio(change.growth, total))
+            );
+            let query = selector(
+                change,
+                &format!(" && duration > {:.0}ms", change.limit / 1e3),
+            );
+            let mut symptom =
+                self.symptom(change, *owner, Evidence { text, query, score }, |usage| {
+                    usage.per_call() > affected
+                });
+            let is_wait = matches!(owner.1, CauseKind::Queueing | CauseKind::PoolExhaustion);
+            symptom.seen.is_independent =
+                !is_wait && share >= INDEPENDENT_SHARE && score >= INDEPENDENT_SCORE;
+            self.qualify(change, &mut symptom.seen);
+            symptom
+        };
+        changes.iter().zip(&owners).map(symptom).collect()
+    }
+
+    /// Returns the service and the kind for the time in a part.
+    fn owner(&self, change: &Change<'a>) -> (&'a Name, CauseKind) {
+        use CauseKind::*;
+        let (part, caller) = (&change.part, &change.part.operation.service);
+        let [_, calls] = self.paths.means(part, |usage| usage.calls);
+        let is_loop = change.is_new
+            && part.role == Role::Own
+            && calls >= 3.0 * self.paths.means(part, |_| 1.0)[1];
+        let kind = match (part.role, self.paths.callee(part), part.kind) {
+            (Role::Gap(callee), ..) => return self.gap_owner(change, callee),
+            (Role::Pause, callee, _) => return (callee.unwrap_or(caller), RetryStorm),
+            (Role::Unreached, Some(callee), _) => return (callee, ServiceDown),
+            (.., SpanKind::Statement | SpanKind::Dependency) if is_loop => RepeatedCalls,
+            (.., SpanKind::Request | SpanKind::Internal) => SlowCode,
+            (.., SpanKind::Statement) => SlowStatement,
+            (.., SpanKind::Dependency) => SlowDependency,
+            (.., SpanKind::PoolWait) => PoolExhaustion,
+            (.., SpanKind::QueueWait) => Queueing,
+            (.., SpanKind::JobWait) => QueueBacklog,
+        };
+        (caller, kind)
+    }
+
+    /// Decides between the network, a callee that accepts requests late, and a caller that reads responses late.
+    fn gap_owner(&self, change: &Change<'a>, callee: &'a Name) -> (&'a Name, CauseKind) {
+        let (caller, stalled) = (&change.part.operation.service, &self.resources.stalled);
+        // A delay at the network interface of a service also affects its own calls.
+        let is_delayed = |other: &Change<'_>| {
+            other.part.role == Role::Gap(caller)
+                && other.score >= 1.0
+                && other.delay >= change.delay / 4.0
+        };
+        // The workers of the callee can only be occupied if it usually has a request in progress.
+        let is_occupied = || {
+            let Context {
+                window, question, ..
+            } = self.context;
+            let [old, new] = [&question.baseline, &question.incident]
+                .map(|period| scope::concurrency(window, callee, period));
+            new >= (2.0 * old).max(0.7)
+        };
+        match [callee, caller]
+            .into_iter()
+            .find(|service| stalled.contains(*service))
+        {
+            Some(service) => (service, CauseKind::Queueing),
+            None if self.paths.changes.iter().any(is_delayed) => (caller, CauseKind::NetworkDelay),
+            None if change.score >= CHANGED && is_occupied() => (callee, CauseKind::Queueing),
+            None => (callee, CauseKind::NetworkDelay),
+        }
+    }
+
+    /// Lowers the certainty of the kinds that only say where the time went.
+    fn qualify(&self, change: &Change<'a>, seen: &mut Observation) {
+        let is_own = self.context.is_stanchion(&seen.service);
+        let is_idle = is_own || self.resources.idle.contains(&seen.service);
+        let Operation {
+            service: caller,
+            name,
+        } = change.part.operation;
+        match (seen.kind, change.part.role) {
+            (CauseKind::NetworkDelay, _) if !is_idle => {
+                seen.subject = format!(
+                    "{name} from {caller}, or {} is too busy to accept requests",
+                    seen.service
+                )
+                .into();
+                seen.certainty = AMBIGUOUS;
+            }
+            // Code does not become slower by itself, so that something accumulates.
+            (CauseKind::SlowCode, _) if change.score >= CHANGED && self.keeps_growing(change) => {
+                seen.certainty = AMBIGUOUS;
+            }
+            (CauseKind::SlowCode | CauseKind::NetworkDelay, _) => {
+                seen.certainty = if is_idle { LIKELY } else { AMBIGUOUS }
+            }
+            (CauseKind::Queueing, Role::Gap(_)) => seen.certainty = LIKELY,
+            // A statement that was rare can have its usual duration, as after a loss of the cache.
+            (CauseKind::SlowStatement, _) if change.is_new && !is_own => seen.certainty = AMBIGUOUS,
+            _ => {}
+        }
+    }
+
+    fn keeps_growing(&self, change: &Change<'a>) -> bool {
+        let phase = &self.paths.phases[1];
+        let mut usages = phase.usages(&change.part).to_vec();
+        usages.sort_by_key(|usage| phase.requests[usage.request].span.start);
+        let times: Vec<f64> = usages.iter().map(Usage::per_call).collect();
+        let (early, late) = times.split_at(times.len() / 2);
+        quantile(late, 0.75) > 1.5 * quantile(early, 0.75)
+    }
+
+    fn description(&self, change: &Change<'a>) -> String {
+        let Operation { service, name } = change.part.operation;
+        match (change.part.role, change.part.kind) {
+            (Role::Gap(callee), _) => format!("Gap between {service} and {callee}"),
+            (Role::Pause, _) => format!("Pauses of {service} between retries of {name}"),
+            (_, SpanKind::Request | SpanKind::Internal) => {
+                format!("Self time of {name} in {service}")
+            }
+            (_, SpanKind::Statement) => format!("Statement {name}"),
+            (_, SpanKind::Dependency) => format!("Call of {name} without spans of the callee"),
+            (_, SpanKind::PoolWait) => format!("Wait for a connection of {name}"),
+            (_, SpanKind::QueueWait) => format!("Wait for {name}"),
+            (_, SpanKind::JobWait) => format!("Wait in the queue {name}"),
+        }
+    }
+
+    /// Finds errors that start in a part.
+    fn failures(&self, change: &'a Change<'a>) -> Option<Symptom<'a>> {
+        let (part, has_failed) = (&change.part, |usage: &Usage| usage.has_failed);
+        let [old, new] = self.paths.means(part, |usage| usage.has_failed.into());
+        let evidence = (new > old).then(|| Evidence {
+            text: format!(
+                "{} failed in {} of the requests before, and in {} after.",
+                part.operation.name,
+                percent(old),
+                percent(new)
+            ),
+            query: selector(change, " && status = error"),
+            score: self.paths.score(change, has_failed) * (0.5 + new - old).min(1.0),
+        })?;
+        let owner = match (part.role, self.paths.callee(part)) {
+            (Role::Unreached, Some(callee)) => (callee, CauseKind::ServiceDown),
+            (_, callee) => (callee.unwrap_or(&part.operation.service), CauseKind::Errors),
+        };
+        let mut symptom = self.symptom(change, owner, evidence, has_failed);
+        // A call that fails although its callee succeeds is a timeout, whose cause can be further down.
+        symptom.seen.is_independent =
+            symptom.seen.evidence.score >= INDEPENDENT_SCORE && !matches!(part.role, Role::Gap(_));
+        symptom.seen.measure = None;
+        Some(symptom)
+    }
+
+    /// Finds a larger fan-out. Retries do not count, because they belong to the failing callee.
+    fn repetitions(&self, change: &'a Change<'a>) -> Option<Symptom<'a>> {
+        let (paths, part) = (self.paths, &change.part);
+        let is_call = matches!(part.role, Role::Gap(_))
+            || matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
+        let [old, new] = paths.means(part, |usage| usage.successes);
+        if !is_call || new <= 1.2 * old {
+            return None;
+        }
+        let limit = 2.0 * paths.usual(change, |usage| usage.successes).max(1.0);
+        let is_repeated = |usage: &Usage| usage.successes >= limit;
+        // The additional calls are valued at their usual duration.
+        let added = (new - old) * ratio(paths.means(part, |usage| usage.duration)[0], old);
+        let share = ratio(
+            added,
+            paths.changes.iter().map(|change| change.growth).sum(),
+        );
+        let evidence = Evidence {
+            text: format!(
+                "Calls of {} per request: {} before, {} after.",
+                part.operation.name,
+                number(old),
+                number(new)
+            ),
+            query: format!("{} | count() >= {limit}", selector(change, "")),
+            score: paths.score(change, is_repeated) * share.min(1.0),
+        };
+        Some(self.symptom(
+            change,
+            (&part.operation.service, CauseKind::RepeatedCalls),
+            evidence,
+            is_repeated,
+        ))
+    }
+
+    fn symptom(
+        &self,
+        change: &'a Change<'a>,
+        (service, kind): (&Name, CauseKind),
+        evidence: Evidence,
+        is_affected: impl Fn(&Usage) -> bool,
+    ) -> Symptom<'a> {
+        let operation = change.part.operation;
+        let affected = self.paths.phases[1]
+            .usages(&change.part)
+            .iter()
+            .filter(|usage| is_affected(usage));
+        let seen = Observation {
+            step: RunbookStep::Traces,
+            source: Source::Traces,
+            service: service.clone(),
+            kind,
+            subject: match *service == operation.service {
+                true => operation.name.clone(),
+                false => format!("{} from {}", operation.name, operation.service).into(),
+            },
+            evidence,
+            measure: Some(Measure::Time(
+                self.paths.endpoint.cloned(),
+                operation.clone(),
+            )),
+            certainty: 1.0,
+            is_independent: false,
+        };
+        Symptom {
+            seen,
+            change,
+            affected: affected.map(|usage| usage.request).collect(),
+        }
+    }
+}
+
+/// Returns a TraceQL selector for a part. A trace store does not know the names that contain a SQL text or a peer.
+fn selector(change: &Change<'_>, condition: &str) -> String {
+    let operation = change.part.operation;
+    match change.part.kind {
+        SpanKind::Statement | SpanKind::Dependency if operation.name.contains(' ') => {
+            format!(
+                "{{ resource.service.name = {} && kind = client{condition} }}",
+                operation.service.quoted()
+            )
+        }
+        _ => traceql(operation, condition),
+    }
+}
