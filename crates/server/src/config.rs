@@ -118,6 +118,7 @@ impl Config {
             sources: &self.sources,
             subscriptions: &self.subscriptions,
             inbox: self.media.inbox.as_ref().map(ServerUrl::reveal),
+            console: self.incident.console_url.as_ref().map(ServerUrl::reveal),
             own_kinds,
         }
     }

@@ -69,13 +69,19 @@ impl Webhook {
         let content = format!("{}.{timestamp}.{}", event.id, event.body);
         let signatures: Vec<_> = self.keys.iter().map(|key| key.sign(&content)).collect();
         let request = self.client.post(self.url.clone());
-        let request = request
-            .header(header::CONTENT_TYPE, CONTENT_TYPE)
-            .header("webhook-id", &event.id)
-            .header("webhook-timestamp", timestamp)
-            .header("webhook-signature", signatures.join(" "))
-            .body(event.body.clone());
-        let response = request.send().await.map_err(unavailable)?;
+        let request = match self.keys.is_empty() {
+            true => request.header(header::CONTENT_TYPE, "application/json"),
+            false => request
+                .header(header::CONTENT_TYPE, CONTENT_TYPE)
+                .header("webhook-id", &event.id)
+                .header("webhook-timestamp", timestamp)
+                .header("webhook-signature", signatures.join(" ")),
+        };
+        let response = request
+            .body(event.body.clone())
+            .send()
+            .await
+            .map_err(unavailable)?;
         let status = response.status();
         discard(response).await;
         let message = || format!("the endpoint has responded with {status}");

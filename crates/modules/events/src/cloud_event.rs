@@ -8,7 +8,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
 use stanchion_store::{Store, StoreError};
 
-use crate::SettingsError;
+use crate::{EventFormat, SettingsError, slack};
 
 pub(crate) const JOB_DEAD: &str = "job.dead";
 const GAP: &str = "feed.gap";
@@ -90,38 +90,54 @@ impl Types {
     }
 }
 
-/// Creates the event of an entry. Its id contains the incarnation, because the numbers of entries can repeat after a restore.
-pub(crate) async fn of_entry(
-    store: &Store,
-    r#type: &str,
-    incarnation: u64,
-    entry: &Entry,
-) -> Result<Event, StoreError> {
-    let change = &entry.change;
-    let mut data = json!({"key": change.key, "version": change.version});
-    if change.topic == INCIDENT_TOPIC {
-        data["finding"] = finding(store, change.key.parse().unwrap_or_default()).await?;
+/// Creates the events of a subscription in its format.
+pub(crate) struct Encoder {
+    pub(crate) format: EventFormat,
+    /// URL of the console, without a final slash.
+    pub(crate) console: Option<String>,
+}
+
+impl Encoder {
+    /// Creates the event of an entry. Its id contains the incarnation, because the numbers of entries can repeat after a restore.
+    pub(crate) async fn of_entry(
+        &self,
+        store: &Store,
+        r#type: &str,
+        incarnation: u64,
+        entry: &Entry,
+    ) -> Result<Event, StoreError> {
+        let change = &entry.change;
+        let mut data = json!({"key": change.key, "version": change.version});
+        if change.topic == INCIDENT_TOPIC {
+            data["finding"] = finding(store, change.key.parse().unwrap_or_default()).await?;
+            if let Some(console) = &self.console {
+                data["url"] = format!("{console}/#/incidents/{}", change.key).into();
+            }
+        }
+        let id = format!("{incarnation:016x}-{}", entry.seq);
+        Ok(self.event(id, r#type, &change.key, entry.at, &data))
     }
-    let id = format!("{incarnation:016x}-{}", entry.seq);
-    Ok(event(id, r#type, &change.key, entry.at, &data))
-}
 
-/// Creates the event which says that changes before `at` are missing.
-pub(crate) fn gap(incarnation: u64, at: Timestamp) -> Event {
-    let id = format!("{incarnation:016x}-gap-{}", at.as_micros());
-    event(id, GAP, "feed", at, &json!({}))
-}
+    /// Creates the event which says that changes before `at` are missing.
+    pub(crate) fn gap(&self, incarnation: u64, at: Timestamp) -> Event {
+        let id = format!("{incarnation:016x}-gap-{}", at.as_micros());
+        self.event(id, GAP, "feed", at, &json!({}))
+    }
 
-fn event(id: String, r#type: &str, key: &str, at: Timestamp, data: &Value) -> Event {
-    let body = json!({
-        "specversion": "1.0", "id": id, "source": "/stanchion", "type": r#type, "subject": key, "time": at,
-        "datacontenttype": "application/json", "data": data,
-    });
-    Event {
-        id,
-        r#type: r#type.to_owned(),
-        key: key.to_owned(),
-        body: body.to_string(),
+    fn event(&self, id: String, r#type: &str, key: &str, at: Timestamp, data: &Value) -> Event {
+        let body = match self.format {
+            EventFormat::CloudEvents => json!({
+                "specversion": "1.0", "id": id, "source": "/stanchion", "type": r#type, "subject": key, "time": at,
+                "datacontenttype": "application/json", "data": data,
+            }),
+            EventFormat::Slack => slack::message(r#type, key, data),
+        };
+        Event {
+            id,
+            r#type: r#type.to_owned(),
+            key: key.to_owned(),
+            body: body.to_string(),
+        }
     }
 }
 

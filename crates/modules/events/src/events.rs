@@ -18,12 +18,13 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::cloud_event::Types;
+use crate::cloud_event::{Encoder, Types};
 use crate::settings::endpoint;
 use crate::source::Source;
 use crate::subscription::Subscription;
 use crate::{
-    Decoder, SettingsError, SourceSection, SourceStatus, SubscriptionSection, SubscriptionStatus,
+    Decoder, EventFormat, SettingsError, SourceSection, SourceStatus, SubscriptionSection,
+    SubscriptionStatus,
 };
 
 /// Interval at which loops read their switches, which are in memory.
@@ -48,6 +49,8 @@ pub struct PlanConfig<'a> {
     pub subscriptions: &'a BTreeMap<String, SubscriptionSection>,
     /// The URL in `media.inbox`.
     pub inbox: Option<&'a str>,
+    /// The URL in `incident.console_url`.
+    pub console: Option<&'a str>,
     /// The kinds of jobs that the binary runs itself.
     pub own_kinds: OwnKinds,
 }
@@ -64,6 +67,15 @@ impl Plan {
             signing_keys: Vec::new(),
             clock: clock.clone(),
         };
+        if config
+            .console
+            .is_some_and(|url| url.contains(['@', '?', '#', ' ', '<', '>', '|']))
+        {
+            return Err(SettingsError::new(
+                "incident.console_url",
+                "it must not contain credentials, a query, a fragment or spaces",
+            ));
+        }
         let mut plan = Self::default();
         for (name, section) in config.sources {
             let source = source(section, settings(name), config);
@@ -71,7 +83,7 @@ impl Plan {
                 .push(source.map_err(|error| error.within("sources", name))?);
         }
         for (name, section) in config.subscriptions {
-            let subscription = subscription(section, settings(name));
+            let subscription = subscription(section, settings(name), config.console);
             plan.subscriptions
                 .push(subscription.map_err(|error| error.within("subscriptions", name))?);
         }
@@ -137,9 +149,17 @@ fn source(
 fn subscription(
     section: &SubscriptionSection,
     settings: Settings,
+    console: Option<&str>,
 ) -> Result<Subscription, SettingsError> {
     let endpoint = endpoint(section.url.as_ref().map(|url| &url.0))?;
-    if endpoint.is_webhook() == section.secrets.is_empty() {
+    let is_slack = section.format == EventFormat::Slack;
+    if is_slack && !(endpoint.is_webhook() && section.secrets.is_empty()) {
+        return Err(SettingsError::new(
+            "format",
+            "`slack` needs the URL of a webhook, and has no `secrets`",
+        ));
+    }
+    if !is_slack && endpoint.is_webhook() == section.secrets.is_empty() {
         let reason = "a webhook needs a secret, and a broker has none; create one with `echo whsec_$(openssl rand -base64 32)`";
         return Err(SettingsError::new("secrets", reason));
     }
@@ -158,6 +178,10 @@ fn subscription(
             ..settings
         },
         types: Types::new(&section.types)?,
+        encoder: Encoder {
+            format: section.format,
+            console: console.map(|url| url.trim_end_matches('/').to_owned()),
+        },
         retries: Semaphore::new(MAX_RETRIES),
     })
 }

@@ -8,6 +8,7 @@ mod module;
 mod restore;
 mod routes;
 mod settings;
+mod slack;
 mod source;
 mod status;
 mod subscription;
@@ -17,6 +18,8 @@ pub(crate) use events::Services;
 pub use events::{Events, Plan, PlanConfig};
 pub use handlers::job_kinds;
 pub use restore::{ALL_SWITCHES, pause_restored};
-pub use settings::{Destination, Format, SettingsError, SourceSection, SubscriptionSection};
+pub use settings::{
+    Destination, EventFormat, Format, SettingsError, SourceSection, SubscriptionSection,
+};
 pub use status::{ConnectionState, LastError, SourceStatus, SubscriptionStatus};
 pub use subscription::MIGRATIONS;

@@ -35,8 +35,10 @@ section! {
         url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
         /// Event types, such as `stock.out` or `product.*`. `feed.gap` is always sent.
         types: Vec<String> = vec!["*".to_owned()], Strings;
-        /// Secrets `whsec_…` that sign webhooks; a webhook needs at least one. With two, each request has both signatures, so that
-        /// you can rotate them.
+        /// Format of the events: CloudEvents, or messages for a Slack-compatible webhook.
+        format: EventFormat = EventFormat::CloudEvents, Choice(&["cloudevents", "slack"]);
+        /// Secrets `whsec_…` that sign webhooks; a webhook for CloudEvents needs at least one. With two, each request has both
+        /// signatures, so that you can rotate them.
         secrets: Vec<Secret> = Vec::new(), Secrets;
     }
 }
@@ -52,6 +54,16 @@ pub enum Format {
     Json,
     /// A notification of S3.
     S3,
+}
+
+/// Format of the events of a subscription.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum EventFormat {
+    /// CloudEvents 1.0 as JSON.
+    CloudEvents,
+    /// Messages for an incoming webhook of Slack.
+    Slack,
 }
 
 /// URL of a subscription. It is printed without its password, and a webhook also without its path.

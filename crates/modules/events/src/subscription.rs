@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::cloud_event::Types;
+use crate::cloud_event::{Encoder, Types};
 use crate::{Services, SubscriptionStatus};
 use delivery::Delivery;
 pub use row::MIGRATIONS;
@@ -36,6 +36,7 @@ pub(crate) struct Subscription {
     pub(crate) endpoint: Endpoint,
     pub(crate) settings: Settings,
     pub(crate) types: Types,
+    pub(crate) encoder: Encoder,
     /// One permit for each running `event.deliver`, so that a hanging destination leaves the worker to the others.
     pub(crate) retries: Semaphore,
 }

@@ -25,6 +25,8 @@ stanchion_kernel::section! {
         auto_max_percent: u8 = (InvestigatorConfig::new("").max_share * 100.0).round() as u8, Integer(0..=100);
         /// Time to live of suggested and automatic mitigations, at most `guard.max_ttl_seconds`.
         ttl_seconds: u32 = InvestigatorConfig::new("").ttl_seconds, Integer(30..=3_600);
+        /// URL at which people open the console, as in `https://shop.example`. Events of incidents link to it. Unset: they have no link.
+        console_url: Option<ServerUrl> = None, Url(&["https://", "http://"]);
         /// OTLP/HTTP endpoint of another server or of a collector, as in `http://10.0.0.1:4318`. It receives the sampled requests,
         /// the metrics of the runbook and the log messages. Unset: this server investigates its own telemetry.
         forward_to: Option<ServerUrl> = None, Url(&["https://", "http://"]);

@@ -13,7 +13,7 @@ use super::Subscription;
 use super::row::{Cursor, State};
 use super::window::Window;
 use crate::status::clip;
-use crate::{ConnectionState, LastError, Services, cloud_event, handlers};
+use crate::{ConnectionState, LastError, Services, handlers};
 
 /// Number of changes in one read.
 const PAGE: usize = 500;
@@ -84,12 +84,12 @@ impl<'a> Delivery<'a> {
             tracing::warn!(subscription = %self.subscription.name, "changes are missing; the subscriber gets feed.gap");
             return Ok(true);
         };
-        let incarnation = from.position.incarnation();
-        let mut events = Vec::from_iter(from.gap.map(|at| (cloud_event::gap(incarnation, at), at)));
+        let (incarnation, encoder) = (from.position.incarnation(), &self.subscription.encoder);
+        let mut events = Vec::from_iter(from.gap.map(|at| (encoder.gap(incarnation, at), at)));
         for entry in &page.entries {
             if let Some(r#type) = self.subscription.types.of(&entry.change) {
                 events.push((
-                    cloud_event::of_entry(store, r#type, incarnation, entry).await?,
+                    encoder.of_entry(store, r#type, incarnation, entry).await?,
                     entry.at,
                 ));
             }

@@ -15,7 +15,12 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
     let signed = format!("{hook}secrets = ['{SECRET}']\n");
     let short = format!("{hook}secrets = ['secret-path']");
     let mistyped = format!("{signed}types = ['products.*']");
+    let slack = format!("{signed}format = 'slack'");
     let cases = [
+        (
+            "incident.console_url = 'https://a:secret-path@host'",
+            "`incident.console_url`: it must not contain credentials",
+        ),
         (
             "media.inbox = 'file:typo'",
             "the directory typo does not exist",
@@ -41,6 +46,10 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
         (
             &hook,
             "`subscriptions.shop.secrets`: a webhook needs a secret",
+        ),
+        (
+            &slack,
+            "`slack` needs the URL of a webhook, and has no `secrets`",
         ),
         (&short, "`subscriptions.shop.secrets` is ***"),
         (
