@@ -125,6 +125,15 @@ groups:
           summary: "{{ $value | printf \"%.0f\" }} panics on {{ $labels.instance }} within 15 minutes"
           runbook_url: https://stanchion.example/handbook/operations.html#a-task-panicked
 
+      # `POST /v1/alerts` ignores the alert with this name, so that an incident does not open another one.
+      - alert: IncidentOpen
+        expr: max by (instance) (stanchion_incidents_open) > 0
+        for: 1m
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: "{{ $labels.instance }} has open incidents: {{ $value }}"
+          runbook_url: https://stanchion.example/handbook/operations.html#an-incident-is-open
+
       # Burn rate: (slow requests + failed requests) / all requests / budget. A slow failure counts twice.
       - alert: ErrorBudgetBurnsFast
         expr: (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[1h])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[1h])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[1h])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[1h])) / 0.001 > 14.4 and (sum(rate(stanchion_http_request_duration_seconds_count{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[5m])) - sum(rate(stanchion_http_request_duration_seconds_bucket{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", le="0.25"}[5m])) + (sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim", status=~"5.."}[5m])) or vector(0))) / sum(rate(stanchion_http_requests_total{route!~"/(healthz|readyz|metrics)|/v1/changes|/v1/products/(import|export|{id}/images)|/v1/queues/{queue}/claim"}[5m])) / 0.001 > 14.4

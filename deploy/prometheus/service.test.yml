@@ -265,6 +265,21 @@ tests:
               runbook_url: https://stanchion.example/handbook/operations.html#a-task-panicked
       - {eval_time: 40m, alertname: TasksPanic}
 
+  - name: an open incident raises IncidentOpen until it ends
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_incidents_open{instance="a"}', values: '0x9 2x9 0x9'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: IncidentOpen}
+      - eval_time: 12m
+        alertname: IncidentOpen
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, instance: a}
+            exp_annotations:
+              summary: "a has open incidents: 2"
+              runbook_url: https://stanchion.example/handbook/operations.html#an-incident-is-open
+      - {eval_time: 22m, alertname: IncidentOpen}
+
   - name: a burn rate of 20 raises ErrorBudgetBurnsFast until the short window is healthy
     interval: 1m
     input_series:

@@ -186,7 +186,8 @@ impl Authenticator {
             return Err(Problem::new(ProblemKind::QUOTA_EXCEEDED).retry_after(1));
         }
         let record = match access {
-            Access::Operator | Access::AnyKey => {
+            // Telemetry and alerts are needed most while the database is down.
+            Access::Operator | Access::AnyKey | Access::Key(Scope::TelemetryWrite) => {
                 self.keys.verify_operator(key.id, &key.secret).await?
             }
             Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,

@@ -44,7 +44,9 @@ const REFRESH: Duration = Duration::from_millis(200);
 const MAX_DESCENDANTS: u32 = 1_000;
 /// Scope of the keys that each server loads before their first use.
 pub const OPERATOR_SCOPE: &str = "ops";
-/// Largest number of these keys.
+/// The same holds for senders of telemetry and of alerts.
+const OUTAGE_SCOPES: [&str; 2] = [OPERATOR_SCOPE, crate::auth::Scope::TelemetryWrite.as_str()];
+/// Largest number of these keys for each scope.
 const MAX_OPERATORS: u32 = 100;
 /// Longest wait of an operator for the database, and validity of the key during an outage.
 const OPERATOR_TIMEOUT: Duration = Duration::from_millis(500);
@@ -394,9 +396,11 @@ impl Keys {
     }
 
     async fn load_operators(&self) -> Result<(), StoreError> {
-        for id in rows::with_scope(&self.store, OPERATOR_SCOPE, MAX_OPERATORS).await? {
-            if self.cache.get_in_outage(id, OPERATOR_VALIDITY).is_none() {
-                self.load(id).await?;
+        for scope in OUTAGE_SCOPES {
+            for id in rows::with_scope(&self.store, scope, MAX_OPERATORS).await? {
+                if self.cache.get_in_outage(id, OPERATOR_VALIDITY).is_none() {
+                    self.load(id).await?;
+                }
             }
         }
         Ok(())

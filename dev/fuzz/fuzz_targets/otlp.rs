@@ -1,12 +1,15 @@
 #![no_main]
-//! No OTLP request causes a panic in the decoder, the window or the runbook.
+//! No OTLP request, and no file of Jaeger or Tempo, causes a panic in the decoder, the window or the runbook.
 
 use libfuzzer_sys::fuzz_target;
-use stanchion_incident::ingest::otlp::{Encoding, Signal};
+use stanchion_incident::ingest::otlp::{Encoding, Signal, read_json};
 use stanchion_incident::{Question, Slo, Window, WindowConfig, investigate};
 
 fuzz_target!(|bytes: &[u8]| {
     let mut window = Window::new(WindowConfig::default());
+    let mut batch = Default::default();
+    drop(read_json(bytes, &mut batch));
+    window.add(batch);
     for signal in Signal::ALL {
         for encoding in [Encoding::Protobuf, Encoding::Json] {
             window.add(encoding.decode(signal, bytes).unwrap_or_default());

@@ -2,6 +2,7 @@
 
 pub mod files;
 pub mod otlp;
+pub mod prometheus;
 mod scraper;
 mod tap;
 

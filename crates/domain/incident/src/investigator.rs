@@ -1,5 +1,6 @@
 //! Life cycle of incidents as a state machine without I/O.
 
+mod alert;
 mod case;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use crate::{
     BurnRate, Detector, Incident, Micros, Name, Question, SECOND, Slo, Suggestion, SuggestionKind,
     TrafficClass, Window,
 };
+pub use alert::{Alert, AlertOutcome};
 use case::Case;
 
 /// Interval at which the detector examines telemetry that has arrived all at once.

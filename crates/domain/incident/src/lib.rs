@@ -23,7 +23,9 @@ pub use activity::Activity;
 pub use backend::MIGRATIONS;
 pub use detect::Detector;
 pub use error::{FileError, InvalidOtlp, InvalidRecording};
-pub use investigator::{ActiveMitigation, Command, Investigator, InvestigatorConfig};
+pub use investigator::{
+    ActiveMitigation, Alert, AlertOutcome, Command, Investigator, InvestigatorConfig,
+};
 pub use model::*;
 pub use runbook::{Question, investigate};
 pub use slo::{BurnRate, Slo};

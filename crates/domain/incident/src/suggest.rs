@@ -266,6 +266,7 @@ mod tests {
             endpoint: Some(Operation::new("shop", "GET /sales")),
             baseline: 0..10 * SECOND,
             incident: 10 * SECOND..20 * SECOND,
+            is_searched: false,
         };
         Some(choose(&Context::new(&window, &question), &config, kind, "")?.1)
     }

@@ -6,7 +6,7 @@ use std::fmt;
 use crate::detect::{MIN_ERRORS, Symptom};
 use crate::runbook::{Context, request_rate, time_per_request};
 use crate::signals::BACKLOG;
-use crate::statistics::{median, millis, percent, ratio};
+use crate::statistics::{median, millis, number, percent, ratio};
 use crate::window::seconds;
 use crate::{
     Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Tag, Window,

@@ -10,8 +10,8 @@ use metrics::{counter, gauge};
 use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Tap;
 use stanchion_incident::{
-    Activity, Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator, InvestigatorConfig,
-    Window, WindowConfig, backend, report,
+    Activity, Alert, AlertOutcome, Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator,
+    InvestigatorConfig, Window, WindowConfig, backend, report,
 };
 use stanchion_kernel::{Ids, Uuid};
 use stanchion_store::{Store, StoreError};
@@ -37,6 +37,8 @@ struct Inner {
     /// Only blocking threads lock it, because an investigation can take 100 ms.
     analysis: Mutex<(Window, Investigator)>,
     published: Mutex<Published>,
+    /// Lets one alert at a time occupy a blocking thread.
+    alerts: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// Results of the last step.
@@ -81,6 +83,7 @@ impl Incidents {
             actions: Actions::new(store.clone(), mitigations, config.ttl_seconds),
             analysis: Mutex::new((window, Investigator::new(config, ids))),
             published: Mutex::default(),
+            alerts: Arc::default(),
         }))
     }
 
@@ -120,6 +123,26 @@ impl Incidents {
             let failure = self.0.actions.perform(command).await.err();
             lock(&self.0.published).failures.extend(failure);
         }
+    }
+
+    /// Investigates an alert. Returns the outcome, and the incident that covers the alert.
+    ///
+    /// # Panics
+    /// If the investigation panics.
+    pub async fn alert(&self, alert: Alert) -> (AlertOutcome, Option<Uuid>) {
+        let (inner, turn) = (
+            Arc::clone(&self.0),
+            Arc::clone(&self.0.alerts).lock_owned().await,
+        );
+        let investigate = move || {
+            let (_turn, (window, investigator)) = (turn, &mut *lock(&inner.analysis));
+            let now = inner.store.clock().now().as_micros();
+            let result = investigator.alert(window, now, &alert);
+            lock(&inner.published).update(investigator, now);
+            result
+        };
+        let result = tokio::task::spawn_blocking(investigate).await;
+        result.unwrap_or_else(|error| std::panic::resume_unwind(Box::new(error)))
     }
 
     /// Stores the changed incidents. Call it every few seconds.

@@ -1,5 +1,6 @@
 //! The routes for operators, monitoring and browsers.
 
+mod alerts;
 mod docs;
 mod drill;
 mod healthz;
@@ -47,6 +48,11 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         ),
         Route::new(routes!(switches::list_switches), Operator, Control),
         Route::new(routes!(switches::update_switch), Operator, Control),
+        Route::new(
+            routes!(alerts::investigate_alerts),
+            Key(Scope::TelemetryWrite),
+            Control,
+        ),
         Route::new(routes!(incidents::list_incidents), Operator, Control),
         Route::new(routes!(incidents::get_incident), Operator, Control),
         Route::new(routes!(incidents::get_incident_report), Operator, Control),

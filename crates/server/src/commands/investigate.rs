@@ -1,31 +1,46 @@
+mod prometheus;
+
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use clap::Args;
+use clap::{ArgGroup, Args};
 use indicatif::ProgressBar;
 use reqwest::Method;
 use serde_json::json;
-use stanchion_incident::ingest::files::{Recording, Sources};
-use stanchion_incident::{Incident, IncidentStatus, Micros, SECOND, investigate, report};
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
+use stanchion_incident::{
+    Batch, Incident, IncidentStatus, Micros, Point, SECOND, investigate, report,
+};
+use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_ops::IncidentSection;
 
+use super::key::parse_lifetime;
 use super::servers::{ServerArguments, Servers};
 use super::{Session, print, print_json, printable};
 
-/// Explain the newest incident of a running server, or recorded telemetry
+/// Explain the newest incident of a running server, recorded telemetry, or the metrics in Prometheus
 ///
 /// The exit code is also 0 if there is no incident or no cause.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion investigate --report incident.html")]
+#[command(group = ArgGroup::new("recorded").args(["files", "prometheus"]).multiple(true).conflicts_with_all(["server", "id", "wait"]))]
 pub(crate) struct Arguments {
-    /// Files or directories: OTLP as JSON, or CSV with a column `time` and one column for each metric
-    #[arg(value_name = "FILE", conflicts_with_all = ["server", "id", "wait"])]
+    /// Files or directories: JSON of OTLP, Jaeger or Tempo, or CSV with a column `time` and one column for each metric
+    #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Start of the fault in the files, in RFC 3339 or Unix seconds. Without it, the onset is detected
-    #[arg(long, value_name = "TIME", requires = "files", value_parser = parse_time)]
+    /// Read metrics from this Prometheus server. The URL can contain a user and a password
+    #[arg(long, value_name = "URL")]
+    prometheus: Option<String>,
+    /// Length of the period in Prometheus, which must begin before the fault [default: 30m]
+    #[arg(long, value_name = "DURATION", requires = "prometheus", value_parser = parse_lifetime)]
+    since: Option<Duration>,
+    /// End of the period in Prometheus, in RFC 3339 or Unix seconds [default: now]
+    #[arg(long, value_name = "TIME", requires = "prometheus", value_parser = parse_time)]
+    until: Option<Micros>,
+    /// Start of the fault, in RFC 3339 or Unix seconds. Without it, the onset is detected
+    #[arg(long, value_name = "TIME", requires = "recorded", value_parser = parse_time)]
     onset: Option<Micros>,
     /// File or directory with additional telemetry without a fault; can be repeated
     #[arg(long, value_name = "FILE", requires = "files")]
@@ -89,7 +104,7 @@ fn parse_time(text: &str) -> Result<Micros, &'static str> {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let (output, progress) = (arguments.output, ProgressBar::new_spinner());
-    let incident = if arguments.files.is_empty() {
+    let incident = if arguments.files.is_empty() && arguments.prometheus.is_none() {
         from_server(
             &arguments.server.connect(session)?,
             arguments.id,
@@ -98,13 +113,27 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         .await?
     } else {
         progress.enable_steady_tick(Duration::from_millis(200));
+        let end = arguments
+            .until
+            .unwrap_or_else(|| Clock::system().now().as_micros());
+        let length = arguments
+            .since
+            .map_or(1_800, |since| since.as_secs() as Micros)
+            * SECOND;
+        let points = match &arguments.prometheus {
+            Some(url) => prometheus::read(url, &(end - length..end)).await?,
+            None => Vec::new(),
+        };
         let sources = Sources {
             paths: arguments.files,
             baseline: arguments.baseline,
             onset: arguments.onset,
         };
         let config = session.config.incident.clone();
-        Some(tokio::task::spawn_blocking(move || from_files(&sources, &config)).await??)
+        Some(
+            tokio::task::spawn_blocking(move || from_recording(&sources, points, &config))
+                .await??,
+        )
     };
     progress.finish_and_clear();
     match incident {
@@ -115,8 +144,25 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     Ok(ExitCode::SUCCESS)
 }
 
-fn from_files(sources: &Sources, config: &IncidentSection) -> anyhow::Result<Incident> {
-    let recording = Recording::load(sources)?;
+fn from_recording(
+    sources: &Sources,
+    points: Vec<Point>,
+    config: &IncidentSection,
+) -> anyhow::Result<Incident> {
+    let recording = if sources.paths.is_empty() {
+        let batch = Batch {
+            points,
+            ..Batch::default()
+        };
+        Recording::new(Telemetry {
+            batch,
+            onset: sources.onset,
+            ..Telemetry::default()
+        })
+        .context("cannot investigate the metrics")?
+    } else {
+        Recording::load_with(sources, points)?
+    };
     let question = recording.question(config.detector());
     let mut incident = investigate(&recording.window, &question, config.slo());
     if recording.onset.is_none() && question.endpoint.is_none() {
@@ -124,6 +170,12 @@ fn from_files(sources: &Sources, config: &IncidentSection) -> anyhow::Result<Inc
             "No latency shift was detected. The onset is the time with the strongest evidence."
                 .to_owned(),
         );
+    }
+    if let Some(first) = recording.skipped.first() {
+        let (count, first) = (recording.skipped.len(), first.display());
+        incident.limitations.push(format!(
+            "Files with an unknown format were not read: {count}, such as {first}."
+        ));
     }
     Ok(incident)
 }

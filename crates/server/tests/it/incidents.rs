@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::ops::Deref;
 
 use reqwest::{Body, Client, Method, RequestBuilder};
-use serde_json::Value;
+use serde_json::{Value, json};
 use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span};
 use stanchion_kernel::Clock;
@@ -15,12 +15,12 @@ use crate::process::{Arguments as _, DEADLINE, fail, new_key, succeed};
 use crate::server::{Fetch as _, Server, status};
 use crate::site::Site;
 
-const PROTOBUF: &str = "application/x-protobuf";
+pub(crate) const PROTOBUF: &str = "application/x-protobuf";
 
-struct Receiver {
+pub(crate) struct Receiver {
     server: Server,
     url: String,
-    site: Site,
+    pub(crate) site: Site,
 }
 
 impl Deref for Receiver {
@@ -32,7 +32,7 @@ impl Deref for Receiver {
 }
 
 impl Receiver {
-    async fn start(variables: &[(&str, &str)]) -> Self {
+    pub(crate) async fn start(variables: &[(&str, &str)]) -> Self {
         let site = Site::new();
         // The key is older than the server, because the change feed removes a new key from the cache for a moment.
         let command = || site.command(&[]).envs(variables.iter().copied());
@@ -46,7 +46,12 @@ impl Receiver {
         Self { server, url, site }
     }
 
-    fn export(&self, key: &str, media_type: &str, body: impl Into<Body>) -> RequestBuilder {
+    pub(crate) fn export(
+        &self,
+        key: &str,
+        media_type: &str,
+        body: impl Into<Body>,
+    ) -> RequestBuilder {
         let request = Client::new().post(format!("{}/v1/traces", self.url));
         let request = request.header("content-type", media_type);
         request.bearer_auth(key).body(body)
@@ -60,7 +65,7 @@ impl Receiver {
     }
 
     /// Returns a command line that calls this server.
-    fn command(&self, line: &str) -> Process {
+    pub(crate) fn command(&self, line: &str) -> Process {
         let command = self.site.command(&[]).args(line.split(' '));
         command.args(["--server", &self.base, "--key", &self.key])
     }
@@ -72,7 +77,7 @@ impl Receiver {
 }
 
 /// Returns requests that became slow `seconds` ago. They continue into the future, so that the shift lasts on a slow machine.
-fn shift(seconds: i64) -> Vec<u8> {
+pub(crate) fn shift(seconds: i64) -> Vec<u8> {
     let now = Clock::system().now().as_micros();
     let operation = Operation {
         service: "web".into(),
@@ -98,10 +103,14 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn spans_over_grpc_become_an_incident_with_reports() {
-    let pager = Webhook::start().await;
+    let (pager, chat) = (Webhook::start().await, Webhook::start().await);
     let receiver = Receiver::start(&[
         ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),
         ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__URL", &chat.url),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__FORMAT", "slack"),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__TYPES", "incident.*"),
+        ("STANCHION_INCIDENT__CONSOLE_URL", "https://shop.example/"),
     ])
     .await;
     assert_contains(
@@ -134,6 +143,9 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
     let id = incident["id"].as_str().unwrap();
     let opened = pager.event("incident.opened", id).await;
     assert_eq!(opened["data"]["finding"]["cause"]["service"], "web");
+    let link = format!("https://shop.example/#/incidents/{id}");
+    assert_eq!(opened["data"]["url"], link);
+    assert_chat_message(&chat, &link).await;
     let report = format!("/v1/incidents/{id}/report");
     let markdown = receiver.text(&report).await;
     assert!(markdown.starts_with("# The p95 of GET /cart in web rose"));
@@ -142,6 +154,15 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
         "<svg",
     );
     assert_eq!(receiver.server.status(&report).await, 401);
+}
+
+async fn assert_chat_message(chat: &Webhook, link: &str) {
+    eventually("a message", DEADLINE, async || !chat.accepted().is_empty()).await;
+    let message = chat.requests().remove(0);
+    assert_eq!(message.headers["content-type"], "application/json");
+    for part in ["GET /cart", "Cause: `", &format!("<{link}|")] {
+        assert_contains(message.event["text"].as_str().expect("a text"), part);
+    }
 }
 
 #[tokio::test]
@@ -204,6 +225,28 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
         ("STANCHION_DATABASE__AUTO_MIGRATE", "true"),
     ])
     .await;
+    let key = new_key(
+        receiver
+            .site
+            .command(&[])
+            .env("STANCHION_DATABASE__URL", database.url()),
+        "telemetry:write",
+    )
+    .await;
+    let alert = |status, name, job| json!({"status": status, "labels": {"alertname": name, "job": job}, "startsAt": Clock::system().now()});
+    let alerts = json!({"alerts": [alert("firing", "A", "web"), alert("resolved", "A", "a"), alert("firing", "IncidentOpen", "b")]});
+    let notify = async || {
+        receiver
+            .with(&key, Method::POST, "/v1/alerts")
+            .json(&alerts)
+            .read_json()
+            .await["items"]
+            .take()
+    };
+    assert_eq!(
+        notify().await,
+        json!([{"service": "web", "outcome": "unknown-service", "incident": null}])
+    );
     receiver
         .wait_for("/metrics", "stanchion_db_lock_waiters 0")
         .await;
@@ -218,6 +261,7 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
         &succeed(receiver.command("investigate")).await,
         "Cause: Slow code in web",
     );
+    assert_eq!(notify().await[0]["outcome"], "duplicate");
     postgres.start_again().await;
     let count = "SELECT count(*) FROM stanchion_incident.incidents";
     eventually("a stored incident", DEADLINE, async || {

@@ -9,6 +9,7 @@ mod haproxy;
 mod interface;
 mod locking;
 mod previous;
+mod prometheus;
 mod promtool;
 mod storefront;
 mod workers;

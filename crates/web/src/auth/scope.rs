@@ -31,7 +31,7 @@ pub enum Scope {
     ChangesRead,
     /// Read `/metrics`.
     MetricsRead,
-    /// Send telemetry over OTLP.
+    /// Send telemetry over OTLP, and alerts.
     TelemetryWrite,
     /// Operate the service, for example manage API keys and mitigations.
     Ops,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Uuid};
 use subtle::ConstantTimeEq as _;
 
-use super::{KeyRecord, OPERATOR_SCOPE};
+use super::{KeyRecord, OUTAGE_SCOPES};
 
 /// Largest number of valid keys, and of other ids. Each map is cleared when it is full.
 const CAPACITY: usize = 10_000;
@@ -132,7 +132,7 @@ impl Cache {
                     key.record
                         .scopes
                         .iter()
-                        .any(|scope| scope == OPERATOR_SCOPE)
+                        .any(|scope| OUTAGE_SCOPES.contains(&scope.as_str()))
                 });
             }
             insert(&mut state.valid, key.record.id, key);

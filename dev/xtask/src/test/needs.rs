@@ -88,6 +88,8 @@ const TOOLS: &[Need] = &[
     Jar(JDBC_DRIVER),
     // Checks of the alert rules, the Kubernetes manifest, the systemd unit and the configurations of the proxies.
     Debian("promtool", "prometheus"),
+    Debian("prometheus", "prometheus"),
+    Debian("prometheus-alertmanager", "prometheus-alertmanager"),
     PythonTool("kubernetes-validate", "kubernetes-validate==1.*"),
     Debian("systemd-analyze", "systemd"),
     Debian("haproxy", "haproxy"),

@@ -1,4 +1,4 @@
-//! Recorded telemetry: OTLP as JSON, and CSV with one column for each metric.
+//! Recorded telemetry: JSON of OTLP, Jaeger and Tempo, and CSV with one column for each metric.
 
 mod loader;
 mod table;
@@ -9,10 +9,10 @@ use std::path::PathBuf;
 use crate::runbook::{Context, run};
 use crate::window::{SLOT, floor};
 use crate::{
-    Batch, Detector, FileError, InvalidRecording, Micros, Name, Period, Question, SECOND, Slo,
-    Window, WindowConfig,
+    Batch, Detector, FileError, InvalidRecording, Micros, Name, Period, Point, Question, SECOND,
+    Slo, Window, WindowConfig,
 };
-use loader::Loader;
+use loader::{Loader, UNKNOWN_FORMAT};
 
 /// Memory limit of the window of a recording.
 const MAX_BYTES: usize = 2 << 30;
@@ -57,6 +57,8 @@ pub struct Recording {
     pub onset: Option<Micros>,
     /// Period of all telemetry.
     pub period: Period,
+    /// Files in directories that were not read, because their format is unknown.
+    pub skipped: Vec<PathBuf>,
     /// Period that can contain the onset.
     candidates: Period,
 }
@@ -67,8 +69,37 @@ impl Recording {
     /// # Errors
     /// If a file is unreadable or malformed, if the files exceed 2 GiB, or if there is no telemetry before and after the onset.
     pub fn load(sources: &Sources) -> Result<Self, FileError> {
+        Self::load_with(sources, Vec::new())
+    }
+
+    /// Like [`Recording::load`], with additional points of metrics.
+    ///
+    /// # Errors
+    /// Also if the files are from another period than the points.
+    pub fn load_with(sources: &Sources, points: Vec<Point>) -> Result<Self, FileError> {
+        let failed = |paths: &[PathBuf], reason: &str| FileError {
+            path: paths.first().cloned().unwrap_or_default(),
+            reason: reason.to_owned(),
+        };
         let mut main = Loader::new(sources.onset);
         sources.paths.iter().try_for_each(|path| main.read(path))?;
+        match (
+            extent(times(&mut main.batch).map(|at| *at)),
+            extent(points.iter().map(|point| point.at)),
+        ) {
+            (None, _) if !main.skipped.is_empty() => {
+                return Err(failed(&main.skipped, UNKNOWN_FORMAT));
+            }
+            (Some(files), Some(metrics))
+                if files.end < metrics.start || metrics.end < files.start =>
+            {
+                return Err(failed(
+                    &sources.paths,
+                    "it is from another period than the metrics",
+                ));
+            }
+            _ => main.batch.points.extend(points),
+        }
         let mut normal = Loader::new(None);
         sources
             .baseline
@@ -82,9 +113,11 @@ impl Recording {
             is_anomalous: main.is_anomalous,
             calls: BTreeSet::new(),
         };
-        Self::new(telemetry).map_err(|error| FileError {
-            path: sources.paths.first().cloned().unwrap_or_default(),
-            reason: error.to_string(),
+        let recording =
+            Self::new(telemetry).map_err(|error| failed(&sources.paths, &error.to_string()))?;
+        Ok(Self {
+            skipped: [main.skipped, normal.skipped].concat(),
+            ..recording
         })
     }
 
@@ -133,6 +166,7 @@ impl Recording {
             window,
             onset,
             period,
+            skipped: Vec::new(),
             candidates,
         })
     }

@@ -2,7 +2,9 @@
 
 mod attributes;
 mod decode;
+mod document;
 mod encode;
+mod jaeger;
 mod messages;
 mod scalars;
 
@@ -10,6 +12,7 @@ use prost::Message as _;
 use prost::encoding::{WireType, decode_key, decode_varint};
 
 use crate::{Batch, InvalidOtlp};
+pub use document::read_json;
 pub use encode::encode;
 use messages::{
     JsonRequest, LogsRequest, MetricsRequest, PartialSuccess, Response, Status, TracesRequest,
@@ -149,24 +152,6 @@ impl Encoding {
             Self::Json => serde_json::json!({"message": message}).to_string().into(),
         }
     }
-}
-
-/// Reads consecutive JSON requests, as the file exporter of the OpenTelemetry Collector writes them.
-pub(super) fn read_json(
-    reader: impl std::io::Read,
-    batch: &mut Batch,
-) -> Result<(), serde_json::Error> {
-    for (number, request) in serde_json::Deserializer::from_reader(reader)
-        .into_iter()
-        .enumerate()
-    {
-        match request {
-            // A running collector has not finished its last request.
-            Err(error) if error.is_eof() && number > 0 => break,
-            request => decode::add(&request?, batch),
-        }
-    }
-    Ok(())
 }
 
 /// Counts nested length-delimited fields without allocations. A string that resembles a message can increase the count.

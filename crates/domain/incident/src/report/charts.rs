@@ -50,8 +50,8 @@ pub(crate) fn charts(
             let errors = window.latency(endpoint, &(at..at + step)).errors();
             (errors.trials > 0.0).then_some((at, 100.0 * errors.value()))
         });
-        let title = format!("Error ratio of {} in %", endpoint.name);
-        let errors = chart(title, errors.collect());
+        let title = format!("Error ratio of {}", endpoint.name);
+        let errors = chart(title, ("%", 1.0), errors.collect());
         let rates = starts.map(|at| (at, goodput(window, &endpoint.service, &(at..at + step))));
         charts.push(chart(
             "Successful requests".to_owned(),

@@ -84,6 +84,46 @@ fn the_onset_in_otlp_lines_is_detected() {
 }
 
 #[test]
+fn traces_of_jaeger_and_tempo_equal_those_of_otlp() {
+    let read = |document: &serde_json::Value| {
+        let mut batch = Batch::default();
+        assert!(ingest::otlp::read_json(document.to_string().as_bytes(), &mut batch).unwrap());
+        batch.spans
+    };
+    let resources = |scopes: &str, [trace, id, parent]: [&str; 3]| {
+        let attribute = |key, value| json!({"key": key, "value": {"stringValue": value}});
+        let span = json!({
+            "traceId": trace, "spanId": id, "parentSpanId": parent, "name": "GET /", "kind": "SPAN_KIND_SERVER",
+            "startTimeUnixNano": "5000", "endTimeUnixNano": "8000", "status": {"code": "STATUS_CODE_ERROR"},
+            "attributes": [attribute("client.address", "10.0.0.1")],
+        });
+        json!([{"resource": {"attributes": [attribute("service.name", "web"), attribute("host.name", "a")]}, scopes: [{"spans": [span]}]}])
+    };
+    let hexadecimal = [
+        "00000000000000000000000000000abc",
+        "0000000000001234",
+        "00000000000000ff",
+    ];
+    let expected = read(&json!({"resourceSpans": resources("scopeSpans", hexadecimal)}));
+    assert_eq!((expected[0].trace, expected[0].parent), (0xabc, 0xff));
+    let base64 = ["AAAAAAAAAAAAAAAAAAAKvA==", "AAAAAAAAEjQ=", "AAAAAAAAAP8="];
+    let tag = |key, value| json!({"key": key, "type": "string", "value": value});
+    let jaeger = json!({"processes": {"p1": {"serviceName": "web", "tags": [tag("host.name", "a")]}}, "spans": [{
+        "traceID": "abc", "spanID": "1234", "processID": "p1", "operationName": "GET /", "startTime": 5, "duration": 3, "warnings": null,
+        "references": [{"refType": "FOLLOWS_FROM", "traceID": "abc", "spanID": "1"}, {"refType": "CHILD_OF", "traceID": "abc", "spanID": "ff"}],
+        "tags": [tag("span.kind", "server"), tag("client.address", "10.0.0.1"), {"key": "error", "type": "bool", "value": true}],
+    }]});
+    for document in [
+        json!({"batches": resources("instrumentationLibrarySpans", base64)}),
+        json!({"trace": {"resourceSpans": resources("scopeSpans", base64)}, "metrics": {}}),
+        json!({"data": [jaeger], "total": 0, "errors": null}),
+        jaeger,
+    ] {
+        assert_eq!(read(&document), expected, "{document}");
+    }
+}
+
+#[test]
 fn a_callee_in_the_graph_explains_the_latency_of_its_caller() {
     let latencies = |start: i64, added: i64| {
         let points = (start..start + 20).flat_map(|n| {
@@ -127,9 +167,21 @@ fn errors_name_the_file_and_the_reason() {
         (
             "anomalous.csv",
             "time;a_cpu\n1;1\n",
-            "anomalous.csv: unknown layout",
+            "anomalous.csv: unknown format",
         ),
-        ("notes.txt", "", "no telemetry"),
+        ("a.json.gz", "", "a.json.gz: unknown format"),
+        (
+            "a.json",
+            r#"{"traces": [{"traceID": "1"}]}"#,
+            "a.json: unknown format",
+        ),
+        (
+            "a.json",
+            r#"{"data": {"result": []}}"#,
+            "a.json: unknown format",
+        ),
+        ("a.json", r#"[{"traceId": "1"}]"#, "a.json: unknown format"),
+        ("a.json", r#"{"data": []}"#, "no telemetry"),
     ] {
         assert_contains(&error(name, text, None), reason);
     }

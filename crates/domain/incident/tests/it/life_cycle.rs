@@ -209,3 +209,39 @@ fn a_simultaneous_shift_delays_the_recovery_only_in_a_related_service() {
         assert_eq!(server.statuses(), expected);
     }
 }
+
+#[test]
+fn an_alert_opens_one_incident_and_only_for_a_change() {
+    use AlertOutcome::*;
+    let ids = Ids::new(Clock::system(), Entropy::seeded(1));
+    let mut investigator = Investigator::new(InvestigatorConfig::new("shop"), ids);
+    let (calm, slow) = (
+        window(healthy, |_, _| {}),
+        window(|request| request.statement = 15, |_, _| {}),
+    );
+    for (window, service, start, expected) in [
+        (&calm, "web", ONSET, NoFinding),
+        (&slow, "mail", ONSET, UnknownService),
+        (&slow, "web", -3_600, NoBaseline),
+        (&slow, "web", ONSET, Opened),
+        (&slow, "web", ONSET, Duplicate),
+        (&slow, "shop", END, Duplicate),
+    ] {
+        let alert = Alert {
+            name: "Slow".into(),
+            service: Some(service.into()),
+            start: start * SECOND,
+        };
+        assert_eq!(
+            investigator.alert(window, END * SECOND, &alert).0,
+            expected,
+            "{alert:?}"
+        );
+    }
+    assert_eq!(investigator.incidents().count(), 1);
+    assert_cause(
+        investigator.incidents().next().unwrap(),
+        CauseKind::SlowStatement,
+        "shop",
+    );
+}

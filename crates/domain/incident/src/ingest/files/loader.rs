@@ -13,6 +13,8 @@ const MAX_FILE_BYTES: u64 = 2 << 30;
 const MAX_DEPTH: u32 = 2;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
+pub(super) const UNKNOWN_FORMAT: &str = "unknown format: expected uncompressed JSON of OTLP, Jaeger or Tempo, or CSV with a column `time`";
+
 pub(super) type Failure = Box<dyn Error>;
 
 /// Content of the files that have been read.
@@ -24,6 +26,8 @@ pub(super) struct Loader {
     pub(super) baseline: Vec<PathBuf>,
     /// Whether all telemetry is from after the onset.
     pub(super) is_anomalous: bool,
+    /// Files in directories that have an unknown format.
+    pub(super) skipped: Vec<PathBuf>,
     bytes: u64,
 }
 
@@ -45,13 +49,19 @@ impl Loader {
             reason: error.to_string(),
         };
         if !path.is_dir() {
-            let is_known = self.read_file(path).map_err(failed)?;
+            let has_known_ending = path.extension().is_some_and(|end| {
+                ["csv", "json", "jsonl", "ndjson"]
+                    .iter()
+                    .any(|known| end == *known)
+            });
+            if (depth == 0 || has_known_ending) && self.read_file(path).map_err(failed)? {
+                return Ok(());
+            }
+            self.skipped.push(path.to_owned());
             // A directory can contain other files.
-            return match is_known || (depth > 0 && !path.ends_with("anomalous.csv")) {
+            return match depth > 0 && !path.ends_with("anomalous.csv") {
                 true => Ok(()),
-                false => Err(failed(
-                    "unknown layout: expected OTLP as JSON, or CSV with a column `time`".into(),
-                )),
+                false => Err(failed(UNKNOWN_FORMAT.into())),
             };
         }
         let entries = if depth < MAX_DEPTH {
@@ -78,14 +88,6 @@ impl Loader {
         let mut entries = std::fs::read_dir(directory)?
             .map(|entry| Ok(entry?.path()))
             .collect::<std::io::Result<Vec<_>>>()?;
-        entries.retain(|path| {
-            path.is_dir()
-                || path.extension().is_some_and(|end| {
-                    ["csv", "json", "jsonl", "ndjson"]
-                        .iter()
-                        .any(|known| end == *known)
-                })
-        });
         entries.sort();
         Ok(entries)
     }
@@ -97,12 +99,16 @@ impl Loader {
             reader.consume(BYTE_ORDER_MARK.len());
         }
         let first_point = self.batch.points.len();
-        let is_known = match reader.fill_buf()?.trim_ascii_start().first() {
-            Some(b'{') => otlp::read_json(&mut reader, &mut self.batch)
-                .map(|()| true)
-                .map_err(Into::into),
-            _ => table::read(&mut reader, &mut self.batch),
-        };
+        let is_known =
+            match reader.fill_buf()?.trim_ascii_start().first() {
+                Some(b'{') => otlp::read_json(&mut reader, &mut self.batch).map_err(|error| {
+                    match error.is_data() {
+                        true => format!("unknown format or invalid field: {error}").into(),
+                        false => error.into(),
+                    }
+                }),
+                _ => table::read(&mut reader, &mut self.batch),
+            };
         self.bytes = MAX_FILE_BYTES - reader.get_ref().limit();
         if self.bytes == MAX_FILE_BYTES {
             return Err("the files exceed 2 GiB: select a shorter period".into());

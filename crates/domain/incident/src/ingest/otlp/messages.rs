@@ -52,7 +52,8 @@ messages! {
     TracesRequest { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] resources: Vec<ResourceSpans>, }
     ResourceSpans {
         #[prost(message, optional, tag = 1)] resource: Option<Resource>,
-        #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] scope_spans: Vec<ScopeSpans>,
+        #[prost(message, repeated, tag = 2)] #[serde(alias = "instrumentationLibrarySpans", deserialize_with = "nullable")]
+        scope_spans: Vec<ScopeSpans>,
     }
     ScopeSpans { #[prost(message, repeated, tag = 2)] #[serde(deserialize_with = "nullable")] spans: Vec<Span>, }
     Span {

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -52,8 +53,14 @@ pub(super) fn enumeration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     })
 }
 
+/// Reads an id. The specification requires hexadecimal digits, but Tempo writes Base64, which has padding for both lengths of ids.
 pub(super) fn hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let text = text(deserializer)?;
+    if text.ends_with('=') {
+        return BASE64_STANDARD
+            .decode(text.replace("\\/", "/"))
+            .map_err(D::Error::custom);
+    }
     let bytes = (0..text.len())
         .step_by(2)
         .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
