@@ -23,8 +23,6 @@ async function capture(page, name, viewport) {
 
 async function takeAll(user) {
   const { page } = user;
-  // The rendering of the images would disturb the latencies of the tour.
-  await user.until("/v1/queues", ({ items, backlog, in_flight }) => items.length > 0 && backlog + in_flight === 0, 600_000);
   await user.signIn();
   await user.press("Start the tour");
   await user.reach("You mitigate");
@@ -54,15 +52,14 @@ async function takeAll(user) {
 
 async function main() {
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "stanchion-"));
-  const server = spawn(path.resolve(process.argv[2]), ["serve", "--demo", "--listen", "127.0.0.1:0"], {
-    cwd,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  const server = spawn(path.resolve(process.argv[2]), ["serve", "--demo", "--listen", "127.0.0.1:0"], { cwd });
   server.on("exit", () => fs.rmSync(cwd, { recursive: true }));
+  // The rendering of the images would disturb the latencies of the tour.
+  const rendered = new Promise((resolve) => server.stderr.on("data", (text) => text.includes("added the demo images") && resolve()));
   try {
     for await (const line of readline.createInterface(server.stdout)) {
       const [, base, key] = /(http:\S+)\/#key=(\S+)/.exec(line) ?? [];
-      if (key) return await User.run({ base, key, deviceScaleFactor: 1.5 }, takeAll);
+      if (key) return await rendered.then(() => User.run({ base, key, deviceScaleFactor: 1.5 }, takeAll));
     }
     throw new Error("the server has printed no sign-in link");
   } finally {

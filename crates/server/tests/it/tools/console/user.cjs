@@ -50,8 +50,8 @@ class User {
   }
 
   /** Repeats a GET until `find` returns something, and returns that. */
-  async until(route, find, timeoutMs = DEADLINE_MS) {
-    for (const end = Date.now() + timeoutMs; Date.now() < end; await sleep(100)) {
+  async until(route, find) {
+    for (const end = Date.now() + DEADLINE_MS; Date.now() < end; await sleep(100)) {
       const found = find(await this.api("GET", route));
       if (found) return found;
     }
