@@ -4,6 +4,10 @@ import type { components, paths } from "./openapi.js";
 type Json<T> = T extends { content: { "application/json": infer Body } } ? Body : undefined;
 
 declare global {
+  interface JSON {
+    /** Missing in older browsers. */
+    rawJSON?(text: string): object;
+  }
   type Schemas = components["schemas"];
   type Method = "get" | "post" | "put" | "patch" | "delete";
   /** The routes that have the method `M`. */

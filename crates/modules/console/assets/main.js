@@ -1,7 +1,7 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
 import { api, caller, can, connection, hasStatus, identify, signOut, useKey } from "./lib/api.js";
 import { fill, h, icon } from "./lib/dom.js";
-import { field, formDialog, input } from "./lib/forms.js";
+import { field, formDialog, hasInput, input } from "./lib/forms.js";
 import { href, View } from "./lib/router.js";
 import { button, empty, failure, loading, notice, page, toast } from "./lib/ui.js";
 import * as catalog from "./screens/catalog.js";
@@ -29,13 +29,15 @@ const CREATE_KEY = `stanchion key create --name admin \\
 const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map((id) => /** @type {HTMLElement} */ (document.getElementById(id)));
 const openScreens = () => SCREENS.filter(({ scopes }) => scopes.length === 0 || scopes.some(can));
 let visit = new AbortController();
+/** @type {View} */
+let current;
 
 /** Ends the current view and shows the one in the address bar. */
 async function show() {
   takeKeyFromUrl();
   visit.abort();
   visit = new AbortController();
-  const view = new View(visit.signal, show);
+  const view = (current = new View(visit.signal, show));
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   const slow = setTimeout(() => view.signal.aborted || fill(outlet, h("div", { class: "page" }, loading())), 150);
   const content = await render(view).catch((error) => view.signal.aborted || errorPage(error));
@@ -83,13 +85,14 @@ function keyNeeded(text) {
 }
 
 async function signIn() {
+  if (document.querySelector("dialog [type=password]")) return;
   const signedIn = await formDialog(
     { title: "Sign in", action: "Sign in", submit: ({ key }) => identify(key.trim()) },
     field("API key", input("key", { type: "password", required: true, placeholder: "stn_…" }), "It is kept until you close this tab."),
     h("p", { class: "muted" }, "No key yet? Create one in the directory of the server:"),
     h("pre", { class: "command" }, CREATE_KEY),
   );
-  if (signedIn) await show();
+  if (signedIn) await (hasInput() ? renderSidebar(current) : show());
 }
 
 function leave() {
@@ -118,7 +121,9 @@ function renderSidebar(view) {
 
 connection.addEventListener("rejected", () => {
   toast("The key was revoked, has expired or is not valid. Sign in again.", "bad");
-  show();
+  if (!hasInput()) return show();
+  renderSidebar(current);
+  return signIn();
 });
 connection.addEventListener("offline", () => {
   if (!offline.hasChildNodes()) fill(offline, notice("warn", "The server cannot be reached. Reconnecting…"));

@@ -16,6 +16,8 @@ export class Problem extends Error {
     super(message.charAt(0).toUpperCase() + message.slice(1));
     this.status = status;
     this.title = details.title;
+    /** The name of the problem, such as `not-found`. */
+    this.kind = details.type?.split(/[/#:]/).at(-1);
     this.errors = details.errors ?? [];
   }
 }
@@ -63,40 +65,44 @@ export function queryString(query) {
  * @property {Query} [query]
  * @property {Body | Blob} [body] Sent as JSON, unless it is a file.
  * @property {string} [ifMatch] The version to change, from `etagOf`.
- * @property {boolean} [idempotent] Sends an `Idempotency-Key`, the same one until the request has a definite outcome.
+ * @property {HTMLFormElement} [onceFor] Sends the `Idempotency-Key` of this form, so that submitting it again has no second effect.
  * @property {string} [key] Replaces the key of this tab.
  * @property {AbortSignal} [signal]
  */
 
-/** @type {Map<string, string>} Idempotency keys of the requests whose outcome is unknown. */
-const unsettled = new Map();
+/** @type {WeakMap<HTMLFormElement, string>} */
+const idempotencyKeys = new WeakMap();
 
 /** Sends a request and returns a successful response, or throws a `Problem`.
  * @param {Method} method @param {string} route @param {Options} [options] */
-export async function send(method, route, { path = {}, query = {}, body, ifMatch, idempotent, key, signal } = {}) {
+export async function send(method, route, { path = {}, query = {}, body, ifMatch, onceFor, key, signal } = {}) {
   // The URL is relative, so the console also works behind a proxy that adds a prefix.
   const url = `.${route.replaceAll(/{(\w+)}/g, (_, name) => encodeURIComponent(path[name]))}${queryString(query)}`;
   const payload = body instanceof Blob ? body : JSON.stringify(body);
   const credential = key ?? sessionStorage.getItem(KEY);
-  const request = `${url} ${payload}`;
-  if (idempotent && !unsettled.has(request)) unsettled.set(request, crypto.getRandomValues(new Uint32Array(4)).join("-"));
+  if (onceFor && !idempotencyKeys.has(onceFor)) idempotencyKeys.set(onceFor, crypto.getRandomValues(new Uint32Array(4)).join("-"));
 
   const headers = new Headers();
   if (credential) headers.set("Authorization", `Bearer ${encodeURI(credential)}`);
   if (typeof payload === "string") headers.set("Content-Type", "application/json");
   if (ifMatch) headers.set("If-Match", ifMatch);
-  if (idempotent) headers.set("Idempotency-Key", unsettled.get(request) ?? "");
+  if (onceFor) headers.set("Idempotency-Key", idempotencyKeys.get(onceFor) ?? "");
 
   const init = { method: method.toUpperCase(), headers, body: payload, signal };
   const response = await fetch(url, { ...init, cache: "no-store" }).catch(() => unreachable(signal));
   connection.dispatchEvent(new Event("online"));
-  if (response.status < 500) unsettled.delete(request);
   if (response.ok) return response;
-  if (response.status === 401 && credential && credential === sessionStorage.getItem(KEY)) {
+  if (response.status === 401 && (credential || method !== "get") && credential === sessionStorage.getItem(KEY)) {
     signOut();
     connection.dispatchEvent(new Event("rejected"));
   }
-  throw new Problem(response.status, await response.json().catch(() => ({})));
+  const problem = new Problem(response.status, await response.json().catch(() => ({})));
+  const isReused = problem.kind === "idempotency-key-reused";
+  if (isReused) problem.message = "An earlier attempt with other values has reached the server. Check its effect before you submit again.";
+  // Only these responses come after the server has looked up the key. Any other leaves the outcome of an earlier attempt unknown.
+  const isSettled = isReused || (problem.status === 409 && problem.kind && problem.kind !== "idempotency-in-progress");
+  if (onceFor && isSettled) idempotencyKeys.delete(onceFor);
+  throw problem;
 }
 
 /** Throws the error for a request or response that was cut off. @param {AbortSignal} [signal] @returns {never} */
@@ -104,6 +110,17 @@ function unreachable(signal) {
   signal?.throwIfAborted();
   connection.dispatchEvent(new Event("offline"));
   throw new Problem(0, { title: "No connection", detail: "The server cannot be reached." });
+}
+
+/** Parses JSON. An integer beyond 2^53 keeps its digits as text and in JSON, if the browser supports that. @param {string} text */
+export function parseJson(text) {
+  /** @param {string} _ @param {unknown} value @param {{ source?: string }} [context] */
+  function keepDigits(_, value, { source = "" } = {}) {
+    if (!/^-?\d+$/.test(source) || Number.isSafeInteger(value)) return value;
+    return Object.assign(new Number(value), { toString: () => source, toJSON: () => JSON.rawJSON?.(source) });
+  }
+  // A reviver makes parsing several times slower.
+  return JSON.parse(text, JSON.rawJSON && /(?<![\w."])\d{16}/.test(text) ? keepDigits : undefined);
 }
 
 /** @type {WeakMap<object, string>} */
@@ -117,7 +134,10 @@ export const etagOf = (result) => etags.get(result);
 const jsonMethod = (method) => async (route, options) => {
   const response = await send(method, route, options);
   if (response.status === 204) return undefined;
-  const result = await response.json().catch(() => unreachable(options?.signal));
+  const result = await response
+    .text()
+    .then(parseJson)
+    .catch(() => unreachable(options?.signal));
   etags.set(result, response.headers.get("ETag") ?? "");
   return result;
 };

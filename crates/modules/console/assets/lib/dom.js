@@ -6,28 +6,27 @@
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag @param {Attributes} [attributes] @param {Child[]} children */
 export function h(tag, attributes = {}, ...children) {
-  return fill(assign(document.createElement(tag), attributes), children);
+  return build(document.createElement(tag), attributes, children);
 }
 
 /** Creates an SVG element, like `h`.
  * @template {keyof SVGElementTagNameMap} Tag
  * @param {Tag} tag @param {Attributes} [attributes] @param {Child[]} children */
 export function svg(tag, attributes = {}, ...children) {
-  return fill(assign(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes), children);
+  return build(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 }
 
-/** Replaces the content of an element. If the focus was inside, it moves to the control with the same `data-key` or at the same place.
+/** Replaces the content of an element. If the focus was inside, it moves to the control at the same place among those with the same
+ * `data-key`, or among those without one. If that control is gone, the table gets the focus, so Enter never acts on another row.
  * @template {Element} E
  * @param {E} element @param {Child[]} children */
 export function fill(element, ...children) {
-  const controls = () => /** @type {HTMLElement[]} */ ([...element.querySelectorAll("a, button, input, select, summary, [tabindex]")]);
   const focused = /** @type {HTMLElement} */ (document.activeElement);
-  const place = element.contains(focused) ? controls().indexOf(focused) : -1;
+  const all = (/** @type {string} */ selector) => /** @type {HTMLElement[]} */ ([...element.querySelectorAll(selector)]);
+  const peers = () => all("a, button, input, select, summary, [tabindex]").filter(({ dataset }) => dataset.key === focused.dataset.key);
+  const place = element.contains(focused) ? peers().indexOf(focused) : -1;
   element.replaceChildren(...nodes(children));
-  if (place >= 0) {
-    const same = controls().find(({ dataset }) => dataset.key && dataset.key === focused.dataset.key);
-    (same ?? controls()[place])?.focus({ preventScroll: true });
-  }
+  if (place >= 0) (peers()[place] ?? all(".table")[0])?.focus({ preventScroll: true });
   return element;
 }
 
@@ -38,12 +37,13 @@ function nodes(child) {
   return [child instanceof Node ? child : String(child)];
 }
 
-/** @template {Element} E @param {E} element @param {Attributes} attributes */
-function assign(element, attributes) {
+/** @template {Element} E @param {E} element @param {Attributes} attributes @param {Child[]} children */
+function build(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name.slice("on".length), value);
     else if (value !== false && value != null) element.setAttribute(name, value === true ? "" : String(value));
   }
+  element.append(...nodes(children));
   return element;
 }
 

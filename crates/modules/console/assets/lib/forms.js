@@ -31,6 +31,7 @@ export const checkbox = (label, attributes) => h("label", { class: "check" }, h(
 export function form(submit, content, footer) {
   const summary = h("div", { role: "alert" });
   const element = h("form", { class: "stack" }, content, h("footer", { class: "row" }, summary, footer));
+  element.oninput = () => element.classList.add("edited");
   element.onsubmit = (event) => {
     event.preventDefault();
     fill(summary);
@@ -41,6 +42,9 @@ export function form(submit, content, footer) {
   };
   return element;
 }
+
+/** Tells whether rendering the view again would lose what the user has typed. */
+export const hasInput = () => document.querySelector("form.edited") !== null;
 
 /** Returns the text of each control by its name. @param {HTMLFormElement} form */
 export const valuesOf = (form) => /** @type {Values} */ (Object.fromEntries(new FormData(form)));

@@ -128,8 +128,9 @@ export function failure(error, retry) {
 /** Creates a region that loads its own data, with loading and error states. `refresh` loads again and drops older responses.
  * @template Data
  * @param {View} view
- * @param {{ load: (signal: AbortSignal) => Promise<Data>, render: (data: Data) => Child, every?: number }} options `every` is in ms. */
-export function region(view, { load, render, every }) {
+ * @param {{ load: (signal: AbortSignal) => Promise<Data>, render: (data: Data) => Child, every?: number, paused?: () => boolean }} options
+ *   It loads again `every` so many ms, except while it is `paused`. */
+export function region(view, { load, render, every, paused }) {
   const element = h("div", { class: "region" }, loading());
   let request = new AbortController();
   let shown = "";
@@ -152,7 +153,7 @@ export function region(view, { load, render, every }) {
     }
   }
   const loaded = refresh();
-  if (every) loaded.then(() => view.poll(every, () => refresh({ background: true })));
+  if (every) loaded.then(() => view.poll(every, () => paused?.() || refresh({ background: true })));
   return Object.assign(element, { refresh: () => refresh() });
 }
 
@@ -163,7 +164,14 @@ export function table(columns, rows, whenEmpty) {
   if (rows.length === 0 && whenEmpty) return whenEmpty;
   const head = columns.map(({ title, kind }) => h("th", { class: kind, scope: "col" }, h("span", {}, title)));
   const cells = (/** @type {Row} */ row) => columns.map(({ cell, kind }) => h("td", { class: kind }, cell(row)));
-  const body = rows.map((row) => h("tr", {}, cells(row)));
+  const body = rows.map((row) => {
+    const element = h("tr", {}, cells(row));
+    // The keys let `fill` keep the focus on a row that moves.
+    const { id, sku, name, queue } = Object(row);
+    for (const link of element.querySelectorAll("a")) link.dataset.key = link.hash;
+    for (const action of element.querySelectorAll("button")) action.dataset.key = `${id ?? sku ?? name ?? queue} ${action.textContent}`;
+    return element;
+  });
   return h("div", { class: "table", tabindex: 0 }, h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body)));
 }
 
@@ -172,8 +180,8 @@ export function table(columns, rows, whenEmpty) {
  * @template {{ items: unknown[], next_cursor?: string | null }} Page
  * @param {View} view
  * @param {{ load(cursor: string | undefined, signal: AbortSignal): Promise<Page>, render(page: Page): Child, every?: number,
- *   remember?: boolean }} options */
-export function paged(view, { load, render, every, remember }) {
+ *   paused?: () => boolean, remember?: boolean }} options */
+export function paged(view, { load, render, every, paused, remember }) {
   /** @type {string[]} The cursors that led to the current page. */
   let trail = (remember && history.state) || [];
   /** @param {string[]} cursors */
@@ -198,9 +206,10 @@ export function paged(view, { load, render, every, remember }) {
       button("Previous", () => turn(trail.slice(0, -1)), { small: true, disabled: trail.length === 0 }),
       button("Next", () => next && turn([...trail, next]), { small: true, disabled: !next }),
     ];
-    const unfinished = next && page.items.length === 0 && empty({ title: "Nothing so far", text: "The next page continues the search." });
-    return [unfinished || render(page), (next || trail.length > 0) && h("div", { class: "row pager" }, pager)];
+    if (!next && trail.length === 0) return render(page);
+    const nothing = next ? { title: "Nothing so far", text: "The next page continues the search." } : { title: "No more results" };
+    return [page.items.length > 0 ? render(page) : empty(nothing), h("div", { class: "row pager" }, pager)];
   }
-  const element = region(view, { load: loadPage, render: renderPage, every });
+  const element = region(view, { load: loadPage, render: renderPage, every, paused });
   return Object.assign(element, { restart: () => turn([]) });
 }

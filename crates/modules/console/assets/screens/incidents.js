@@ -3,8 +3,8 @@ import { api } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { duration, number } from "../lib/format.js";
 import { href } from "../lib/router.js";
-import { badge, empty, notice, page, paged, stat, table, time } from "../lib/ui.js";
-import { causeOf, confidenceOf, statusBadge } from "./incidents/finding.js";
+import { badge, empty, page, paged, stat, table, time } from "../lib/ui.js";
+import { causeOf, confidenceOf, incompleteNotice, statusBadge } from "./incidents/finding.js";
 import { report } from "./incidents/report.js";
 
 /** @type {Columns<Schemas["IncidentSummary"]>} */
@@ -20,7 +20,7 @@ const COLUMNS = [
 export function render(view) {
   if (view.path[0]) return report(view, view.path[0]);
   return page(
-    { title: "Incidents", subtitle: "Shifts in latency that the server has detected and investigated" },
+    { title: "Incidents", subtitle: "Shifts in latency, errors and outages that the server has detected and investigated" },
     paged(view, {
       load: (cursor, signal) => api.get("/v1/incidents", { query: { cursor, limit: 25 }, signal }),
       render: list,
@@ -32,15 +32,17 @@ export function render(view) {
 /** @param {Schemas["IncidentPage"]} page */
 function list({ items, complete, burn_rates }) {
   const text = "When the p95 of an endpoint doubles, the server follows its runbook and writes a report here.";
+  // The server's own service comes first. The others appear only while they alert.
+  const rates = burn_rates.filter(({ service, alerting }) => alerting || service === burn_rates[0].service);
   return [
-    !complete && notice("warn", "The database is unavailable. These are only the recent incidents of this server."),
-    h("div", { class: "columns narrow" }, burn_rates.map(burnRate)),
+    !complete && incompleteNotice(),
+    h("div", { class: "columns narrow" }, rates.map(burnRate)),
     table(COLUMNS, items, h("div", { class: "card" }, empty({ icon: "check", title: "No incidents", text }))),
   ];
 }
 
 /** @param {Schemas["BurnRate"]} rate */
-function burnRate({ window_minutes, long_rate, threshold, alerting }) {
+function burnRate({ service, window_minutes, long_rate, threshold, alerting }) {
   const state = alerting ? badge("Alerting", "bad") : h("small", { class: "muted" }, `alerts at ${number(threshold, 1)}×`);
-  return stat(`Error budget burn rate, ${duration(window_minutes * 60_000)}`, [`${number(long_rate, 1)}× `, state]);
+  return stat(`Error budget burn rate of ${service}, ${duration(window_minutes * 60_000)}`, [`${number(long_rate, 1)}× `, state]);
 }

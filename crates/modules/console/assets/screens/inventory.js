@@ -7,6 +7,7 @@ import { go, href } from "../lib/router.js";
 import { badge, button, card, empty, linkButton, page, paged, region, stat, stateBadge, table, tabs, time, toast } from "../lib/ui.js";
 
 const PAGE_SIZE = 25;
+/** Lists with a filter do not refresh by themselves, because each of their pages is a scan. */
 const REFRESH_MS = 5000;
 const LEVELS = { "": "All stock", low: "Low", sold_out: "Sold out" };
 const STATES = { "": "All states", held: "Held", committed: "Committed", released: "Released", expired: "Expired" };
@@ -62,16 +63,17 @@ function levels(view, state) {
     load: (cursor, signal) => api.get("/v1/stock", { query: { state, cursor, limit: PAGE_SIZE }, signal }),
     render: ({ items }) => table(columns, items, nothing),
     every: REFRESH_MS,
+    paused: () => Boolean(state),
   });
   return list;
 }
 
 /** @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
 function adjust({ sku, on_hand, reserved }, refresh) {
-  /** @param {Values} values */
-  async function submit({ delta, reason }) {
+  /** @param {Values} values @param {HTMLFormElement} form */
+  async function submit({ delta, reason }, form) {
     const body = { delta: Number(delta), reason: reason || null };
-    const stock = await api.post("/v1/stock/{sku}/adjustments", { path: { sku }, body, idempotent: true });
+    const stock = await api.post("/v1/stock/{sku}/adjustments", { path: { sku }, body, onceFor: form });
     toast(`${sku} has ${number(stock.on_hand)} on hand`);
     refresh();
   }
@@ -111,8 +113,9 @@ function reservations(view) {
 function reservationList(view, filters, onReleased) {
   /** @param {Schemas["Reservation"]} reservation */
   function release({ id, lines }) {
-    async function submit() {
-      await api.post("/v1/reservations/{id}/release", { path: { id }, body: {}, idempotent: true });
+    /** @param {Values} _ @param {HTMLFormElement} form */
+    async function submit(_, form) {
+      await api.post("/v1/reservations/{id}/release", { path: { id }, body: {}, onceFor: form });
       toast("Reservation released");
       list.refresh();
       onReleased?.();
@@ -138,6 +141,7 @@ function reservationList(view, filters, onReleased) {
     load: (cursor, signal) => api.get("/v1/reservations", { query: { limit: PAGE_SIZE, ...filters(), cursor }, signal }),
     render: ({ items }) => table(columns, items, empty({ title: "No reservations", text: "Checkouts reserve units until they pay." })),
     every: REFRESH_MS,
+    paused: () => Object.values(filters()).some(Boolean),
   });
   return list;
 }

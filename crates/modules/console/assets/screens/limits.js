@@ -65,8 +65,9 @@ async function edit(view, name) {
   async function submit(values) {
     const path = { name: name ?? values.name };
     const rate = { tokens: Number(values["rate/tokens"]), period_seconds: Number(values["rate/period_seconds"]) };
-    const { servers, parts, initial } = stored ?? {};
+    const { parts, initial } = stored ?? {};
     const fallback = /** @type {Schemas["Fallback"]} */ (values.fallback);
+    const servers = fallback === "share" ? stored?.servers : undefined;
     const body = { rate, burst: Number(values.burst), shadow: "shadow" in values, fallback, servers, parts, initial };
     if (!name && (await read(path.name).catch(() => null))) throw new Problem(409, { detail: "A limit with this name exists." });
     await api.put("/v1/limits/{name}", { path, body, ifMatch: stored && etagOf(stored) }).catch(async (error) => {

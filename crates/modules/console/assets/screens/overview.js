@@ -5,7 +5,7 @@ import { h } from "../lib/dom.js";
 import { words } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { badge, card, empty, notice, page, region, time } from "../lib/ui.js";
-import { causeOf, isUnresolved, statusBadge } from "./incidents/finding.js";
+import { causeOf, incompleteNotice, isUnresolved, statusBadge } from "./incidents/finding.js";
 import { drillControls } from "./overview/drills.js";
 import { story } from "./overview/story.js";
 
@@ -41,11 +41,11 @@ async function load(signal) {
     api.get("/v1/incidents", { query: { limit: 20 }, signal }),
     api.get("/v1/mitigations", { signal }),
   ]);
-  return { ...overview, incidents: incidents.items, mitigations: mitigations.items.map(({ at }) => at) };
+  return { ...overview, incidents: incidents.items, complete: incidents.complete, mitigations: mitigations.items.map(({ at }) => at) };
 }
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
-function dashboard({ points, dependencies, incidents, mitigations }) {
+function dashboard({ points, dependencies, incidents, complete, mitigations }) {
   const now = points.at(-1)?.at ?? new Date().toISOString();
   const offset = (/** @type {string} */ at) => Math.min(0, (Date.parse(at) - Date.parse(now)) / 1000);
   /** @type {Mark[]} */
@@ -63,12 +63,12 @@ function dashboard({ points, dependencies, incidents, mitigations }) {
   return [
     points.length > 0 ? h("div", { class: "charts" }, charts) : notice("info", "The server that receives this telemetry has the charts."),
     legend(axis),
-    h("div", { class: "columns" }, openIncidents(incidents.filter(isUnresolved)), dependencyList(dependencies)),
+    h("div", { class: "columns" }, openIncidents(incidents.filter(isUnresolved), complete), dependencyList(dependencies)),
   ];
 }
 
-/** @param {Schemas["IncidentSummary"][]} incidents */
-function openIncidents(incidents) {
+/** @param {Schemas["IncidentSummary"][]} incidents @param {boolean} complete */
+function openIncidents(incidents, complete) {
   const items = incidents.map((incident) => {
     const link = h("a", { href: href(["incidents", incident.id]) }, incident.title);
     const detail = h("p", { class: "muted" }, `${causeOf(incident.cause)} · `, time(incident.onset));
@@ -76,7 +76,8 @@ function openIncidents(incidents) {
   });
   return card(
     { title: "Open incidents", actions: h("a", { href: href(["incidents"]) }, "All incidents") },
-    items.length > 0 ? h("ul", { class: "list" }, items) : empty({ icon: "check", title: "No open incident" }),
+    !complete && incompleteNotice(),
+    items.length > 0 ? h("ul", { class: "list" }, items) : complete && empty({ icon: "check", title: "No open incident" }),
   );
 }
 

@@ -54,31 +54,40 @@ export function render(view) {
 
 /** @param {View} view */
 function keys(view) {
+  /** @type {Map<string | null | undefined, Schemas["Key"]>} The keys of the pages so far, by the name that `created_by` has for them. */
+  const known = new Map();
+  /** The demo key and its descendants stop working with the server. @param {Schemas["Key"] | undefined} key @returns {boolean} */
+  const isTemporary = (key) => key !== undefined && (key.scopes.includes("demo") || isTemporary(known.get(key.created_by)));
   /** @param {Schemas["Key"]} key */
   const isValid = ({ revoked_at, expires_at }) => !revoked_at && !(expires_at && Date.parse(expires_at) < Date.now());
   /** @param {Schemas["Key"]} key */
   const state = (key) => (isValid(key) ? badge("Valid", "good") : badge(key.revoked_at ? "Revoked" : "Expired"));
   /** @param {Schemas["Key"]} key */
-  const scopes = ({ scopes }) => (scopes.length === Object.keys(SCOPES).length ? ["All scopes"] : scopes).map((scope) => badge(scope));
+  const scopes = ({ scopes }) =>
+    (Object.keys(SCOPES).every((name) => scopes.includes(name)) ? ["All scopes"] : scopes).map((scope) => badge(scope));
   /** @type {Columns<Schemas["Key"]>} */
   const columns = [
     { title: "Name", cell: ({ id, name }) => [h("strong", {}, name), " ", id === caller?.id && badge("This key", "info")] },
     { title: "Scopes", kind: "wide", cell: (key) => h("div", { class: "row" }, scopes(key)) },
     { title: "State", cell: state },
     { title: "Created", cell: ({ created_at }) => time(created_at) },
-    { title: "Expires", cell: ({ expires_at }) => (expires_at ? time(expires_at) : "Never") },
+    { title: "Expires", cell: (key) => (key.expires_at ? time(key.expires_at) : isTemporary(key) ? "With this server" : "Never") },
     { title: "Actions", kind: "actions", cell: (key) => isValid(key) && button("Revoke", () => revoke(key, list.refresh), SMALL) },
   ];
   const list = paged(view, {
     load: (cursor, signal) => api.get("/v1/keys", { query: { cursor, limit: 25 }, signal }),
-    render: ({ items }) => table(columns, items, empty({ icon: "key", title: "No API keys yet" })),
+    render({ items }) {
+      for (const key of items) known.set(`key:${key.id}`, key);
+      return table(columns, items, empty({ icon: "key", title: "No API keys yet" }));
+    },
   });
-  const actions = button("Create key", () => createKey(list.restart), { kind: "primary", icon: "plus" });
+  const create = () => createKey(list.restart, isTemporary(known.get(`key:${caller?.id}`)));
+  const actions = button("Create key", create, { kind: "primary", icon: "plus" });
   return card({ title: "API keys", subtitle: "Give each application its own key, with only the scopes it needs.", actions }, list);
 }
 
-/** @param {() => unknown} refresh */
-function createKey(refresh) {
+/** @param {() => unknown} refresh @param {boolean} isTemporary */
+function createKey(refresh, isTemporary) {
   const grantable = /** @type {Schemas["Scope"][]} */ (Object.keys(SCOPES)).filter(can);
   const choices = grantable.map((name) => checkbox(h("span", {}, h("code", {}, name), h("small", {}, SCOPES[name])), { name }));
   const lifetimes = { "": "As late as possible", 86400: "In 1 day", 2592000: "In 30 days", 31536000: "In 1 year" };
@@ -100,6 +109,7 @@ function createKey(refresh) {
     field("Name", input("name", { required: true, maxlength: 100, placeholder: "storefront" })),
     h("fieldset", { name: "scopes", class: "field" }, h("legend", {}, "Scopes"), h("div", { class: "scopes" }, choices)),
     field("Expires", select("expires_in_seconds", lifetimes, ""), "A key expires no later than the key that creates it."),
+    isTemporary && notice("warn", "Keys that come from the demo key stop working when this server stops."),
   );
 }
 
@@ -138,7 +148,7 @@ function switches(view) {
   /** @param {Schemas["SwitchView"]} row */
   function setting(row) {
     const override = row.mitigation && badge(`${row.enabled ? "On" : "Off"} during ${row.mitigation}`, "warn");
-    const attributes = { role: "switch", "aria-checked": String(row.permanently_enabled), "aria-label": row.name };
+    const attributes = { role: "switch", "aria-checked": String(row.permanently_enabled), "aria-label": row.name, "data-key": row.name };
     const label = h("div", { class: "grow" }, h("strong", {}, row.name), h("p", { class: "muted" }, SWITCHES[row.name.split(".")[0]]));
     return h("div", { class: "row setting" }, label, override, h("button", { ...attributes, onclick: () => flip(row) }));
   }

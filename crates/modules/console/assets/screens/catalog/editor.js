@@ -1,5 +1,5 @@
 // Creates and edits a product. An edit sends only the changed fields, and only if nobody else has saved in the meantime.
-import { api, etagOf, hasStatus } from "../../lib/api.js";
+import { api, etagOf, hasStatus, parseJson, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { toMajor, toMinor } from "../../lib/format.js";
 import { field, form, formDialog, input, select, submitButton, valuesOf } from "../../lib/forms.js";
@@ -32,8 +32,8 @@ export async function editor({ signal }, id) {
     api.get("/v1/categories", { signal }),
   ]);
   const back = href(product ? ["catalog", product.id] : ["catalog"]);
-  /** @param {Values} values */
-  const submit = (values) => (product ? update(product, initial, values) : create(values));
+  /** @param {Values} values @param {HTMLFormElement} form */
+  const submit = (values, form) => (product ? update(product, initial, values) : create(values, form));
   const content = fields(product ? toValues(product) : { "price/currency": "EUR" }, categories.items);
   const element = form(submit, content, [linkButton("Cancel", back), submitButton(product ? "Save changes" : "Create product")]);
   const initial = valuesOf(element);
@@ -85,9 +85,9 @@ function fields(values, categories) {
   return h("div", { class: "split" }, h("div", { class: "stack" }, main), h("div", { class: "stack" }, side));
 }
 
-/** @param {Values} values */
-async function create(values) {
-  const { id } = await api.post("/v1/products", { body: toInput(values), idempotent: true });
+/** @param {Values} values @param {HTMLFormElement} form */
+async function create(values, form) {
+  const { id } = await api.post("/v1/products", { body: toInput(values), onceFor: form });
   toast("Product created");
   go(["catalog", id]);
 }
@@ -154,11 +154,17 @@ function toValues({ name, description, sku, status, category, price, ...product 
 /** @param {Values} values @returns {Schemas["ProductInput"]} */
 function toInput({ name, description, sku, status, category, ...values }) {
   const currency = values["price/currency"].toUpperCase();
+  /** @param {string} name */
+  function amount(name) {
+    const minor = toMinor(values[name], currency);
+    if (Number(toMajor(minor, currency)) === Number(values[name])) return minor;
+    throw new Problem(422, { errors: [{ pointer: `/${name}`, message: `has more decimal places than ${currency}` }] });
+  }
   return {
     ...{ name, description, sku, category },
     status: /** @type {Schemas["Status"]} */ (status),
-    price: { amount: toMinor(values["price/amount"], currency) ?? 0, currency },
-    compare_at_amount: toMinor(values.compare_at_amount, currency),
+    price: { amount: amount("price/amount") ?? 0, currency },
+    compare_at_amount: amount("compare_at_amount"),
     barcode: values.barcode || null,
     weight_grams: Number(values.weight_grams) || null,
     slug: values.slug || null,
@@ -186,10 +192,15 @@ function readAttributes(text) {
   return Object.fromEntries(pairs.map(([name, ...value]) => [name.trim(), readValue(value.join(":"))]));
 }
 
-/** @param {string} text */
+/** Reads JSON, or else plain text. A number that would not be stored as it is written, such as 1.10 or 12e3, becomes a string.
+ * @param {string} text */
 function readValue(text) {
+  /** @param {string} digits The server stores integers of 64 bits. */
+  const isExact = (digits) => String(Math.abs(Number(digits)) < 2 ** 63 ? parseJson(digits) : Number(digits)) === digits;
   try {
-    return JSON.parse(text);
+    return parseJson(
+      text.replaceAll(/"(?:[^"\\]|\\.)*"|(-?\d[\d.e+-]*)/gi, (token, digits) => (!digits || isExact(digits) ? token : `"${digits}"`)),
+    );
   } catch {
     return text.trim();
   }
@@ -198,7 +209,7 @@ function readValue(text) {
 /** Returns the JSON Merge Patch (RFC 7396) from one object to another.
  * @param {Record<string, any>} before @param {Record<string, any>} after @returns {Record<string, any>} */
 function mergePatch(before, after) {
-  const isObject = (/** @type {unknown} */ value) => value instanceof Object && !Array.isArray(value);
+  const isObject = (/** @type {unknown} */ value) => value instanceof Object && !Array.isArray(value) && !(value instanceof Number);
   const changed = Object.keys({ ...before, ...after }).filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
   const patchOf = (/** @type {string} */ key) => (isObject(before[key]) ? mergePatch(before[key], after[key]) : (after[key] ?? null));
   return Object.fromEntries(changed.map((key) => [key, patchOf(key)]));

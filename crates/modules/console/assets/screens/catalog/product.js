@@ -85,7 +85,8 @@ function actions(view, { id, sku, name, status }) {
  * @param {Schemas["GroupOption"]} option @param {Product} current @param {Schemas["Variant"][]} variants */
 function optionPicker({ name, values }, current, variants) {
   /** @param {Schemas["Variant"]} variant */
-  const differences = ({ product }) => current.options?.filter((key) => product.attributes[key] !== current.attributes[key]).length ?? 0;
+  const differences = ({ product }) =>
+    current.options?.filter((key) => `${product.attributes[key]}` !== `${current.attributes[key]}`).length ?? 0;
   const nearestFirst = variants.toSorted((a, b) => differences(a) - differences(b));
   const links = values.map((value) => {
     const target = nearestFirst.find(({ product }) => String(product.attributes[name]) === value)?.product;

@@ -1,6 +1,6 @@
 // The words for an incident that the overview, the list and the report share.
 import { percent, words } from "../../lib/format.js";
-import { stateBadge } from "../../lib/ui.js";
+import { notice, stateBadge } from "../../lib/ui.js";
 
 /** @param {Schemas["IncidentStatus"]} status */
 export const statusBadge = (status) => stateBadge(status, { open: "bad", mitigated: "warn", recovered: "good" });
@@ -8,14 +8,18 @@ export const statusBadge = (status) => stateBadge(status, { open: "bad", mitigat
 /** @param {{ status: Schemas["IncidentStatus"] }} incident */
 export const isUnresolved = ({ status }) => status === "open" || status === "mitigated";
 
+export const incompleteNotice = () => notice("warn", "The database is unavailable. These are only the recent incidents of this server.");
+
 /** Names a kind of cause, or the drill of the same name. @param {string} kind */
 export const nameOf = (kind) => words(kind).replace(/\b(sku|cpu|io)\b/i, (acronym) => acronym.toUpperCase());
 
-/** Returns "Slow statement: product_get". @param {Schemas["IncidentCause"] | null | undefined} cause */
+/** Returns "Slow statement: product_get". A long subject, such as SQL, is cut.
+ * @param {Schemas["IncidentCause"] | null | undefined} cause */
 export function causeOf(cause) {
   if (!cause) return "No known cause";
-  return cause.subject ? `${nameOf(cause.kind)}: ${cause.subject}` : nameOf(cause.kind);
+  return cause.subject ? `${nameOf(cause.kind)}: ${cause.subject.replace(/^(.{80}).+/su, "$1…")}` : nameOf(cause.kind);
 }
 
-/** Rounds the confidence as the report of the server does. @param {Schemas["IncidentCause"] | null | undefined} cause */
-export const confidenceOf = (cause) => percent(cause && Math.round(100 * cause.confidence) / 100);
+/** Rounds a confidence as the report of the server does.
+ * @param {Schemas["IncidentCause"] | null | undefined} cause @param {"confidence" | "service_confidence"} [field] */
+export const confidenceOf = (cause, field = "confidence") => percent(cause && Math.round(100 * cause[field]) / 100);

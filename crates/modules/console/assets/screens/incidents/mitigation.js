@@ -57,7 +57,7 @@ export async function applySuggestion(suggestion) {
 /** @param {string} name */
 function confirmEnd(name) {
   const submit = async () => announce("Mitigation ended", await endMitigation(name));
-  const warning = h("p", {}, "If the cause is still there, the latency will rise again.");
+  const warning = h("p", {}, "If the cause is still there, its symptoms will return.");
   return formDialog({ title: `End the mitigation ${name}?`, action: "End", danger: true, submit }, warning);
 }
 

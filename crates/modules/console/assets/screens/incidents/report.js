@@ -6,7 +6,7 @@ import { clock, dateTime, number, plural, words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { badge, button, card, notice, page, region } from "../../lib/ui.js";
 import { isStoryOf, story } from "../overview/story.js";
-import { causeOf, confidenceOf, isUnresolved, statusBadge } from "./finding.js";
+import { causeOf, confidenceOf, isUnresolved, nameOf, statusBadge } from "./finding.js";
 import { findMitigation, suggestionCard } from "./mitigation.js";
 
 /** @typedef {Schemas["Incident"]} Incident */
@@ -63,16 +63,22 @@ async function download(id) {
 }
 
 /** @param {Incident} incident */
-function summary({ cause, impact }) {
+function summary({ cause, causes, impact }) {
   /** @param {string} label @param {string} value @param {Child} detail */
   const cell = (label, value, detail) => h("div", {}, h("span", {}, label), h("strong", {}, value), h("small", {}, detail));
+  /** @param {Schemas["IncidentCause"]} cause */
+  const place = ({ subject, service }) => [subject && [h("code", {}, subject), " "], `in ${service}`];
+  const further = causes
+    .slice(1)
+    .map((other) => h("p", {}, h("b", {}, `Also: ${nameOf(other.kind)}`), ` (${confidenceOf(other)}) `, place(other)));
   return h(
     "section",
     { class: "card summary", "aria-label": "Finding" },
-    cell("Cause", causeOf(cause), cause ? `in ${cause.service}` : "No candidate has enough evidence."),
-    cell("Confidence", confidenceOf(cause), "estimated from the evidence"),
+    cell("Cause", cause ? nameOf(cause.kind) : causeOf(cause), cause ? place(cause) : "No candidate has enough evidence."),
+    cell("Confidence", confidenceOf(cause), cause && `${confidenceOf(cause, "service_confidence")} for the service alone`),
     cell("Slow or failed", number(impact.bad_requests), `of ${plural(impact.requests, "request")}`),
     cell("Error budget used", `${number(100 * impact.budget_used, 2)}%`, "of the budget for 30 days"),
+    further,
   );
 }
 

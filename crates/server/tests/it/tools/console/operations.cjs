@@ -81,7 +81,11 @@ exports.jobs = async (user) => {
   await user.sees("No dead letters");
 
   await user.link("All jobs").click();
-  await user.press("Cancel", user.row("reminder"));
+  await user.button("Cancel", user.row("reminder")).focus();
+  await enqueue("digest", { delay_seconds: 3600 });
+  await user.row("digest").waitFor();
+  await user.page.keyboard.press("Enter");
+  await user.sees("of the kind reminder", user.dialog);
   await user.confirm("Cancel job");
   await user.page.getByLabel("State").selectOption("cancelled");
   await user.row("welcome").waitFor({ state: "detached" });
@@ -110,13 +114,19 @@ exports.limits = async (user) => {
 
   await user.press("Edit", user.row("mails"));
   await user.fill({ Burst: 9 });
-  await user.api("PUT", "/v1/limits/mails", { rate: { tokens: 2, period_seconds: 60 }, burst: 7, initial: "full" });
+  await user.api("PUT", "/v1/limits/mails", {
+    rate: { tokens: 2, period_seconds: 60 },
+    burst: 7,
+    initial: "full",
+    fallback: "share",
+    servers: 3,
+  });
   await user.press("Save");
   await user.sees("2 per minute, burst 7");
   await user.audit();
   await user.confirm("Save");
-  const { burst, initial } = await user.api("GET", "/v1/limits/mails");
-  assert.deepEqual([burst, initial], [9, "full"]);
+  const { burst, initial, fallback } = await user.api("GET", "/v1/limits/mails");
+  assert.deepEqual([burst, initial, fallback], [9, "full", "deny"]);
   await user.press("Delete", user.row("mails"));
   await user.confirm("Delete");
   await user.row("mails").waitFor({ state: "detached" });

@@ -87,9 +87,15 @@ exports.catalog = async (user) => {
 exports.conflict = async (user) => {
   await user.signIn();
   await user.open("catalog/new");
-  await user.fill({ Name: "Enamel mug", SKU: "MUG-1", Price: "12.90", Category: "kitchen" });
+  await user.fill({ Name: "Enamel mug", SKU: "MUG-1", Price: "1.299", Category: "kitchen" });
   await user.press("Create product");
+  await user.sees("has more decimal places than EUR");
+  await user.fill({ Price: "12.90", Attributes: "model: 1.10\ncode: 12e3\nsize: 1.5\nids: [9007199254740993]" });
+  await user.press("Create product");
+  await user.sees("9007199254740993");
   await user.link("Edit").click();
+  const attributes = await user.page.getByLabel("Attributes", { exact: true }).inputValue();
+  assert.equal(attributes, "code: 12e3\nids: [9007199254740993]\nmodel: 1.10\nsize: 1.5");
   await user.fill({ Name: "My mug", Price: "15" });
   const route = `/v1/products/${/catalog\/(.*)\/edit/.exec(user.page.url())[1]}`;
   await user.api("PATCH", route, { name: "Their mug", weight_grams: 300 });
@@ -104,6 +110,18 @@ exports.conflict = async (user) => {
   await user.sees("Product saved");
   const { name, price, weight_grams } = await user.api("GET", route);
   assert.deepEqual([name, price.amount, weight_grams], ["My mug", 1500, 300]);
+
+  const writer = await user.api("POST", "/v1/keys", { name: "writer", scopes: ["catalog:write"] });
+  await user.page.evaluate((key) => sessionStorage.setItem("stanchion.key", key), writer.key);
+  await user.link("Edit").click();
+  await user.fill({ Name: "Kept mug" });
+  await user.api("DELETE", `/v1/keys/${writer.id}`);
+  await user.press("Save changes");
+  await user.confirm("Cancel");
+  await user.press("Save changes");
+  await user.confirm("Sign in", { "API key": user.key });
+  await user.press("Save changes");
+  await user.until(route, ({ name }) => name === "Kept mug");
 };
 
 exports.injection = async (user) => {
@@ -131,6 +149,34 @@ exports.injection = async (user) => {
   await user.assertNoInjection();
 };
 
+/** Submits an adjustment that the server applies, while the browser gets a timeout. */
+async function adjustWithLostResponse(user) {
+  const lose = (route) => route.fetch().then(() => route.fulfill({ status: 408, json: { detail: "Response lost" } }));
+  await user.page.route("**/adjustments", lose, { times: 1 });
+  await user.fill({ "Units to add": 1 });
+  await user.press("Adjust", user.dialog);
+  await user.sees("Response lost");
+}
+
+async function retryAdjustments(user) {
+  await user.open("inventory/stock/MUG-1");
+  await user.sees("Low-stock threshold");
+  await user.press("Adjust");
+  await user.fill({ "Units to add": -99 });
+  await user.press("Adjust", user.dialog);
+  await user.dialog.locator(".notice.bad").waitFor();
+  await adjustWithLostResponse(user);
+  await user.confirm("Adjust");
+  assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 51);
+  // The same values in another dialog are another adjustment.
+  await user.press("Adjust");
+  await adjustWithLostResponse(user);
+  await user.confirm("Cancel");
+  await user.press("Adjust");
+  await user.confirm("Adjust", { "Units to add": 1 });
+  assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 53);
+}
+
 exports.inventory = async (user) => {
   for (const [sku, delta] of Object.entries({ "MUG-1": 50, "TENT-1": 2 })) {
     await user.api("POST", "/v1/products", product(sku, `Product ${sku}`));
@@ -156,4 +202,5 @@ exports.inventory = async (user) => {
   await user.sees("+10", user.row(HOSTILE));
   await user.audit();
   assert.equal((await user.api("GET", "/v1/stock/TENT-1")).available, 12);
+  await retryAdjustments(user);
 };
