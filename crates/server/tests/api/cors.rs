@@ -117,6 +117,8 @@ async fn browsers_can_send_and_read_every_documented_header() {
             .filter_map(|it| it.split_once(':'));
         sent.extend(options.map(|(name, _)| name.trim_start_matches(['"', '\'']).to_owned()));
     }
+    // Browsers set this one themselves.
+    sent.retain(|name| name != "Origin");
     // Browsers expose this one without a rule.
     read.retain(|name| name != "Cache-Control");
     let allowed = preflight(&world, "https://shop.example").fetch().await;

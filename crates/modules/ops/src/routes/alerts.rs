@@ -107,7 +107,7 @@ pub(crate) async fn investigate_alerts(
         tracing::info!(
             alert = &*name,
             service,
-            ?outcome,
+            outcome = serde_json::json!(outcome).as_str(),
             incident = incident.map(tracing::field::display),
             skipped,
             "an alert was received"

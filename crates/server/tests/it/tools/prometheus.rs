@@ -109,7 +109,7 @@ async fn an_alert_of_alertmanager_starts_an_investigation() {
         post().await.is_ok_and(|it| it.status() == 200)
     })
     .await;
-    assert_contains(&receiver.logs("an alert was received").await, "Opened");
+    assert_contains(&receiver.logs("an alert was received").await, "opened");
     let report = succeed(receiver.command("investigate --json")).await;
     assert_contains(&report, "The alert CartSlow started the investigation.");
 }
