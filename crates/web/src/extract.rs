@@ -193,8 +193,12 @@ impl Parameters {
     pub fn take<T: DeserializeOwned>(&mut self, name: &str) -> Result<Option<T>, Problem> {
         let mut found = None;
         for (_, value) in self.0.extract_if(.., |(other, _)| other == name) {
-            let value = serde_json::from_value(value.into()).map_err(|_| {
-                Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`{name}` is invalid"))
+            let value = serde_json::from_value(value.into()).map_err(|error| {
+                // The error repeats the value, which can be long.
+                let error = error.to_string();
+                let expected = error.rsplit_once(", expected ").map_or("", |parts| parts.1);
+                Problem::new(ProblemKind::BAD_REQUEST)
+                    .detail(format!("`{name}` must be {expected}"))
             })?;
             once(&mut found, name, value)?;
         }

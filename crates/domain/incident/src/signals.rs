@@ -68,6 +68,7 @@ pub(crate) const SIGNALS: &[Signal] = &[
     signal("statement_seconds", SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
     signal("pool_wait_seconds", PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
     signal("write_lock_wait_seconds", LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
+    signal("database_unreachable", DatabaseDown, 1.0, Formula::Gauge, "stanchion_db_unreachable", ""),
     signal("lock_waiters", LockPileUp, 1.0, Formula::Gauge, "stanchion_db_lock_waiters", ""),
     signal("locked_skus", LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),
     signal("cache_miss_share", ColdCache, 0.1, Formula::Share("result=\"miss\""), "stanchion_cache_reads_total", "cache"),

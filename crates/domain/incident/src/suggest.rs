@@ -166,7 +166,7 @@ fn choose(
             .or_else(|| shed_class(context, config, kind))
             .or_else(slow_route),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
-        | RetryStorm | ServiceDown | SlowInstance => None,
+        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown => None,
     }
 }
 

@@ -388,9 +388,11 @@ async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop)
             skus
         );
     }
-    shop.get("/v1/stock?state=gone")
-        .refused(400, "bad-request")
-        .await;
+    let invalid = shop.get("/v1/stock?state=gone").refused(400, "bad-request");
+    assert_eq!(
+        invalid.await["detail"],
+        "`state` must be one of `in_stock`, `low`, `sold_out`"
+    );
     let key = shop.world.key(&[Scope::StockRead]).await;
     let reader = Shop { key, ..shop };
     assert_eq!(

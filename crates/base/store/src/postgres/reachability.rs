@@ -115,6 +115,8 @@ async fn check(
     reason: watch::Sender<Reason>,
     wanted: Arc<Notify>,
 ) {
+    // Unlike `stanchion_dependency_up`, it stays 0 while the pool is merely exhausted.
+    let unreachable = metrics::gauge!("stanchion_db_unreachable");
     DATABASE.record(Ok(()));
     let (mut was_accepted, mut is_read_only) = (true, false);
     loop {
@@ -126,6 +128,7 @@ async fn check(
             match hosts.select().await {
                 Err(StoreError::Unavailable(error)) => {
                     DATABASE.record(Err(&error));
+                    unreachable.set(1.0);
                     reason.send_replace(Some(error.into()));
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -145,6 +148,7 @@ async fn check(
         }
         was_accepted = connected.is_ok();
         DATABASE.record(Ok(()));
+        unreachable.set(0.0);
         reason.send_replace(None);
     }
 }

@@ -64,6 +64,8 @@ pub enum CauseKind {
     GreedyClient,
     /// Many requests change the same SKU.
     HotSku,
+    /// A Stanchion server cannot connect to its database.
+    DatabaseDown,
 }
 
 impl CauseKind {
@@ -94,7 +96,7 @@ impl CauseKind {
                     !matches!(symptom, SkippedCode | RepeatedCalls | ColdCache)
                 }
                 SlowInstance | Deployment | TrafficSurge | ExpensiveFeature | GreedyClient
-                | HotSku => symptom != Deployment,
+                | HotSku | DatabaseDown => symptom != Deployment,
             }
     }
 
@@ -105,7 +107,7 @@ impl CauseKind {
             MetricShift | SlowInstance | Deployment | TrafficSurge | ExpensiveFeature
             | GreedyClient | HotSku => RunbookStep::Scope,
             IoSaturation | CpuLoad | GarbageCollection | MemoryPressure => RunbookStep::Saturation,
-            PoolExhaustion | SlowStatement | LockPileUp => RunbookStep::Database,
+            PoolExhaustion | SlowStatement | LockPileUp | DatabaseDown => RunbookStep::Database,
             ColdCache => RunbookStep::Cache,
             Queueing | QueueBacklog | PoisonJobs => RunbookStep::Queues,
             SlowCode | Errors | SlowDependency | NetworkDelay | RepeatedCalls | RetryStorm
@@ -144,6 +146,7 @@ impl CauseKind {
             Self::TrafficSurge => ("Traffic surge", "Add servers, and check the capacity of the database."),
             Self::ExpensiveFeature => ("Expensive feature", "Reduce the cost of the feature before you enable it again."),
             Self::GreedyClient => ("Greedy client", "Configure a permanent rate limit for each client."),
+            Self::DatabaseDown => ("Unreachable database", "Check that the database runs, and the network and the failover in front of it."),
             Self::HotSku => ("Hot SKU", "Use the batched stock strategy, and put a waiting room before the sale."),
         }
     }

@@ -286,3 +286,20 @@ fn evidence_names_the_service_and_one_of_several_instances() {
         assert!(text.contains(evidence), "{text}");
     }
 }
+
+#[test]
+fn a_database_outage_is_not_blamed_on_the_clients_whose_keys_cannot_be_checked() {
+    let fault = |request: &mut Request| {
+        (request.statement, request.outcome) = (80, Outcome::Failure);
+        request.tags = vec![(Tag::Client, "127.0.0.1".into())];
+    };
+    let unreachable = metric("shop", "database_unreachable", |at| f64::from(at >= ONSET));
+    let incident = incident(fault, unreachable);
+    assert_cause(&incident, DatabaseDown, "shop");
+    assert!(
+        incident
+            .candidates
+            .iter()
+            .all(|cause| cause.kind != GreedyClient)
+    );
+}

@@ -191,11 +191,14 @@ export function paged(view, { load, render, every, paused, remember }) {
     await element.refresh();
     if (element.getBoundingClientRect().top < 0) window.scrollTo(0, 0);
   }
-  /** A page of a bounded scan can be empty although more follow, so this looks a few pages further. @param {AbortSignal} signal */
+  /** A page of a bounded scan can be short or empty although more follow, so this looks a few pages further.
+   * @param {AbortSignal} signal */
   async function loadPage(signal) {
     let page = await load(trail.at(-1), signal);
-    for (let skipped = 0; skipped < 10 && page.items.length === 0 && page.next_cursor; skipped++)
-      page = await load(page.next_cursor, signal);
+    for (let extra = 0; extra < 10 && page.items.length < 10 && page.next_cursor; extra++) {
+      const more = await load(page.next_cursor, signal);
+      page = { ...more, items: [...page.items, ...more.items] };
+    }
     return page;
   }
   /** @param {Page} page */

@@ -26,7 +26,8 @@ export function render(view) {
 
 /** @param {View} view */
 async function browse(view) {
-  const { items: categories } = await api.get("/v1/categories", { signal: view.signal });
+  // The search needs no database, so the catalog stays usable in an outage, without its categories.
+  const { items: categories } = await api.get("/v1/categories", { signal: view.signal }).catch(() => ({ items: [] }));
   const labels = new Map(categories.map(({ name, label }) => [name, label]));
   const status = view.query.get("status") ?? "";
   const summary = h("span", { "aria-live": "polite" }, "\u00a0");

@@ -31,7 +31,7 @@ export function render(view) {
 
 /** @param {Schemas["IncidentPage"]} page */
 function list({ items, complete, burn_rates }) {
-  const text = "When the p95 of an endpoint doubles, the server follows its runbook and writes a report here.";
+  const text = "When an endpoint becomes slow, fails or falls silent, the server follows its runbook and writes a report here.";
   // The server's own service comes first. The others appear only while they alert.
   const rates = burn_rates.filter(({ service, alerting }) => alerting || service === burn_rates[0].service);
   return [

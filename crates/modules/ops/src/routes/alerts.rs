@@ -79,7 +79,9 @@ pub(crate) async fn investigate_alerts(
         starts_at,
     } in inputs
     {
-        let name = labels.get("alertname").map_or("", String::as_str);
+        let name = labels
+            .get("alertname")
+            .map_or("without a name", String::as_str);
         let service = ["service_name", "service", "job"]
             .iter()
             .find_map(|label| labels.get(*label));

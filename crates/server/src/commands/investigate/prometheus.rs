@@ -39,6 +39,12 @@ pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Vec<Point
         .ok()
         .filter(|url: &Url| matches!(url.scheme(), "http" | "https"));
     let url = url.context("--prometheus must be a URL such as http://10.0.0.1:9090")?;
+    // With an unescaped `/`, `?` or `#`, the start of a password is parsed as the port.
+    let rest = [Some(url.path()), url.query(), url.fragment()];
+    anyhow::ensure!(
+        !rest.into_iter().flatten().any(|part| part.contains('@')),
+        "percent-encode the special characters in the password of --prometheus"
+    );
     let points = tokio::time::timeout(TIMEOUT, read_all(&url, period)).await;
     let points = points
         .context("the queries took more than two minutes")

@@ -68,7 +68,7 @@ function categoryTree(categories, selected, facet, filter) {
   const children = categories
     .filter(({ name, parent }) => (parent ?? null) === selected && (!facet || facet.truncated || counts.has(name)))
     .sort((a, b) => a.position - b.position);
-  return [...path, ...children.slice(0, 100)].map(({ name, label }, index) => {
+  return [...path, ...children.slice(0, 300)].map(({ name, label }, index) => {
     const attributes = { type: "button", "aria-current": name === selected && "true", "data-key": name };
     const element = h("button", { ...attributes, onclick: () => filter({ category: name }) }, option(label, counts.get(name ?? "")));
     element.style.setProperty("--depth", String(Math.max(0, Math.min(index, path.length) - 1)));

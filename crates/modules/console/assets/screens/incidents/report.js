@@ -111,7 +111,7 @@ function waterfall({ trace_id, spans, logs }) {
   return card(
     { title: "A slow request", subtitle: h("span", { class: "mono" }, `trace ${trace_id}`) },
     h("ol", { class: "waterfall" }, rows),
-    logs.length > 0 && h("pre", {}, logs.join("\n")),
+    logs.length > 0 && [h("p", { class: "muted" }, "Examples of its log lines"), h("pre", {}, logs.join("\n"))],
   );
 }
 
