@@ -154,10 +154,10 @@ impl Drop for RequestScope<'_> {
     fn drop(&mut self) {
         if !self.finished {
             self.shared.metrics.abandoned.increment(1);
-            // The timeout of a client must not hide the slowest requests.
+            // The timeout of a client must not hide the slowest requests. It is no error, because any client can disconnect.
             self.sample(
                 self.shared.clock.monotonic().saturating_sub(self.started),
-                Outcome::Failure,
+                Outcome::Success,
             );
         }
     }

@@ -73,7 +73,7 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
         let name = "stanchion_http_request_duration_seconds";
         queries.extend([
             Query::new("latency_seconds", mean(name, ROUTES, ""), 1.0),
-            errors("stanchion_http_requests_total"),
+            own_errors(name),
         ]);
     }
     // Other characters would need quotes in PromQL.
@@ -137,6 +137,17 @@ fn of_convention(name: &str) -> Vec<Query> {
 fn errors(counter: &str) -> Query {
     let failed = STATUS.map(|label| rate(&format!("{counter}{{{label}=~\"5..\"}}")));
     Query::new("error_ratio", share(&failed.join(" or "), counter, ""), 1.0)
+}
+
+/// Returns the error ratio of Stanchion without its rejections, which are the requests that the histogram lacks.
+fn own_errors(histogram: &str) -> Query {
+    let requests = format!("stanchion_http_requests_total{ROUTES}");
+    let failed = requests.replace('}', r#",status=~"5.."}"#);
+    let [all, failed, admitted] =
+        [requests, failed, format!("{histogram}_count{ROUTES}")].map(|it| sum(&rate(&it), ""));
+    let errors = format!("clamp_min({failed} - clamp_min({all} - {admitted}, 0), 0)");
+    let promql = format!("({errors} or 0 * {admitted}) / {admitted}");
+    Query::new("error_ratio", promql, 1.0)
 }
 
 /// Returns the rate between the last two samples, so that an onset stays sharp at any scrape interval. It ends with its series.
