@@ -141,6 +141,9 @@ fn choose(
         let (route, _) = context.window.routes(service).find(|it| it.0 == endpoint)?;
         Some(shed(route, rates(context, route)[0] / 2.0))
     };
+    let no_sale = |(_, target, _): &Choice| !is_sale(target.trim_start_matches("route:"));
+    let has_only_sales = (config.classes.iter())
+        .all(|it| it.name == SALES || it.rate(context, service, &context.question.incident) <= 1.0);
     let feature = || {
         slow_group(context, Tag::Feature)
             .map(|feature| (SuggestionKind::Disable, feature.to_string(), 0.0))
@@ -160,11 +163,10 @@ fn choose(
         ColdCache | NetworkDelay => Some((SuggestionKind::Degrade, "stale-reads".to_owned(), 0.0)),
         SlowStatement | SlowCode | SlowDependency | RepeatedCalls => feature(),
         // Other routes do not hold the lock or fill the queue, and a limit on sales would also reject the buyers of other SKUs.
-        LockPileUp | Queueing => feature()
-            .or_else(|| slow_route().filter(|it| !is_sale(it.1.trim_start_matches("route:")))),
+        LockPileUp | Queueing => feature().or_else(|| slow_route().filter(no_sale)),
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_class(context, config, kind))
-            .or_else(slow_route),
+            .or_else(|| slow_route().filter(|it| has_only_sales || no_sale(it))),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
         | RetryStorm | ServiceDown | SlowInstance | DatabaseDown => None,
     }
@@ -280,6 +282,7 @@ mod tests {
             (PoolExhaustion, [20, 20, 20, 20], Some("class:lists")),
             (IoSaturation, [90, 4, 2, 0], Some("class:reads")),
             (CpuLoad, [20, 0, 0, 0], Some("route:GET /sales")),
+            (PoolExhaustion, [20, 0, 0, 20], None),
             (LockPileUp, [20, 20, 20, 20], None),
         ] {
             assert_eq!(target(kind, rates).as_deref(), expected, "{kind:?}");
