@@ -1,6 +1,7 @@
 //! Recent telemetry in bounded memory.
 
 mod endpoints;
+mod quota;
 mod senders;
 mod series;
 mod templates;
@@ -8,10 +9,13 @@ mod traces;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::conventions::Quantity;
+use crate::signals::Signal;
 use crate::sketch::Sketch;
 use crate::{
     Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
 };
+use quota::Quota;
 use senders::Senders;
 pub(crate) use series::Series;
 pub(crate) use templates::Template;
@@ -30,8 +34,6 @@ const COARSE_SLOT: Micros = 10 * SECOND;
 const MAX_LEAD: Micros = 60 * SECOND;
 /// Largest weight of a sample.
 const MAX_WEIGHT: f32 = 1e7;
-/// Largest number of series of one metric in one service.
-const MAX_LABEL_VALUES: usize = 64;
 /// Parts of the memory limit that allow one more endpoint, series and log template. One service can have half of each.
 const ENDPOINT_BYTES: usize = 512 << 10;
 const SERIES_BYTES: usize = 64 << 10;
@@ -105,6 +107,7 @@ pub struct Window {
     /// Smallest interval between two points of a series.
     spacing: Micros,
     senders: Senders,
+    quota: Quota,
     pub(crate) endpoints: BTreeMap<Operation, Endpoint>,
     pub(crate) series: BTreeMap<SeriesKey, Series>,
     pub(crate) traces: Traces,
@@ -123,6 +126,7 @@ impl Window {
             accepted: -(1 << 55)..1 << 55,
             spacing: 1,
             senders: Senders::default(),
+            quota: Quota::default(),
             endpoints: BTreeMap::new(),
             series: BTreeMap::new(),
             traces: Traces::new(config.max_bytes / 2),
@@ -150,7 +154,7 @@ impl Window {
             results.push(self.add_span(span, bytes / ENDPOINT_BYTES, is_own));
         }
         for point in batch.points {
-            results.push(self.add_point(point, bytes / SERIES_BYTES));
+            results.push(self.add_point(point, bytes / SERIES_BYTES, is_own));
         }
         for line in &batch.logs {
             results.push(self.add_log(line, bytes / TEMPLATE_BYTES));
@@ -162,6 +166,12 @@ impl Window {
             self.losses.0 += f64::from(defect != Defect::Duplicate);
         }
         defects
+    }
+
+    /// Drops an item that no finding needs. The counts are corrected in advance, so that it is no loss.
+    fn surplus(&mut self) -> Defect {
+        self.losses = (self.losses.0 - 1.0, self.losses.1 - 1.0);
+        Defect::OverLimit
     }
 
     fn check(&self, at: Micros, weight: f32) -> Result<(), Defect> {
@@ -202,7 +212,7 @@ impl Window {
             self.senders.add(&span);
             // Traces with endless names cannot be sampled, and would fill the memory.
             if has_evicted {
-                return Err(Defect::OverLimit);
+                return Err(self.surplus());
             }
         }
         self.traces.add_span(span)
@@ -232,28 +242,19 @@ impl Window {
         &mut self,
         Point { key, at, value }: Point,
         max_series: usize,
+        is_own: bool,
     ) -> Result<(), Defect> {
         self.check(at, 1.0)?;
         if !self.series.contains_key(&key) {
-            let first = SeriesKey {
-                service: key.service.clone(),
-                ..SeriesKey::default()
-            };
-            let siblings = self
-                .series
-                .range(first..)
-                .map(|(other, _)| other)
-                .take_while(|other| other.service == key.service);
-            let labels = siblings
-                .clone()
-                .filter(|other| other.metric == key.metric && other.instance == key.instance);
-            if self.series.len() >= max_series
-                || siblings.count() >= max_series / 2
-                || labels.count() >= MAX_LABEL_VALUES
-            {
-                return Err(Defect::OverLimit);
+            let name = &key.metric;
+            let is_known = is_own || Quantity::of(name).is_some() || Signal::named(name).is_some();
+            match (self.quota).admit(&mut self.series, &key, is_known, max_series) {
+                true => {}
+                false if is_known => return Err(Defect::OverLimit),
+                false => return Err(self.surplus()),
             }
         }
+        self.quota.stale.remove(&key);
         self.series
             .entry(key)
             .or_default()
@@ -291,6 +292,7 @@ impl Window {
             !slots.is_empty()
         });
         self.series.retain(|_, series| series.retain(&kept));
+        self.quota.update(&self.series, now);
         self.traces.retain(&kept);
         self.templates.retain(&kept);
         self.losses = (self.losses.0 * 0.9, self.losses.1 * 0.9);

@@ -102,6 +102,7 @@ fn services_with_endless_names_displace_neither_other_services_nor_their_own_rou
     }
     let shifts = Detector::default().shifts(&window, &(0..END * SECOND));
     assert_eq!(shifts.len(), 2, "{shifts:?}");
+    assert!(!explain(&window).limitations.concat().contains("a limit"));
 }
 
 #[test]
@@ -252,4 +253,19 @@ fn queries_keep_combining_marks_and_escape_quotes() {
     let add = metric("cafe\u{301} \"a\"", "process.cpu.time", |_| 1.0);
     let text = report::plain(&incident(slow, add));
     assert!(text.contains("job=\"cafe\u{301} \\\"a\\\"\"}"), "{text}");
+}
+
+#[test]
+fn known_and_fresh_series_displace_others_and_floods_are_no_losses() {
+    let (mut window, cpu) = (Window::new(WindowConfig::default()), "process.cpu.time");
+    for (at, metric, pods) in [(0, "threads", 600), (1, cpu, 512), (200, "files", 600)] {
+        let mut batch = Batch::default();
+        for pod in 0..pods {
+            batch.points.push(point("shop", metric, at, 1.0));
+            batch.points[pod].key.instance = pod.to_string().into();
+        }
+        window.advance(at * SECOND);
+        assert_eq!(window.add(batch).values().sum::<u64>(), pods as u64 - 512);
+    }
+    assert!(!explain(&window).limitations.concat().contains("a limit"));
 }
