@@ -19,8 +19,10 @@ use case::Case;
 
 /// Interval at which the detector examines telemetry that has arrived all at once.
 const CATCH_UP: Micros = 10 * SECOND;
-/// Largest numbers of open incidents, and of all incidents in memory.
+/// Largest number of open incidents of the own service, and of all other services together.
 const MAX_OPEN: usize = 8;
+/// Largest numbers of open incidents of one other service, and of all incidents in memory.
+const MAX_OPEN_EACH: usize = 3;
 const MAX_CASES: usize = 32;
 
 /// Settings of an [`Investigator`].
@@ -86,6 +88,7 @@ pub struct Investigator {
     cases: Vec<Case>,
     /// The own service, and all services with endpoints in the window.
     services: BTreeMap<Name, Watch>,
+    dropped: u64,
 }
 
 /// State of the detection for one service.
@@ -107,6 +110,7 @@ impl Investigator {
             ids,
             cases: Vec::new(),
             services: BTreeMap::new(),
+            dropped: 0,
         }
     }
 
@@ -125,18 +129,15 @@ impl Investigator {
         let shifts = self.detect(window, now);
         let config = &self.config;
         for question in shifts {
-            let mut open: Vec<_> = self
-                .cases
-                .iter_mut()
-                .filter(|case| case.is_open())
-                .collect();
-            if !open
-                .iter_mut()
-                .any(|case| case.absorb(config.detector, window, &question))
-                && open.len() < MAX_OPEN
-            {
+            let mut open = self.cases.iter_mut().filter(|case| case.is_open());
+            if open.any(|case| case.absorb(config.detector, window, &question)) {
+                continue;
+            }
+            if (question.endpoint.as_ref()).is_some_and(|it| self.has_room(&it.service)) {
                 self.cases
                     .extend(Case::open(self.ids.next(), config, window, question, now));
+            } else {
+                self.dropped += 1;
             }
         }
         let mut commands = Vec::new();
@@ -157,6 +158,23 @@ impl Investigator {
             self.cases.remove(oldest);
         }
         commands
+    }
+
+    /// Whether a service can have another open incident. Other services cannot take the room of the own one.
+    fn has_room(&self, service: &Name) -> bool {
+        let open = self.cases.iter().filter(|case| case.is_open());
+        let services = open.map(|case| &case.endpoint.service);
+        let same = services.clone().filter(|it| *it == service).count();
+        let foreign = services.filter(|it| **it != self.config.service).count();
+        match *service == self.config.service {
+            true => same < MAX_OPEN,
+            false => same < MAX_OPEN_EACH && foreign < MAX_OPEN,
+        }
+    }
+
+    /// Returns how often since the last call a detected shift had no room for an incident.
+    pub fn take_dropped(&mut self) -> u64 {
+        std::mem::take(&mut self.dropped)
     }
 
     /// Examines each service up to its own watermark, and updates its burn rates.

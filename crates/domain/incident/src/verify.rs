@@ -17,6 +17,8 @@ const INTERVALS: Micros = 3;
 const INTERVAL: Micros = 8 * SECOND;
 /// Length of a verification.
 pub(crate) const VERIFICATION: Micros = INTERVALS * INTERVAL;
+/// Smallest factor of a p95 that is a symptom.
+pub(crate) const MIN_RISE: f64 = 1.5;
 /// Smallest goodput relative to the baseline.
 const MIN_GOODPUT: f64 = 0.95;
 /// Number of waiting jobs above the baseline that counts as drained.
@@ -83,12 +85,20 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
+    /// An alert can open an incident for a change within the usual tolerance. The symptom must then also shrink by half.
     pub(crate) fn new(window: &Window, shift: &Question, endpoint: &Operation, p95: f64) -> Self {
-        let errors = window.latency(endpoint, &shift.baseline).errors().value();
+        let [old, new] = [&shift.baseline, &shift.incident].map(|it| window.latency(endpoint, it));
+        let (usual, symptom) = (old.errors().value(), Symptom::of(window, shift));
+        let (mut p95, mut errors) = (p95, (1.5 * usual).max(usual + MIN_ERRORS / 2.0));
+        if symptom == Symptom::Errors {
+            errors = errors.min(usual.midpoint(new.errors().value()));
+        } else if symptom == Symptom::Latency && new.p95() >= MIN_RISE * old.p95() {
+            p95 = p95.min(old.p95().midpoint(new.p95()));
+        }
         Self {
             p95,
-            errors: (1.5 * errors).max(errors + MIN_ERRORS / 2.0),
-            needs_requests: Symptom::of(window, shift) == Symptom::Silence,
+            errors,
+            needs_requests: symptom == Symptom::Silence,
         }
     }
 
@@ -159,18 +169,13 @@ impl Baseline {
     }
 
     /// Checks that the measure of the cause is nearer to its baseline than to its value during the incident.
+    /// There is no check if its series has ended, as that of a replaced instance does.
     fn check_cause(&self, window: &Window, period: &Period) -> Option<(bool, String)> {
         let (measure, before, during) = self.cause.as_ref()?;
-        let value = measure.value(window, period);
-        let is_back = value.is_some_and(|value| (value - before).abs() <= (value - during).abs());
-        let value = value.map_or_else(|| "unknown".to_owned(), |value| measure.format(value));
-        Some((
-            is_back,
-            format!(
-                "Cause, {measure}: {value} (limit {})",
-                measure.format(before.midpoint(*during))
-            ),
-        ))
+        let value = measure.value(window, period)?;
+        let [shown, limit] = [value, before.midpoint(*during)].map(|it| measure.format(it));
+        let text = format!("Cause, {measure}: {shown} (limit {limit})");
+        Some(((value - before).abs() <= (value - during).abs(), text))
     }
 
     fn check_errors(&self, window: &Window, period: &Period) -> (bool, String) {

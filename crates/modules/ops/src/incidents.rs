@@ -113,6 +113,8 @@ impl Incidents {
             gauge!("stanchion_incident_trace_bytes").set(window.trace_bytes() as f64);
             investigator.set_classes(inner.actions.classes());
             let commands = investigator.tick(window, now, &inner.actions.active());
+            counter!("stanchion_incident_dropped_total", "reason" => "too_many_incidents")
+                .increment(investigator.take_dropped());
             lock(&inner.published).update(investigator, now);
             commands
         };

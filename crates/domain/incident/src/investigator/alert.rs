@@ -4,8 +4,9 @@ use serde::Serialize;
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
-use super::{Case, Investigator, MAX_OPEN};
-use crate::detect::Symptom;
+use super::{Case, Investigator};
+use crate::detect::{Symptom, silence};
+use crate::verify::MIN_RISE;
 use crate::window::{SLOT, floor};
 use crate::{Micros, Name, Operation, Question, SECOND, Window};
 
@@ -14,8 +15,6 @@ const BASELINE: Micros = 1_800 * SECOND;
 const MIN_PERIOD: Micros = 20 * SECOND;
 /// Smallest number of requests in the baseline.
 const MIN_REQUESTS: f64 = 20.0;
-/// Smallest factor of a p95 that makes an incident without a cause.
-const MIN_FACTOR: f64 = 1.5;
 
 /// A firing alert.
 #[derive(Clone, Debug)]
@@ -110,7 +109,7 @@ impl Investigator {
         if old.total() < MIN_REQUESTS {
             return Err(AlertOutcome::NoBaseline);
         }
-        if self.cases.iter().filter(|case| case.is_open()).count() >= MAX_OPEN {
+        if !self.has_room(service) {
             return Err(AlertOutcome::TooManyIncidents);
         }
         // Rates must not include the time before the first request.
@@ -125,8 +124,12 @@ impl Investigator {
             incident,
             is_searched: false,
         };
-        let has_symptom = Symptom::of(window, &question) != Symptom::Latency
-            || new.p95() >= MIN_FACTOR * old.p95();
+        let symptom = Symptom::of(window, &question);
+        // A service can be quiet without a fault.
+        if symptom == Symptom::Silence && silence(window, service, &(0..end)).is_none() {
+            return Err(AlertOutcome::NoFinding);
+        }
+        let has_symptom = symptom != Symptom::Latency || new.p95() >= MIN_RISE * old.p95();
         let case = Case::open(self.ids.next(), &self.config, window, question, now);
         case.filter(|case| has_symptom || case.incident.cause.is_some())
             .ok_or(AlertOutcome::NoFinding)

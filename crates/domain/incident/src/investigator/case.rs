@@ -36,7 +36,7 @@ const MAX_EVENTS: usize = 100;
 #[derive(Debug)]
 pub(super) struct Case {
     pub(super) incident: Incident,
-    endpoint: Operation,
+    pub(super) endpoint: Operation,
     /// Services in the traces of the endpoint.
     pub(super) services: BTreeSet<Name>,
     /// Other affected endpoints.
@@ -152,12 +152,12 @@ impl Case {
             .extend(context.related_services().into_iter().cloned());
     }
 
-    /// Returns the time up to which the requests of all related services have arrived, but no time before the detection.
+    /// Returns the time up to which the requests of all related services have arrived. It never moves backwards.
     pub(super) fn watermark(&self, window: &Window, now: Micros) -> Micros {
         let watermarks = self.services.iter().map(|it| window.watermark(it, now));
         watermarks
             .fold(now, Micros::min)
-            .max(self.question.incident.end)
+            .max(self.question.incident.end.max(self.counted))
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -237,7 +237,7 @@ impl Case {
         }
         self.requests
             .merge(&window.requests(&self.endpoint.service, &(self.counted..end)));
-        self.counted = self.counted.max(end);
+        self.counted = end;
         self.incident.impact = config.slo.impact(&self.requests, self.baseline.goodput);
         self.incident.updated_at = Timestamp::from_micros(now);
         let whole = Question {
@@ -366,7 +366,7 @@ impl Case {
     /// Ends an automatic mitigation that has reduced neither the p95 nor the backlog.
     fn judge_trial(&mut self, health: &Health, now: Micros) -> Option<Command> {
         let (p95, backlog) = self.trial.take()?;
-        if now - self.changed? < TRIAL {
+        if now - self.changed? < TRIAL || !self.is_settled(self.counted) {
             self.trial = Some((p95.max(health.p95), backlog.max(health.backlog)));
             return None;
         }

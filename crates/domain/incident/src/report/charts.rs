@@ -35,19 +35,16 @@ pub(crate) fn charts(
     if let Some(endpoint) = &question.endpoint {
         let step = 2 * SLOT + floor((end - period.start) / MAX_POINTS as Micros, SLOT);
         let starts = (floor(period.start + step, SLOT)..=end - step).step_by(step as usize);
-        let p95 = starts.clone().map(|at| {
-            (
-                at,
-                window.latency(endpoint, &(at..at + step)).p95().round() / 1e3,
-            )
-        });
+        let requests = |at| window.latency(endpoint, &(at..at + step));
+        let p95 = |at| (at, requests(at).p95().round() / 1e3);
+        let p95 = starts.clone().map(p95);
         charts.push(chart(
             format!("p95 of {}", endpoint.name),
             ("ms", 1.0),
             p95.filter(|(_, p95)| *p95 > 0.0).collect(),
         ));
         let errors = starts.clone().filter_map(|at| {
-            let errors = window.latency(endpoint, &(at..at + step)).errors();
+            let errors = requests(at).errors();
             (errors.trials > 0.0).then_some((at, 100.0 * errors.value()))
         });
         let title = format!("Error ratio of {}", endpoint.name);
@@ -65,17 +62,13 @@ pub(crate) fn charts(
             Symptom::Latency => {}
         }
     }
-    for measure in measures {
-        if let Measure::Series(key) = measure
-            && let Some(series) = window.series.get(key)
-        {
-            charts.push(chart(
-                measure.to_string(),
-                measure.unit(),
-                series.within(&period).to_vec(),
-            ));
-        }
-    }
+    charts.extend(measures.iter().filter_map(|measure| {
+        let Measure::Series(key) = measure else {
+            return None;
+        };
+        let points = window.series.get(key)?.within(&period).to_vec();
+        Some(chart(measure.to_string(), measure.unit(), points))
+    }));
     charts
 }
 

@@ -9,6 +9,8 @@ use crate::{Micros, Name, SECOND, Span, Tag};
 const FORGOTTEN_AFTER: Micros = 150 * SECOND;
 /// Largest number of processes. The spans of further ones count as punctual.
 const MAX_SENDERS: usize = 4_096;
+/// Share of the requests that a watermark does not wait for. It is below the loss of goodput that a recovery tolerates.
+const MAX_MISSING: f64 = 0.03;
 
 #[derive(Clone, Debug, Default)]
 struct Sender {
@@ -18,6 +20,8 @@ struct Sender {
     delay: Micros,
     /// End of the newest request.
     newest: Micros,
+    /// Number of requests. It decays, so that it describes the last minutes.
+    requests: f64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -41,23 +45,33 @@ impl Senders {
                 heard: now,
                 delay: earlier.max(now - request.end()),
                 newest: sender.newest.max(request.end()),
+                requests: sender.requests + f64::from(request.weight),
             };
         }
     }
 
     pub(super) fn advance(&mut self, now: Micros) {
-        self.now = Some(now);
-        self.by_name
-            .retain(|_, sender| (now - sender.heard).abs() < FORGOTTEN_AFTER);
+        let passed = (now - self.now.replace(now).unwrap_or(now)).max(0);
+        let decay = (-passed as f64 / FORGOTTEN_AFTER as f64).exp();
+        self.by_name.retain(|_, sender| {
+            sender.requests *= decay;
+            (now - sender.heard).abs() < FORGOTTEN_AFTER
+        });
     }
 
-    /// Returns the watermark of the slowest process. That of an idle or dead process follows the clock with its last delay.
+    /// Returns the watermark of the slowest process that matters. That of an idle or dead one follows the clock with its last delay.
     pub(super) fn watermark(&self, service: &Name) -> Option<Micros> {
         let now = self.now?;
-        self.by_name
+        let mut senders: Vec<_> = (self.by_name)
             .range((service.clone(), None)..)
             .take_while(|((other, _), _)| other == service)
-            .map(|(_, sender)| sender.newest.max(now - sender.delay - SLOT))
-            .min()
+            .map(|(_, it)| (it.newest.max(now - it.delay - SLOT), it.requests))
+            .collect();
+        senders.sort_by_key(|(watermark, _)| *watermark);
+        let mut spare = MAX_MISSING * senders.iter().map(|it| it.1).sum::<f64>();
+        senders.into_iter().find_map(|(watermark, requests)| {
+            spare -= requests;
+            (spare < 0.0).then_some(watermark)
+        })
     }
 }

@@ -31,9 +31,24 @@ fn reject(count: i64) -> impl Fn(&mut Request) {
     }
 }
 
+fn alert(service: &str, start: i64) -> Alert {
+    Alert {
+        name: "Slow".into(),
+        service: Some(service.into()),
+        start: start * SECOND,
+    }
+}
+
 impl Server {
     /// Runs until the incident is detected.
     fn with_incident(auto: &[SuggestionKind], max_share: f64, feature: &'static str) -> Self {
+        let mut server = Self::new(auto, max_share, feature);
+        assert_eq!(server.run(26, slow_search), Some(Open));
+        server
+    }
+
+    /// Runs 40 healthy seconds.
+    fn new(auto: &[SuggestionKind], max_share: f64, feature: &'static str) -> Self {
         let config = InvestigatorConfig {
             auto: auto.into(),
             max_share,
@@ -49,7 +64,6 @@ impl Server {
             feature,
         };
         assert_eq!(server.run(40, healthy), None);
-        assert_eq!(server.run(26, slow_search), Some(Open));
         server
     }
 
@@ -219,24 +233,18 @@ fn an_alert_opens_one_incident_and_only_for_a_change() {
         window(healthy, |_, _| {}),
         window(|request| request.statement = 15, |_, _| {}),
     );
+    let quiet = window(healthy, |at, it| it.spans.retain(|_| at < ONSET - 1));
     for (window, service, start, expected) in [
         (&calm, "web", ONSET, NoFinding),
+        (&quiet, "web", ONSET, NoFinding),
         (&slow, "mail", ONSET, UnknownService),
         (&slow, "web", -3_600, NoBaseline),
         (&slow, "web", ONSET, Opened),
         (&slow, "web", ONSET, Duplicate),
         (&slow, "shop", END, Duplicate),
     ] {
-        let alert = Alert {
-            name: "Slow".into(),
-            service: Some(service.into()),
-            start: start * SECOND,
-        };
-        assert_eq!(
-            investigator.alert(window, END * SECOND, &alert).0,
-            expected,
-            "{alert:?}"
-        );
+        let (outcome, _) = investigator.alert(window, END * SECOND, &alert(service, start));
+        assert_eq!(outcome, expected, "{service} at {start}");
     }
     assert_eq!(investigator.incidents().count(), 1);
     assert_cause(
@@ -244,4 +252,72 @@ fn an_alert_opens_one_incident_and_only_for_a_change() {
         CauseKind::SlowStatement,
         "shop",
     );
+}
+
+#[test]
+fn a_small_fault_from_an_alert_must_end_before_the_recovery() {
+    const OUTCOMES: [Outcome; 2] = [Outcome::Success, Outcome::Failure];
+    let slower: fn(&mut Request) = |it| (it.code, it.statement) = (2, 6);
+    let failing = |it: &mut Request| it.outcome = OUTCOMES[usize::from(it.number == 9)];
+    for fault in [slower, failing] {
+        let mut server = Server::new(&[], 0.2, "search");
+        assert_eq!(server.run(30, fault), None);
+        (server.investigator).alert(&server.window, 70 * SECOND, &alert("shop", 40));
+        assert_eq!(server.run(40, fault), Some(Open));
+        assert_eq!(server.run(40, healthy), Some(Recovered));
+    }
+}
+
+#[test]
+fn a_stale_sender_neither_undoes_a_mitigation_nor_delays_if_it_is_small() {
+    for (weight, expected) in [(1.0, Recovered), (1e6, Mitigated)] {
+        let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
+        assert_eq!(server.run(40, reject(4)), Some(Mitigated));
+        server.window.advance(server.second * SECOND);
+        let mut stale = second(65, |it| it.weight = weight);
+        stale.spans.truncate(3);
+        stale.spans[2].id = 9;
+        stale.spans[2].tags = vec![(Tag::Instance, "old".into())];
+        server.window.add(stale);
+        assert_eq!(server.run(30, reject(4)), Some(Mitigated));
+        assert_matches!(server.commands[..], [Command::Start(..)]);
+        server.mitigations.clear();
+        server.window.advance(server.second * SECOND);
+        assert_eq!(server.run(40, healthy), Some(expected));
+    }
+}
+
+#[test]
+fn the_recovery_does_not_wait_for_the_series_of_a_replaced_instance() {
+    let mut server = Server::new(&[], 0.2, "search");
+    let (mut batch, load) = (Batch::default(), |at| if at < 40 { 0.1 } else { 1.0 });
+    (0..66).for_each(|at| metric("shop", "cpu.utilization", load)(at, &mut batch));
+    server.window.add(batch);
+    assert_eq!(server.run(26, |it| it.code = 200), Some(Open));
+    assert_contains(&server.report(), "Cause, cpu.utilization");
+    assert_eq!(server.run(100, healthy), Some(Recovered));
+}
+
+#[test]
+fn other_services_cannot_use_all_open_incidents() {
+    for (services, expected) in [(1, 3), (4, 8)] {
+        let mut server = Server::new(&[], 0.2, "search");
+        let mut batch = Batch::default();
+        for n in 0..16 * 840 {
+            // The onsets of one service are too far apart for one incident.
+            let (route, at) = (n / 4 % 4, n / 16 * SECOND / 4);
+            let name = Operation::new(&format!("s{}", n % services), &"/a".repeat(route as usize));
+            let took = 900 + 90_000 * i64::from(at >= (40 + route * 44) * SECOND);
+            (batch.spans).push(Span::request(n as u128 + 9_000, name, at, took));
+        }
+        server.window.add(batch);
+        for second in [40, 210] {
+            server.second = second;
+            server.tick();
+        }
+        assert_eq!(server.statuses().len(), expected);
+        assert!(server.investigator.take_dropped() > 0);
+        server.run(26, slow_search);
+        assert_contains(&server.report(), "GET /orders in shop");
+    }
 }
