@@ -70,6 +70,10 @@ const METRICS: &[(Quantity, &[&str])] = &[
     (Latency, &["http.server.request.duration", "http.server.duration", "rpc.server.duration", "rpc.server.call.duration"]),
 ];
 
+/// Columns of tables, and results of Prometheus queries. Other names with these words, such as `error_budget`, can mean anything.
+#[rustfmt::skip]
+const OUTCOMES: &[&str] = &["err", "error", "errors", "error_rate", "error_ratio", "availability", "success", "success_rate", "success_share"];
+
 impl Quantity {
     /// Finds a metric by its name in OTLP or in Prometheus, or by its column in a table, such as `latency_p90`.
     pub(crate) fn of(metric: &str) -> Option<Self> {
@@ -83,7 +87,7 @@ impl Quantity {
         };
         match name.split(['_', '-']).next()? {
             "lat" | "latency" => Some(Latency),
-            "err" | "error" | "errors" | "availability" | "success" => Some(Outcomes),
+            _ if OUTCOMES.contains(&metric) => Some(Outcomes),
             _ => METRICS
                 .iter()
                 .find(|(_, names)| names.iter().any(matches))

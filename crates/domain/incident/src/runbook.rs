@@ -152,11 +152,14 @@ struct Analysis<'a> {
 
 fn analyze<'a>(context: &Context<'a>) -> Analysis<'a> {
     let paths = traces::Paths::new(context);
-    let resources = resources::observe(context, &paths);
+    let mut resources = resources::observe(context, &paths);
     let mut observations = symptoms::observe(context, &paths, &resources);
     let has_symptom = observations
         .iter()
         .any(|symptom| symptom.evidence.score >= cause::NONE);
+    let (metrics, is_worse) = metrics::observe(context, &observations);
+    let in_traces = (has_symptom || context.has_requests()).then_some(has_symptom);
+    resources.qualify(in_traces.max(is_worse));
     let mut traffic = scope::observe(context);
     if !has_symptom && context.question.endpoint.is_none() {
         // More traffic without an effect is no incident.
@@ -168,7 +171,7 @@ fn analyze<'a>(context: &Context<'a>) -> Analysis<'a> {
         [
             traffic,
             resources.observations,
-            metrics::observe(context),
+            metrics,
             logs::observe(context),
         ]
         .into_iter()

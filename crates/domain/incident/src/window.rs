@@ -15,6 +15,7 @@ use crate::sketch::Sketch;
 use crate::{
     Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
 };
+pub(crate) use endpoints::without_ids;
 use quota::Quota;
 use senders::Senders;
 pub(crate) use series::Series;
@@ -197,8 +198,8 @@ impl Window {
         if self.traces.contains(&span) {
             return Err(Defect::Duplicate);
         }
-        if span.kind == SpanKind::Request && !is_own {
-            span.operation.name = endpoints::without_ids(&span.operation.name);
+        if matches!(span.kind, SpanKind::Request | SpanKind::Internal) && !is_own {
+            span.operation.name = without_ids(&span.operation.name);
         }
         let is_excluded = |pattern: &String| endpoints::matches(pattern, &span.operation);
         if span.is_endpoint() && !self.config.excluded.iter().any(is_excluded) {

@@ -121,8 +121,8 @@ fn of_convention(name: &str) -> Vec<Query> {
                 errors(&format!("{base}_count")),
             ]
         }
-        // The metrics of a host belong to no service.
-        (None | Some(Quantity::HostCpu), _) => Vec::new(),
+        // The metrics of a host belong to no service, and only the statuses of requests are known to be errors.
+        (None | Some(Quantity::HostCpu | Quantity::Outcomes), _) => Vec::new(),
         (Some(Quantity::Latency), Some(base)) => {
             vec![query(mean(base, "", "")), errors(&format!("{base}_count"))]
         }

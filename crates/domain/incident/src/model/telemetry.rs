@@ -177,7 +177,11 @@ pub enum Tag {
     Instance,
     /// Version of the service.
     Version,
-    /// Any other attribute. The value has the form `key=value`.
+    /// HTTP error status that a call has received.
+    Status,
+    /// Any other attribute of the process. The value has the form `key=value`.
+    Resource,
+    /// Any other attribute of the span. The value has the form `key=value`.
     Other,
 }
 
@@ -190,7 +194,7 @@ impl Tag {
         Self::Version,
     ];
 
-    /// Returns the name of the attribute in OTLP; empty for [`Tag::Other`].
+    /// Returns the name of the attribute in OTLP; empty if the value contains it.
     #[must_use]
     pub const fn attribute(self) -> &'static str {
         match self {
@@ -199,14 +203,15 @@ impl Tag {
             Self::Feature => "feature_flag.key",
             Self::Instance => "service.instance.id",
             Self::Version => "service.version",
-            Self::Other => "",
+            Self::Status => "http.response.status_code",
+            Self::Resource | Self::Other => "",
         }
     }
 
     /// Returns the key and the value of the attribute in OTLP.
     pub(crate) fn pair(self, value: &str) -> (&str, &str) {
         match self {
-            Self::Other => value.split_once('=').unwrap_or(("", value)),
+            Self::Resource | Self::Other => value.split_once('=').unwrap_or(("", value)),
             _ => (self.attribute(), value),
         }
     }

@@ -121,7 +121,7 @@ impl<'a> Tree<'a> {
         };
         let mut claims: Vec<_> = children.iter().map(claim).collect();
         claims.sort_unstable();
-        let pauses = take_pauses(spans, &claims, &mut free);
+        let pauses = take_pauses(self, &claims, &mut free);
         let own: Micros = free.iter().map(|period| period.end - period.start).sum();
         let first = segments.len();
         segments.push(Segment {
@@ -152,14 +152,25 @@ impl<'a> Tree<'a> {
 
 /// Removes the time between each failed call and its retry from the free periods. A claim has the start and the place of a child.
 fn take_pauses(
-    spans: &[Span],
+    tree: &Tree<'_>,
     claims: &[(Micros, usize, Micros)],
     free: &mut Vec<Period>,
 ) -> Vec<Micros> {
+    let spans = &tree.trace.spans;
+    let callee = |call: usize| {
+        let mut services = tree.children[call]
+            .iter()
+            .map(|child| &spans[*child].operation.service);
+        services.find(|service| **service != spans[call].operation.service)
+    };
+    let is_retry = |call: usize, other: usize| match (callee(call), callee(other)) {
+        (Some(first), Some(second)) => first == second,
+        _ => spans[call].operation == spans[other].operation,
+    };
     let pause = |(next, (start, child, _)): (usize, &(Micros, usize, Micros))| {
         let call = Some(&spans[*child]).filter(|call| is_failed_call(call))?;
         let mut later = claims[next..].iter().take(8);
-        let (retry, ..) = later.find(|(_, other, _)| spans[*other].kind == call.kind)?;
+        let (retry, ..) = later.find(|(_, other, _)| is_retry(*child, *other))?;
         Some(take(free, &(start + call.duration..*retry)))
     };
     (1..)

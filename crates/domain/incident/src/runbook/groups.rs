@@ -78,7 +78,8 @@ fn tags<'a>(request: &Request<'a>, service: &Name) -> BTreeSet<&'a (Tag, Name)> 
     let tags = request.trace.spans.iter().flat_map(|span| {
         let is_own = span.operation.service == *service;
         span.tags.iter().filter(move |(tag, _)| {
-            *tag == Tag::Other || (is_own && matches!(tag, Tag::Instance | Tag::Version))
+            matches!(tag, Tag::Resource | Tag::Other)
+                || (is_own && matches!(tag, Tag::Instance | Tag::Version))
         })
     });
     tags.collect()

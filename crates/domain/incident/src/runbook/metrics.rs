@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Context, Observation, Source};
+use crate::cause::NONE;
 use crate::conventions::{Quantity, locality};
 use crate::signals::{SWITCH, Signal, has_word};
 use crate::statistics::{median, quantile, ratio};
@@ -19,7 +20,7 @@ const SWITCH_PRIOR: f64 = 1.0;
 /// Largest score of a related change if spans show where the time went.
 const RELATED: f64 = 1.0;
 /// Certainty of a finding that locates a service without naming a cause.
-const LOCATION_ONLY: f64 = 0.4;
+pub(super) const LOCATION_ONLY: f64 = 0.4;
 /// Score of a service that has stopped sending metrics.
 const SILENCE: f64 = 4.0;
 
@@ -97,7 +98,11 @@ fn extreme(values: &[f64], level: f64) -> f64 {
         .fold(initial, further)
 }
 
-pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
+/// Also returns whether a metric of latency or errors has become worse; `None` without such metrics. `symptoms` are those of the traces.
+pub(super) fn observe(
+    context: &Context<'_>,
+    symptoms: &[Observation],
+) -> (Vec<Observation>, Option<bool>) {
     let is_symptom = |key: &SeriesKey| {
         matches!(
             Quantity::of(&key.metric),
@@ -122,22 +127,50 @@ pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
         }
     }
     // Without any effect on latency or errors, a changed resource is probably harmless.
-    let symptom = shifts
-        .iter()
-        .filter(|(key, _)| is_symptom(key))
-        .map(|(_, shift)| shift.surprise)
-        .reduce(f64::max);
-    if context.traces[1].is_empty() && symptom.is_some_and(|surprise| surprise <= 1.0) {
+    let worse = |wanted: Quantity| {
+        let shifts = shifts
+            .iter()
+            .filter(|(key, _)| Quantity::of(&key.metric) == Some(wanted));
+        shifts
+            .map(|(key, shift)| {
+                shift.surprise > 1.0
+                    && (shift.after > shift.before) != is_success_share(&key.metric)
+            })
+            .max()
+    };
+    let has_errors = worse(Quantity::Outcomes);
+    let has_symptom = has_errors.max(worse(Quantity::Latency));
+    if context.traces[1].is_empty() && has_symptom == Some(false) {
         found
             .iter_mut()
             .for_each(|observation| observation.evidence.score /= 2.0);
     }
-    found.extend(silent_services(context));
-    found
+    let is_slow = has_symptom == Some(true) && !context.has_requests();
+    found.extend(silent_services(
+        context,
+        symptoms,
+        has_errors == Some(true),
+        is_slow,
+    ));
+    (found, has_symptom)
 }
 
-/// Finds services whose regular metrics have all stopped.
-fn silent_services(context: &Context<'_>) -> Vec<Observation> {
+/// Finds services whose regular metrics have all stopped. If nothing else fails, a job has finished or the metrics are late.
+fn silent_services(
+    context: &Context<'_>,
+    symptoms: &[Observation],
+    has_errors: bool,
+    is_slow: bool,
+) -> Vec<Observation> {
+    let is_missed = |service: &Name| {
+        let strong = symptoms.iter().filter(|seen| seen.evidence.score >= NONE);
+        let failures = strong.filter_map(|seen| match seen.kind {
+            CauseKind::ServiceDown => Some(seen.service == *service),
+            CauseKind::Errors => Some(seen.service != *service),
+            _ => None,
+        });
+        failures.max().unwrap_or(has_errors)
+    };
     let Period { start, end } = context.question.incident;
     let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
     for (key, series) in &context.window.series {
@@ -157,10 +190,18 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
         evidence: Evidence {
             text: format!("{service} has sent no metrics since the onset."),
             query: format!("count({{job={}}})", service.quoted()),
-            score: SILENCE,
+            score: if is_slow || is_missed(service) {
+                SILENCE
+            } else {
+                RELATED
+            },
         },
         measure: None,
-        certainty: 1.0,
+        certainty: if is_missed(service) {
+            1.0
+        } else {
+            LOCATION_ONLY
+        },
         is_independent: false,
     };
     silent.map(observation).collect()

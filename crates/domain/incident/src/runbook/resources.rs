@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::metrics::{Shift, observation};
+use super::metrics::{LOCATION_ONLY, Shift, observation};
+use super::symptoms::AMBIGUOUS;
 use super::traces::Paths;
 use super::{Context, Observation};
 use crate::conventions::Quantity::{self, *};
+use crate::signals::has_word;
 use crate::statistics::{median, quantile, ramp, ratio};
 use crate::window::{Series, seconds};
 use crate::{CauseKind, Name, SECOND, SeriesKey};
@@ -28,6 +30,20 @@ pub(super) struct Resources {
     pub(super) idle: BTreeSet<Name>,
     /// Services whose processes stand still for a part of the time.
     pub(super) stalled: BTreeSet<Name>,
+}
+
+impl Resources {
+    /// Weakens the findings unless latency or errors have risen. `has_symptom` is `None` if no telemetry could show that.
+    pub(super) fn qualify(&mut self, has_symptom: Option<bool>) {
+        for seen in &mut self.observations {
+            match has_symptom {
+                Some(true) => {}
+                // This keeps the order, and stays below the score of "none of these".
+                Some(false) => seen.evidence.score *= 2.0 / (2.0 + seen.evidence.score),
+                None => seen.certainty = seen.certainty.min(LOCATION_ONLY),
+            }
+        }
+    }
 }
 
 pub(super) fn observe(context: &Context<'_>, paths: &Paths<'_>) -> Resources {
@@ -59,12 +75,22 @@ pub(super) fn observe(context: &Context<'_>, paths: &Paths<'_>) -> Resources {
             continue;
         };
         let mut seen = observation(context, resource.largest(), &shift, kind);
-        seen.evidence.score =
-            size * ramp(shift.surprise, 1.0, 2.0) * SUFFICIENT.max(2.0 * shift.surprise.ln());
+        let strength = match quantity {
+            HostCpu => HOST * SUFFICIENT,
+            _ => SUFFICIENT.max(2.0 * shift.surprise.ln()),
+        };
+        seen.evidence.score = size * ramp(shift.surprise, 1.0, 2.0) * strength;
+        if *quantity == CpuCores && resource.cores().is_none() {
+            seen.certainty = AMBIGUOUS;
+        }
+        let is_busy = resource.utilization(*quantity, shift.after) >= 0.5;
         if kind == CauseKind::CpuLoad && *quantity != HostCpu {
             found.idle.insert(seen.service.clone());
         }
-        if seen.evidence.score >= 1.5 || (kind == CauseKind::MemoryPressure && size >= 0.15) {
+        if is_busy
+            || seen.evidence.score >= 1.5
+            || (kind == CauseKind::MemoryPressure && size >= 0.15)
+        {
             doubtful.insert(seen.service.clone());
         }
         if seen.evidence.score >= 4.0 && kind != CauseKind::PoolExhaustion {
@@ -155,12 +181,8 @@ impl Resource<'_> {
             0.0
         };
         let (kind, size) = match quantity {
-            CpuShare => (CpuLoad, ramp(after, low, 0.7)),
-            CpuCores => (
-                CpuLoad,
-                ramp(after / self.limit(CpuLimit).max(1.0), low, 0.7),
-            ),
-            HostCpu => (CpuLoad, HOST * ramp(after, 0.8, 0.95)),
+            CpuShare | CpuCores => (CpuLoad, ramp(self.utilization(quantity, after), low, 0.7)),
+            HostCpu => (CpuLoad, ramp(after, 0.8, 0.95)),
             LoopDelay => (CpuLoad, ramp(rise, 0.05, 0.15) * covers(rise / 4.0)),
             Pauses => {
                 // A pause delays all requests in progress, and at least one.
@@ -194,6 +216,29 @@ impl Resource<'_> {
             None => 1.0,
         };
         Some((shift, kind, if rise > 0.0 { size * fit } else { 0.0 }))
+    }
+
+    /// Returns the used share of the CPU, or of one core if the limit is unknown; 0 for other quantities.
+    fn utilization(&self, quantity: Quantity, level: f64) -> f64 {
+        match quantity {
+            CpuShare => level,
+            CpuCores => level / self.cores().unwrap_or(1.0),
+            _ => 0.0,
+        }
+    }
+
+    /// Returns the number of cores that the process can use. Node.js and CPython run their code on one.
+    fn cores(&self) -> Option<f64> {
+        let mut keys = self.context.window.series.keys();
+        let is_serial = keys.any(|key| {
+            key.service == self.parts[0].0.service
+                && has_word(&key.metric, &["nodejs", "v8js", "cpython"])
+        });
+        let limits = [self.limit(CpuLimit), is_serial.into()];
+        limits
+            .into_iter()
+            .filter(|cores| *cores > 0.0)
+            .reduce(f64::min)
     }
 
     /// Returns the limit for the parts of this metric; 0 if it is unknown.

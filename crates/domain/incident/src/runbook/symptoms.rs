@@ -11,7 +11,7 @@ use crate::{CauseKind, Evidence, Name, Operation, RunbookStep, SpanKind};
 const INDEPENDENT_SHARE: f64 = 0.15;
 const INDEPENDENT_SCORE: f64 = 5.0;
 /// Certainty of a kind that has one likely alternative, and of one whose usual alternatives the metrics exclude.
-const AMBIGUOUS: f64 = 0.55;
+pub(super) const AMBIGUOUS: f64 = 0.55;
 const LIKELY: f64 = 0.85;
 
 /// An observation with the affected requests of the incident.
@@ -122,7 +122,9 @@ impl<'a> Symptoms<'a> {
         let kind = match (part.role, self.paths.callee(part), part.kind) {
             (Role::Gap(callee), ..) => return self.gap_owner(change, callee),
             (Role::Pause, callee, _) => return (callee.unwrap_or(caller), RetryStorm),
-            (Role::Unreached, Some(callee), _) => return (callee, ServiceDown),
+            (Role::Unreached | Role::Responded, Some(callee), _) => {
+                return (callee, self.failure_kind(change));
+            }
             (.., SpanKind::Statement | SpanKind::Dependency) if is_loop => RepeatedCalls,
             (.., SpanKind::Request | SpanKind::Internal) => SlowCode,
             (.., SpanKind::Statement) => SlowStatement,
@@ -132,6 +134,31 @@ impl<'a> Symptoms<'a> {
             (.., SpanKind::JobWait) => QueueBacklog,
         };
         (caller, kind)
+    }
+
+    fn failure_kind(&self, change: &Change<'a>) -> CauseKind {
+        let is_unreached =
+            change.part.role == Role::Unreached && self.paths.callee(&change.part).is_some();
+        match is_unreached && !self.is_late(change) {
+            true => CauseKind::ServiceDown,
+            false => CauseKind::Errors,
+        }
+    }
+
+    /// Whether the spans of the callee can still arrive for nine in ten of the calls that seem not to have reached it.
+    fn is_late(&self, Change { part, .. }: &Change<'a>) -> bool {
+        let (Role::Unreached, Some(callee)) = (part.role, self.paths.callee(part)) else {
+            return false;
+        };
+        let Context {
+            window, question, ..
+        } = self.context;
+        let (watermark, phase) = (
+            window.watermark(callee, question.incident.end),
+            &self.paths.phases[1],
+        );
+        let is_due = |usage: &&Usage| phase.requests[usage.request].span.end() < watermark;
+        10 * phase.usages(part).iter().filter(is_due).count() < phase.usages(part).len()
     }
 
     /// Decides between the network, a callee that accepts requests late, and a caller that reads responses late.
@@ -233,10 +260,8 @@ impl<'a> Symptoms<'a> {
             query: selector(change, " && status = error"),
             score: self.paths.score(change, has_failed) * (0.5 + new - old).min(1.0),
         })?;
-        let owner = match (part.role, self.paths.callee(part)) {
-            (Role::Unreached, Some(callee)) => (callee, CauseKind::ServiceDown),
-            (_, callee) => (callee.unwrap_or(&part.operation.service), CauseKind::Errors),
-        };
+        let service = self.paths.callee(part).unwrap_or(&part.operation.service);
+        let owner = (service, self.failure_kind(change));
         let mut symptom = self.symptom(change, owner, evidence, has_failed);
         // A call that fails although its callee succeeds is a timeout, whose cause can be further down.
         symptom.seen.is_independent =
@@ -306,7 +331,7 @@ impl<'a> Symptoms<'a> {
                 self.paths.endpoint.cloned(),
                 operation.clone(),
             )),
-            certainty: 1.0,
+            certainty: if self.is_late(change) { AMBIGUOUS } else { 1.0 },
             is_independent: false,
         };
         Symptom {

@@ -6,12 +6,16 @@ use super::Context;
 use super::critical_path::{Segment, Tree};
 use crate::statistics::{Share, percent, ratio, temper};
 use crate::window::Trace;
-use crate::{Exemplar, ExemplarSpan, Name, Operation, Outcome, Period, Span, SpanKind, Window};
+use crate::{
+    Exemplar, ExemplarSpan, Name, Operation, Outcome, Period, Span, SpanKind, Tag, Window,
+};
 
 /// Smallest increase that makes a part of a request slow, in microseconds.
 const MIN_INCREASE: f64 = 2_000.0;
 /// Added time that matters for the fastest and for the slowest requests, in microseconds. Between them, the latency must double.
 const NOTICEABLE: [f64; 2] = [20_000.0, 100_000.0];
+/// Largest number of parts that are compared, because each comparison visits all requests.
+const MAX_PARTS: usize = 200;
 /// Score from which a part counts as changed.
 pub(super) const CHANGED: f64 = 3.0;
 
@@ -24,8 +28,10 @@ pub(super) enum Role<'a> {
     Gap(&'a Name),
     /// Pause between a failed call and its retry.
     Pause,
-    /// Failed call without spans of the callee.
+    /// Failed call without spans of the callee, and without its response.
     Unreached,
+    /// Failed call with a response of the callee, but without its spans.
+    Responded,
 }
 
 /// A part of the critical path.
@@ -131,7 +137,14 @@ impl<'a> Phase<'a> {
         let role = match segment.callee {
             Some(callee) => Role::Gap(&callee.operation.service),
             None if span.kind == SpanKind::Dependency && segment.is_first_failure => {
-                Role::Unreached
+                // A proxy sends these statuses in place of a callee that is down.
+                let is_response = |(tag, status): &(Tag, Name)| {
+                    *tag == Tag::Status && !["502", "503", "504"].contains(&&**status)
+                };
+                match span.tags.iter().any(is_response) {
+                    true => Role::Responded,
+                    false => Role::Unreached,
+                }
             }
             None => Role::Own,
         };
@@ -237,6 +250,10 @@ impl<'a> Paths<'a> {
             }
         }
         let mut parts: Vec<_> = phases[1].parts.keys().copied().collect();
+        // A failure counts as one second, because it can be immediate.
+        let cost = |usage: &Usage| usage.time + 1e6 * f64::from(usage.has_failed);
+        parts.sort_by_cached_key(|part| (-phases[1].mean(part, cost) as i64, *part));
+        parts.truncate(MAX_PARTS);
         parts.sort_unstable();
         let mut paths = Self {
             endpoint,
@@ -334,7 +351,7 @@ impl<'a> Paths<'a> {
         match part.role {
             Role::Gap(callee) => Some(callee),
             Role::Own => None,
-            Role::Pause | Role::Unreached => *self.callees.get(part.operation)?,
+            Role::Pause | Role::Unreached | Role::Responded => *self.callees.get(part.operation)?,
         }
     }
 
@@ -383,7 +400,7 @@ impl<'a> Paths<'a> {
     pub(super) fn describe(&self) -> String {
         let class = |Change { part, .. }: &Change<'_>| match (part.role, part.kind) {
             (Role::Own, SpanKind::Statement) => 0,
-            (Role::Own | Role::Unreached, SpanKind::Dependency) => 1,
+            (Role::Own | Role::Unreached | Role::Responded, SpanKind::Dependency) => 1,
             (Role::Own, SpanKind::Request | SpanKind::Internal) => 3,
             _ => 2,
         };

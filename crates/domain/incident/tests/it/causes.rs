@@ -303,3 +303,136 @@ fn a_database_outage_is_not_blamed_on_the_clients_whose_keys_cannot_be_checked()
             .all(|cause| cause.kind != GreedyClient)
     );
 }
+
+/// Returns an edit that adds metrics of `shop`, each with its levels before and after the onset.
+fn levels(metrics: &[(&str, f64, f64)]) -> impl Fn(i64, &mut Batch) {
+    move |at, batch| {
+        for (name, old, new) in metrics {
+            let value = if at < ONSET { *old } else { *new };
+            batch.points.push(point("shop", name, at, value));
+        }
+    }
+}
+
+/// Returns the kind of the cause, and whether its confidence is high.
+fn finding(incident: &Incident) -> Option<(CauseKind, bool)> {
+    let cause = incident.cause.as_ref()?;
+    Some((cause.kind, cause.confidence > 0.7))
+}
+
+#[test]
+fn ids_in_span_names_do_not_multiply_the_parts() {
+    for (kind, text) in [
+        (SpanKind::Internal, "Slow code in shop: render {id} "),
+        (SpanKind::Statement, "Checked values: 39"),
+    ] {
+        let name = |span: &Span| format!("render {}?token=a", span.start).into();
+        let rename = |span: &mut Span| (span.kind, span.operation.name) = (kind, name(span));
+        let incident = incident(|it| it.statement = 80, spans(|span| span.id == 4, rename));
+        assert_contains(&report::plain(&incident), text);
+    }
+}
+
+#[test]
+fn without_traces_a_resource_needs_a_symptom() {
+    for (other, expected) in [
+        (("latency", 0.1, 0.5), Some((CpuLoad, true))),
+        (("latency", 0.1, 0.1), None),
+        (("error_budget", 0.1, 0.5), Some((CpuLoad, false))),
+    ] {
+        let edit = |at, batch: &mut Batch| {
+            batch.spans.clear();
+            levels(&[("process.cpu.utilization", 0.1, 0.7), other])(at, batch);
+        };
+        let incident = incident(|_| {}, edit);
+        assert_eq!(finding(&incident), expected);
+        assert_eq!(incident.services[0], "shop");
+    }
+}
+
+#[test]
+fn cpu_time_counts_against_the_cores_that_the_process_can_use() {
+    let limit = ("k8s.container.cpu_limit", 0.25, 0.25);
+    for (old, new, other, expected) in [
+        (0.05, 0.25, limit, (CpuLoad, true)),
+        (0.25, 0.25, limit, (SlowCode, false)),
+        (0.1, 0.8, ("unknown", 1.0, 1.0), (CpuLoad, false)),
+        (0.1, 0.8, ("v8js.gc.duration", 0.0, 0.0), (CpuLoad, true)),
+    ] {
+        let metrics = [("container.cpu.usage", old, new), other];
+        let incident = incident(|it| it.code = 80, levels(&metrics));
+        assert_eq!(finding(&incident), Some(expected), "{metrics:?}");
+    }
+}
+
+#[test]
+fn the_cpu_of_the_host_does_not_explain_a_symptom() {
+    let idle = |at, batch: &mut Batch| {
+        levels(&[("system.cpu.utilization", 0.999, 0.0)])(at, batch);
+        batch.points[1].key.labels = "idle".into();
+    };
+    assert_cause(&incident(|it| it.code = 80, idle), SlowCode, "shop");
+}
+
+#[test]
+fn a_callee_that_responds_or_reports_late_is_not_down() {
+    for (status, delay, expected) in [
+        ("500", 0, (Errors, true)),
+        ("503", 0, (ServiceDown, true)),
+        ("503", 40, (Errors, false)),
+    ] {
+        let mut window = Window::new(WindowConfig::default());
+        for (at, mut batch) in (0..).zip(batches(|it| it.outcome = Outcome::Failure)) {
+            window.advance((at + 1 + delay) * SECOND);
+            if at >= ONSET {
+                batch.spans.retain(|span| span.id < 3);
+                batch.points.clear();
+                let tag = |span: &mut Span| span.tags = vec![(Tag::Status, status.into())];
+                batch.spans.iter_mut().for_each(tag);
+            }
+            window.add(batch);
+        }
+        window.advance(END * SECOND);
+        assert_eq!(finding(&explain(&window)), Some(expected), "{status}");
+    }
+}
+
+#[test]
+fn a_call_to_another_service_is_no_retry() {
+    let calls = |at, batch: &mut Batch| {
+        let (pause, mut others) = (if at < ONSET { 20_000 } else { 200_000 }, Vec::new());
+        for span in &mut batch.spans {
+            if span.id == 1 {
+                span.duration += pause;
+            } else if span.id == 2 {
+                let mut other = span.clone();
+                (other.id, other.start, other.operation.name) =
+                    (9, span.start + pause, "bank".into());
+                others.push(other);
+                span.outcome = Outcome::Failure;
+            }
+        }
+        batch.spans.extend(others);
+    };
+    assert_cause(&incident(|_| {}, calls), SlowCode, "web");
+}
+
+#[test]
+fn a_new_process_during_a_surge_is_no_greedy_client() {
+    for (tag, kind) in [(Tag::Other, GreedyClient), (Tag::Resource, TrafficSurge)] {
+        let surge = |it: &mut Request| {
+            (it.statement, it.weight, it.tags) = (80, 5.0, vec![(tag, "name=new".into())]);
+        };
+        assert_cause(&incident(surge, |_, _| {}), kind, "shop");
+    }
+}
+
+#[test]
+fn a_finished_job_is_no_outage() {
+    let job = |at, batch: &mut Batch| {
+        batch.spans.clear();
+        let last = point("job", "threads", at, 1.0);
+        batch.points.extend((at < ONSET).then_some(last));
+    };
+    assert_eq!(finding(&incident(|_| {}, job)), None);
+}

@@ -121,6 +121,17 @@ fn spans_keep_sql_peers_and_plain_attributes_but_no_secrets() {
 }
 
 #[test]
+fn a_call_keeps_its_error_status_but_no_ids_and_a_resource_has_its_own_tag() {
+    let json = br#"{"resourceSpans": [{"resource": {"attributes": [{"key": "zone", "value": {"stringValue": "a"}}]}, "scopeSpans": [{"spans": [
+        {"kind": 2}, {"kind": 3, "name": "GET /7?token=x", "attributes": [{"key": "http.status_code", "value": {"intValue": 500}},
+            {"key": "server.address", "value": {"stringValue": "10.0.0.1"}}]}]}]}]}"#;
+    let spans = Encoding::Json.decode(Signal::Traces, json).unwrap().spans;
+    assert_eq!(spans[0].tags, [(Tag::Resource, "zone=a".into())]);
+    assert_eq!(spans[1].tags, [(Tag::Status, "500".into())]);
+    assert_eq!(&*spans[1].operation.name, "GET /{id} 10.0.0.1");
+}
+
+#[test]
 fn null_in_json_is_the_default_value() {
     let json = br#"{"resourceLogs": null, "resourceSpans": [{"resource": {"attributes": null}, "scopeSpans": [{"spans": null},
         {"spans": [{"traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": null, "attributes": null}]}]}]}"#;

@@ -3,6 +3,7 @@
 use super::decode::{scalar, text};
 use super::messages::KeyValue;
 use crate::signals::has_word;
+use crate::window::without_ids;
 use crate::{Name, Tag};
 
 /// Largest number of further attributes of a span, and of its resource.
@@ -30,8 +31,8 @@ const SQL_VERBS: &[&str] = &[
 ];
 
 /// Lists the attributes without a [`Tag`] of their own that can separate slow requests from normal ones.
-pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, Name)> {
-    let tag = |attribute: &KeyValue| {
+pub(super) fn comparable(attributes: &[KeyValue], tag: Tag) -> impl Iterator<Item = (Tag, Name)> {
+    let tag = move |attribute: &KeyValue| {
         let key = attribute.key.as_str();
         let is_ignored = IGNORED.iter().any(|start| key.starts_with(start)) && !KEPT.contains(&key);
         let is_plain = key
@@ -42,8 +43,7 @@ pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, 
         }
         let value = scalar(attribute.value.as_ref()?)?;
         let is_short = (1..=MAX_BYTES).contains(&value.len());
-        (is_short && !value.contains(['@', '=']))
-            .then(|| (Tag::Other, format!("{key}={value}").into()))
+        (is_short && !value.contains(['@', '='])).then(|| (tag, format!("{key}={value}").into()))
     };
     attributes.iter().filter_map(tag).take(MAX_ATTRIBUTES)
 }
@@ -61,8 +61,9 @@ fn first<'a>(attributes: &'a [KeyValue], keys: &[&str]) -> Option<&'a str> {
     keys.iter().find_map(|key| text(attributes, key))
 }
 
-/// Returns the name of a call with the address of its peer.
+/// Returns the name of a call without ids, and with the address of its peer.
 pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
+    let name = without_ids(&name.into());
     let is_port =
         |attribute: &&KeyValue| ["server.port", "net.peer.port"].contains(&&*attribute.key);
     let port = attributes
@@ -78,7 +79,7 @@ pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
         (Some(peer), ..) | (_, Some(peer), ..) | (.., Some(peer)) => {
             format!("{name} {peer}").into()
         }
-        _ => name.into(),
+        _ => name,
     }
 }
 

@@ -62,7 +62,7 @@ impl Process {
                 Tag::Instance => instance.map(Name::from),
                 _ => text(attributes, tag.attribute()).map(Name::from),
             }),
-            others: comparable(attributes).collect(),
+            others: comparable(attributes, Tag::Resource).collect(),
         }
     }
 
@@ -122,7 +122,13 @@ impl Process {
             }
             tags.extend_from_slice(&self.others);
         }
-        tags.extend(comparable(attributes));
+        if kind == SpanKind::Dependency {
+            let keys = [Tag::Status.attribute(), "http.status_code"];
+            let status = keys.iter().find_map(|key| scalar(value(attributes, key)?));
+            let status = status.filter(|status| status.starts_with(['4', '5']));
+            tags.extend(status.map(|status| (Tag::Status, status.into())));
+        }
+        tags.extend(comparable(attributes, Tag::Other));
         tags.shrink_to_fit();
         tags
     }
