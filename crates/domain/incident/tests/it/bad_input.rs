@@ -124,7 +124,7 @@ fn sampling_keeps_the_memory_limit_the_counts_and_rare_slow_requests() {
 fn a_window_that_cannot_sample_is_full_until_traces_expire() {
     let mut window = small_window();
     let spans = (1..9_000).map(|n| Span {
-        kind: SpanKind::Internal,
+        kind: SpanKind::Statement,
         ..Span::request(n, Operation::new("s", &n.to_string()), 0, 1)
     });
     window.add(Batch {
