@@ -245,7 +245,7 @@ fn round_trips(paths: &Paths<'_>, symptom: &Symptom<'_>) -> Option<Observation> 
         millis(least),
         millis(most)
     );
-    (symptom.seen.kind == CauseKind::SlowStatement && delays.len() >= 6 && most <= 2.5 * least)
+    (symptom.seen.kind == CauseKind::SlowStatement && delays.len() >= 4 && most <= 2.5 * least)
         .then(|| {
             explanation(
                 symptom,

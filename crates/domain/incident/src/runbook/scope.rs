@@ -137,9 +137,11 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
         let was_dominant = ratio(rates[0], total[0]) > 0.8;
         let is_surge =
             relative >= MIN_GROWTH && share >= MIN_SHARE && !was_dominant && amplification < 1.5;
+        // A client that only has a new identity, as when its key cannot be checked, adds no requests.
+        let is_additional = total[1] - total[0] >= (rates[1] - rates[0]) / 4.0;
         let score = 3.0 + relative.ln();
         let (kind, score) = match group.0 {
-            Tag::Client if is_surge => (CauseKind::GreedyClient, score),
+            Tag::Client if is_surge && is_additional => (CauseKind::GreedyClient, score),
             Tag::Other if is_surge && outside >= 1.5 => (CauseKind::GreedyClient, score),
             Tag::Sku if is_surge => (CauseKind::HotSku, score),
             Tag::Feature if is_surge => (CauseKind::ExpensiveFeature, score),
