@@ -13,6 +13,8 @@ const INDEPENDENT_SCORE: f64 = 5.0;
 /// Certainty of a kind that has one likely alternative, and of one whose usual alternatives the metrics exclude.
 pub(super) const AMBIGUOUS: f64 = 0.55;
 const LIKELY: f64 = 0.85;
+/// Certainty of a kind that nothing measures, and whose alternatives the metrics exclude only in part.
+const BY_EXCLUSION: f64 = 0.7;
 
 /// An observation with the affected requests of the incident.
 pub(super) struct Symptom<'a> {
@@ -211,6 +213,8 @@ impl<'a> Symptoms<'a> {
             (CauseKind::SlowCode, _) if change.score >= CHANGED && self.keeps_growing(change) => {
                 seen.certainty = AMBIGUOUS;
             }
+            // A callee can be late without using its CPU, for example behind an interpreter lock or with all workers waiting.
+            (CauseKind::NetworkDelay, _) if !is_own => seen.certainty = BY_EXCLUSION,
             (CauseKind::SlowCode | CauseKind::NetworkDelay, _) => {
                 seen.certainty = if is_idle { LIKELY } else { AMBIGUOUS }
             }

@@ -109,9 +109,10 @@ fn a_gap_is_the_network_only_if_the_metrics_of_the_callee_show_that_it_is_idle()
         );
         let cause = incident.cause.unwrap();
         assert_eq!(
-            (cause.confidence > 0.7, cause.subject.contains("too busy")),
+            (cause.confidence > 0.6, cause.subject.contains("too busy")),
             (is_sure, !is_sure)
         );
+        assert!(cause.confidence < 0.7, "nothing has measured the network");
         assert!(cause.kind == NetworkDelay && cause.service_confidence > 0.9);
     }
 }
