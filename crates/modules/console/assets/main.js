@@ -1,5 +1,5 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
-import { api, caller, can, connection, hasStatus, identify, signOut, useKey } from "./lib/api.js";
+import { caller, can, connection, hasStatus, identify, signOut, useKey } from "./lib/api.js";
 import { fill, h, icon } from "./lib/dom.js";
 import { field, formDialog, hasInput, input } from "./lib/forms.js";
 import { href, View } from "./lib/router.js";
@@ -129,7 +129,8 @@ connection.addEventListener("offline", () => {
   if (!offline.hasChildNodes()) fill(offline, notice("warn", "The server cannot be reached. Reconnecting…"));
 });
 connection.addEventListener("online", () => fill(offline));
-setInterval(() => offline.hasChildNodes() && api.get("/healthz").catch(() => {}), 2000);
+const reconnect = () => fetch("/healthz", { cache: "no-store" }).then(() => fill(offline));
+setInterval(() => offline.hasChildNodes() && reconnect().catch(() => {}), 2000);
 
 window.addEventListener("hashchange", async () => {
   await show();
