@@ -120,6 +120,7 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
     let mut needs = BTreeSet::from([Postgres, NEXTEST]);
     for package in packages {
         match *package {
+            "stanchion-incident" => needs.extend([Debian("xz", "xz-utils")]),
             "stanchion" => {
                 needs.extend([REDIS, SERVERS, BROKERS, ASSEMBLER, TOOLS].concat());
                 needs.extend(SLOW_TOOLS.iter().filter(|_| with_slow_tests));

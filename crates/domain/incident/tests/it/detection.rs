@@ -200,6 +200,7 @@ fn names_with_ids_form_one_endpoint_that_can_be_excluded() {
 
 /// The recordings are not in the repository. Without `STANCHION_DATA`, this test checks nothing.
 #[test]
+#[ignore = "needs xz"]
 fn each_recorded_fault_opens_one_incident() {
     let Some(data) = std::env::var_os("STANCHION_DATA") else {
         return;

@@ -9,6 +9,7 @@ use stanchion_incident::*;
 use stanchion_testkit::{TempDir, assert_contains};
 
 #[test]
+#[ignore = "needs xz"]
 fn each_recording_has_its_cause_with_and_without_the_onset() {
     let Some(data) = std::env::var_os("STANCHION_DATA").map(PathBuf::from) else {
         return;
