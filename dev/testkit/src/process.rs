@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use stanchion_kernel::Clock;
 use tempfile::TempDir;
 
-use crate::eventually;
+use crate::{environment, eventually};
 
 // Kills the child if the test process was killed. The start time (field 22) distinguishes the child from a later
 // process with the same id. The name in field 2 can contain spaces, so that fields are counted after its parenthesis.
@@ -33,11 +33,14 @@ pub struct Process {
 impl Process {
     /// Prepares a process for the binary at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its input is empty.
     ///
+    /// It inherits only the variables that locate tools and test data, so that a developer's `RUST_LOG`, `PGHOST` or `STANCHION_CONFIG`
+    /// cannot change the result of a test.
+    ///
     /// # Panics
     /// If the temporary directory cannot be created.
     #[must_use]
     pub fn new(path: impl AsRef<OsStr>) -> Self {
-        let mut command = Command::new(path);
+        let mut command = environment::command(path);
         command.stdin(Stdio::null());
         let directory = TempDir::new().expect("a temporary directory can be made");
         Self { command, directory }
@@ -132,7 +135,7 @@ impl Process {
 }
 
 fn watch(pid: u32) -> Child {
-    Command::new("sh")
+    environment::command("sh")
         .args(["-c", WATCHDOG, "watchdog", &pid.to_string()])
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
@@ -217,6 +220,16 @@ impl Running {
             );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
+    }
+
+    /// Waits until the process ends, in a test without an async runtime.
+    ///
+    /// # Panics
+    /// Like [`Running::wait`].
+    pub fn wait_blocking(&self, deadline: Duration) -> ExitStatus {
+        let mut runtime = tokio::runtime::Builder::new_current_thread();
+        let runtime = runtime.enable_time().build().expect("a runtime");
+        runtime.block_on(self.wait(deadline))
     }
 
     /// Kills the process with SIGKILL and waits until it has ended.

@@ -15,6 +15,7 @@ impl SqliteFile {
     /// If the directory cannot be created.
     #[must_use]
     pub fn temporary() -> Self {
+        crate::environment::raise_open_files();
         Self(TempDir::new().expect("a temporary directory"))
     }
 

@@ -1,6 +1,32 @@
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
+use tokio::sync::oneshot;
+
+/// Time that the last check of [`eventually`] may take beyond the deadline.
+const LAST_CHECK: Duration = Duration::from_secs(60);
+
+/// Waits for a future that would never end if the code under test were wrong, such as the next connection of a listener.
+///
+/// The deadline is real time, also with tokio's paused clock, where `tokio::time::timeout` would expire as soon as the test waits for I/O.
+///
+/// # Panics
+/// If the deadline has passed. The message contains the name.
+pub async fn within<T>(name: &str, deadline: Duration, future: impl Future<Output = T>) -> T {
+    let (expire, expired) = oneshot::channel();
+    let (_waiting, returned) = mpsc::channel::<()>();
+    std::thread::spawn(move || {
+        if returned.recv_timeout(deadline) == Err(RecvTimeoutError::Timeout) {
+            let _returned_meanwhile = expire.send(());
+        }
+    });
+    tokio::select! {
+        biased;
+        output = future => output,
+        _ = expired => panic!("timeout after {deadline:?}: {name}"),
+    }
+}
 
 /// Keeps a fault going for a fixed time. Tests wait for a condition everywhere else.
 ///
@@ -15,7 +41,7 @@ pub async fn hold(name: &str, how_long: Duration) {
 /// The deadline is real time, also with tokio's paused clock.
 ///
 /// # Panics
-/// If the deadline has passed. The message contains the name.
+/// If the deadline has passed, also if a check hangs. The message contains the name.
 pub async fn eventually<F, Fut>(name: &str, deadline: Duration, mut condition: F)
 where
     F: FnMut() -> Fut,
@@ -24,13 +50,13 @@ where
     let clock = Clock::system();
     let start = clock.monotonic();
     let mut pause = Duration::from_millis(1);
-    loop {
-        if condition().await {
-            return;
+    let checks = async {
+        while !condition().await {
+            let waited = clock.monotonic().saturating_sub(start);
+            assert!(waited < deadline, "timeout after {waited:?}: {name}");
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(Duration::from_millis(20));
         }
-        let waited = clock.monotonic().saturating_sub(start);
-        assert!(waited < deadline, "timeout after {waited:?}: {name}");
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(Duration::from_millis(20));
-    }
+    };
+    within(name, deadline + LAST_CHECK, checks).await;
 }

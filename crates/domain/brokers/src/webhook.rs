@@ -41,7 +41,7 @@ impl Sender for Webhook {
 
 impl Webhook {
     pub(crate) fn new(url: &Url, settings: &Settings) -> Result<Self, BrokerError> {
-        let client = Client::builder()
+        let client = stanchion_http_client::for_url(url.as_str())
             .redirect(redirect::Policy::none())
             .user_agent(concat!("Stanchion/", env!("CARGO_PKG_VERSION")))
             .timeout(TIMEOUT);

@@ -133,9 +133,8 @@ struct Forwarder {
 
 impl Forwarder {
     fn new(url: ServerUrl, key: Option<Secret>) -> reqwest::Result<Self> {
-        let client = reqwest::Client::builder()
+        let client = stanchion_http_client::for_url(url.reveal())
             .timeout(INTERVAL / 2)
-            .no_proxy()
             .build()?;
         Ok(Self {
             client,

@@ -76,10 +76,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 }
 
 async fn exposition(url: &str, is_own: bool, key: Option<String>) -> anyhow::Result<String> {
-    let client = reqwest::Client::builder()
-        // The certificate has the public name of the server, and not its address on this machine.
-        .tls_danger_accept_invalid_certs(is_own)
-        .build()?;
+    let client = super::servers::client(url, is_own).build()?;
     let mut request = client.get(url);
     if let Some(key) = super::servers::key_or_file(key) {
         request = request.bearer_auth(key);

@@ -29,12 +29,8 @@ pub(crate) async fn run(
         Some(url) => (url.clone(), false),
         None => (own_url(&load()?.server) + "/readyz", true),
     };
-    let client = reqwest::Client::builder()
+    let client = super::servers::client(&url, is_own)
         .timeout(Duration::from_millis(arguments.timeout_ms))
-        // The certificate has the public name of the server, and not its address on this machine.
-        .tls_danger_accept_invalid_certs(is_own)
-        // The server runs in the same container, so proxies of the environment do not apply.
-        .no_proxy()
         .build()?;
     let response = client.get(&url).send().await;
     let response = response.with_context(|| format!("no response from {url}"))?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::future::join_all;
-use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
+use reqwest::{Client, ClientBuilder, Method, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
 use stanchion_web::HttpConfig;
 
@@ -34,8 +34,8 @@ impl ServerArguments {
 }
 
 pub(super) struct Servers {
-    client: Client,
-    urls: Vec<Url>,
+    /// A client for each URL, because only some of them may be behind a proxy.
+    servers: Vec<(Url, Client)>,
     key: String,
 }
 
@@ -77,17 +77,19 @@ impl Servers {
         let key = key_or_file(key).context(
             "an API key with the scope `ops` is required: set STANCHION_KEY, STANCHION_KEY_FILE or --key",
         )?;
-        let mut client = Client::builder().timeout(TIMEOUT).no_proxy();
-        if urls.is_empty() {
-            // The certificate has the public name of the server, and not its address on this machine.
-            client = client.tls_danger_accept_invalid_certs(true);
+        let is_own = urls.is_empty();
+        if is_own {
             urls.push(own_url(own).parse()?);
         }
-        Ok(Self {
-            client: client.build()?,
-            urls,
-            key,
-        })
+        let with_client = |url: Url| {
+            let client = client(url.as_str(), is_own).timeout(TIMEOUT);
+            anyhow::Ok((url, client.build()?))
+        };
+        let servers = urls
+            .into_iter()
+            .map(with_client)
+            .collect::<Result<_, _>>()?;
+        Ok(Self { servers, key })
     }
 
     /// Sends a request to a single server, and returns the body of a successful response.
@@ -122,17 +124,14 @@ impl Servers {
         query: &[(&str, Option<&str>)],
         body: Option<&Value>,
     ) -> Vec<Response> {
-        let send = async |base: &Url| {
+        let send = async |(base, client): &(Url, Client)| {
             let mut url = base.clone();
             url.set_path(&format!("{}/v1/{path}", base.path().trim_end_matches('/')));
             let query = query
                 .iter()
                 .filter_map(|(name, value)| Some((name, (*value)?)));
             url.query_pairs_mut().extend_pairs(query);
-            let mut request = self
-                .client
-                .request(method.clone(), url)
-                .bearer_auth(&self.key);
+            let mut request = client.request(method.clone(), url).bearer_auth(&self.key);
             if let Some(body) = body {
                 request = request.json(body);
             }
@@ -149,7 +148,16 @@ impl Servers {
                 body,
             }
         };
-        join_all(self.urls.iter().map(send)).await
+        join_all(self.servers.iter().map(send)).await
+    }
+}
+
+/// Prepares a client for a server. `is_own` means that it runs on this machine, with this configuration.
+pub(super) fn client(url: &str, is_own: bool) -> ClientBuilder {
+    match is_own {
+        // The certificate has the public name of the server, and not its address on this machine.
+        true => stanchion_http_client::direct().tls_danger_accept_invalid_certs(true),
+        false => stanchion_http_client::for_url(url),
     }
 }
 

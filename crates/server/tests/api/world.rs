@@ -21,7 +21,7 @@ use stanchion_limits_api::BackendWord;
 use stanchion_shop::{CacheSection, CatalogCache};
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, TempDir, eventually};
+use stanchion_testkit::{Database, Postgres, SqliteFile, TempDir, eventually, http_builder};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
@@ -55,7 +55,7 @@ pub(crate) struct Options {
 
 /// Location of the database, which is deleted on drop.
 enum Home {
-    Directory(#[expect(dead_code, reason = "kept for its drop")] TempDir),
+    File(#[expect(dead_code, reason = "kept for its drop")] SqliteFile),
     Postgres(#[expect(dead_code, reason = "kept for its drop")] Database),
     Elsewhere,
 }
@@ -325,10 +325,8 @@ impl Drop for World {
 
 /// HTTP client without redirects and proxies.
 pub(crate) fn client() -> reqwest::ClientBuilder {
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
+    http_builder()
         .timeout(SOON)
-        .no_proxy()
         .resolve("localhost", SocketAddr::from(([127, 0, 0, 1], 0)))
         .redirect(reqwest::redirect::Policy::none())
 }
@@ -414,11 +412,8 @@ async fn database(on_postgres: bool) -> (String, Home) {
         let database = server.database("http", migrate).await;
         (database.url().to_owned(), Home::Postgres(database))
     } else {
-        let directory = TempDir::new().unwrap();
-        (
-            format!("sqlite:{}", directory.path().join("shop.db").display()),
-            Home::Directory(directory),
-        )
+        let file = SqliteFile::temporary();
+        (file.url(), Home::File(file))
     }
 }
 

@@ -4,6 +4,7 @@
 mod brokers;
 mod downloads;
 mod imports;
+mod proxies;
 mod settings;
 pub(crate) mod shop;
 mod webhooks;

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span};
 use stanchion_kernel::Clock;
-use stanchion_testkit::{Postgres, PostgresOptions, Process, assert_contains, eventually};
+use stanchion_testkit::{
+    Postgres, PostgresOptions, Process, assert_contains, eventually, http_builder, http_client,
+};
 
 use crate::events::shop::{SECRET, Webhook};
 use crate::process::{Arguments as _, DEADLINE, fail, new_key, succeed};
@@ -52,7 +54,7 @@ impl Receiver {
         media_type: &str,
         body: impl Into<Body>,
     ) -> RequestBuilder {
-        let request = Client::new().post(format!("{}/v1/traces", self.url));
+        let request = http_client().post(format!("{}/v1/traces", self.url));
         let request = request.header("content-type", media_type);
         request.bearer_auth(key).body(body)
     }
@@ -119,7 +121,7 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
     );
     let message = gzip(&shift(30));
     let frame = [&[1][..], &(message.len() as u32).to_be_bytes(), &message].concat();
-    let client = Client::builder().http2_prior_knowledge().build().unwrap();
+    let client = http_builder().http2_prior_knowledge().build().unwrap();
     let call = |key: &str| {
         let request = client
             .post(format!("{}{}", receiver.url, Signal::Traces.grpc_path()))

@@ -1,7 +1,7 @@
 //! Logs and metrics of a running server.
 
 use serde_json::Value;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, http_client};
 
 use crate::server::{Fetch as _, Server};
 use crate::site::Site;
@@ -53,7 +53,10 @@ async fn metrics_can_have_a_separate_listener() {
     let url = line.split_whitespace().last().expect("a URL");
     let exposition = metrics_at(url).await;
     assert_contains(&exposition, "stanchion_build_info");
-    let ready = reqwest::get(url.replace("/metrics", "/readyz")).await;
+    let ready = http_client()
+        .get(url.replace("/metrics", "/readyz"))
+        .send()
+        .await;
     assert_eq!(ready.expect("a response").status(), 200);
     server.stop().await;
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::Value;
 use stanchion_testkit::{Process, Running, TempDir};
 
-/// Timeout for each step. It is long enough for a busy machine.
-pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
 
 /// The binary with the SQLite database `shop.db` in `directory`, without rate limits and without a delay of its shutdown.
 pub(crate) fn stanchion(directory: &Path) -> Process {
@@ -20,6 +20,8 @@ pub(crate) fn stanchion(directory: &Path) -> Process {
 pub(crate) fn configured(process: Process, directory: &Path) -> Process {
     process
         .cwd(directory)
+        // Nothing listens there, so every test also shows that requests for loopback bypass a proxy.
+        .env("ALL_PROXY", "http://127.0.0.1:1")
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
         .env("STANCHION_LIMITER__ENABLED", "false")
         .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "0")

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::Client;
-use stanchion_testkit::{TempDir, hold};
+use stanchion_testkit::{TempDir, hold, http_builder, http_client};
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::process::{DEADLINE, terminate};
@@ -36,7 +36,7 @@ struct Balancer {
 
 impl Balancer {
     async fn check(&self) {
-        let client = Client::new();
+        let client = http_client();
         let mut checks = pace(CHECK);
         while !self.has_ended.load(Ordering::Relaxed) {
             let servers = self.servers.lock().expect("no panic").clone();
@@ -101,8 +101,8 @@ async fn a_rolling_restart_fails_no_request() {
     }
     let clients = (0..CLIENTS).map(|n| {
         let client = match n % 2 {
-            0 => Client::builder().http1_only(),
-            _ => Client::builder().http2_prior_knowledge(),
+            0 => http_builder().http1_only(),
+            _ => http_builder().http2_prior_knowledge(),
         };
         let (client, balancer) = (client.build().expect("a client"), Arc::clone(&balancer));
         tokio::spawn(async move { balancer.send_requests(client).await })

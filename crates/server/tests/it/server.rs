@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, Running, eventually};
+use stanchion_testkit::{Process, Running, eventually, http_client};
 use stanchion_web::auth::Scope;
 
 use crate::process::{Arguments as _, DEADLINE, assert_exit, new_key, stanchion};
@@ -26,8 +26,6 @@ pub(crate) fn serve(directory: &Path) -> Process {
 impl Server {
     /// Starts `process` and waits until it has printed its address.
     pub(crate) async fn start(process: Process) -> Self {
-        // The client supports TLS, which needs a cryptography provider.
-        let _ = rustls::crypto::ring::default_provider().install_default();
         let running = process.start();
         let greeting = running.wait_for_line("Stanchion ", DEADLINE).await;
         let base = greeting.rsplit(' ').next().expect("a URL");
@@ -38,7 +36,7 @@ impl Server {
             running,
             base,
             key: String::new(),
-            client: Client::new(),
+            client: http_client(),
         }
     }
 

@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use reqwest::{Client, Method};
+use reqwest::Method;
 use serde_json::json;
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
     Postgres, Process, Redis, RedisOptions, assert_contains, assert_lacks, eventually, free_port,
+    http_builder,
 };
 
 use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
@@ -214,7 +215,7 @@ async fn the_service_for_envoy_listens_on_its_configured_address() {
             "[{ domain = 'shop', entries = [{ key = 'remote_address' }], limit = 'anonymous' }]",
         );
     let server = Server::start(process).await;
-    let client = Client::builder()
+    let client = http_builder()
         .http2_prior_knowledge()
         .timeout(Duration::from_secs(10));
     let client = client.build().expect("a client");

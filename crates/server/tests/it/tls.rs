@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
-use reqwest::{Client, Response};
-use stanchion_testkit::{Certificate, Process, TempDir, assert_contains, eventually, free_port};
+use reqwest::Response;
+use stanchion_testkit::{
+    Certificate, Process, TempDir, assert_contains, eventually, free_port, http_builder,
+};
 
 use crate::process::{DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
@@ -25,8 +27,8 @@ fn with_tls(directory: &Path, port: u16) -> Process {
 /// Sends a request to a server that must have the certificate.
 async fn get(server: &Server, certificate: &Certificate, path: &str) -> reqwest::Result<Response> {
     let authority = reqwest::Certificate::from_pem(certificate.authority.as_bytes());
-    let client = Client::builder().tls_certs_only([authority.expect("a certificate")]);
-    let client = client.no_proxy().build().expect("a client");
+    let client = http_builder().tls_certs_only([authority.expect("a certificate")]);
+    let client = client.build().expect("a client");
     client.get(format!("{}{path}", server.base)).send().await
 }
 

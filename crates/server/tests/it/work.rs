@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, eventually, http_client};
 
 use crate::process::{DEADLINE, assert_exit, stanchion, succeed, terminate};
 use crate::site::Site;
@@ -16,9 +16,8 @@ pub(crate) fn work(directory: &Path) -> Process {
 
 /// Reads the metrics at the URL at the end of a line of output.
 pub(crate) async fn metrics_at(line: &str) -> String {
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let url = line.split_whitespace().last().expect("a URL");
-    let response = reqwest::get(url).await.expect("a response");
+    let response = http_client().get(url).send().await.expect("a response");
     response.text().await.expect("a body")
 }
 

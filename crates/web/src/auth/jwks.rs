@@ -91,7 +91,10 @@ impl Jwks {
         clock: Clock,
     ) -> Result<Self, JwksError> {
         let source = match source.starts_with("http://") || source.starts_with("https://") {
-            true => Source::Url(client()?, source.parse().map_err(|_| invalid_url(source))?),
+            true => Source::Url(
+                client(source)?,
+                source.parse().map_err(|_| invalid_url(source))?,
+            ),
             false => Source::File(PathBuf::from(source)),
         };
         let must_work = matches!(source, Source::File(_));
@@ -300,10 +303,8 @@ async fn fetch(client: &reqwest::Client, url: reqwest::Url) -> Result<Vec<u8>, J
     Ok(document)
 }
 
-fn client() -> Result<reqwest::Client, JwksError> {
-    // Fails if the application has already installed a provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
+fn client(url: &str) -> Result<reqwest::Client, JwksError> {
+    stanchion_http_client::for_url(url)
         .timeout(FETCH_TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
         .build()
@@ -317,7 +318,7 @@ fn invalid_url(source: &str) -> JwksError {
 #[cfg(test)]
 mod tests {
     use stanchion_kernel::ManualClock;
-    use stanchion_testkit::eventually;
+    use stanchion_testkit::{eventually, within};
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::{TcpListener, TcpStream};
 
@@ -325,6 +326,8 @@ mod tests {
 
     /// Key of RFC 8037, appendix A.2.
     const DOCUMENT: &str = r#"{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"new","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
+
+    const DEADLINE: Duration = Duration::from_secs(60);
 
     type Found = Result<Option<VerifyingKey>, KeyPending>;
 
@@ -339,15 +342,21 @@ mod tests {
         let (clock, time) = Clock::manual(Timestamp::default());
         let config = AuthConfig::default();
         let opened = Jwks::open(&source, &config, clock);
-        let rejected = async { drop(issuer.accept().await.unwrap()) };
+        let rejected = async { drop(accept(&issuer).await) };
         let (jwks, ()) = tokio::join!(opened, rejected);
         time.advance(Duration::from_secs(config.jwks_unknown_kid_seconds));
         (jwks.unwrap(), time, issuer)
     }
 
+    async fn accept(issuer: &TcpListener) -> TcpStream {
+        let accepted = within("a connection to the issuer", DEADLINE, issuer.accept());
+        accepted.await.unwrap().0
+    }
+
     async fn respond(mut connection: TcpStream, document: &str) {
         let mut head = [0; 2048];
-        assert!(connection.read(&mut head).await.unwrap() > 0);
+        let read = within("a request", DEADLINE, connection.read(&mut head));
+        assert!(read.await.unwrap() > 0);
         let length = document.len();
         let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{document}");
         connection.write_all(response.as_bytes()).await.unwrap();
@@ -359,7 +368,7 @@ mod tests {
         let issued = Timestamp::default();
         let start = || tokio::spawn(find(jwks.clone(), issued));
         let waiting: Vec<_> = (0..MAX_WAITING).map(|_| start()).collect();
-        let (connection, _) = issuer.accept().await.unwrap();
+        let connection = accept(&issuer).await;
         eventually("all places are taken", FETCH_TIMEOUT, || async {
             jwks.0.waiting.available_permits() == 0
         })
@@ -375,7 +384,7 @@ mod tests {
         respond(connection, DOCUMENT).await;
         let mut reload = jwks.0.reload.subscribe();
         let ended = reload.wait_for(|reload| matches!(reload, Reload::Ended { .. }));
-        ended.await.unwrap();
+        within("the reload ends", DEADLINE, ended).await.unwrap();
         assert!(
             matches!(find(jwks, issued).await, Ok(Some(_))),
             "the first reload continued"
@@ -387,13 +396,13 @@ mod tests {
         let (jwks, time, issuer) = unavailable().await;
         for _ in 0..2 {
             let started = tokio::spawn(find(jwks.clone(), Timestamp::default()));
-            drop(issuer.accept().await.unwrap());
+            drop(accept(&issuer).await);
             assert!(started.await.unwrap().is_err());
             time.advance(Duration::from_secs(10));
         }
         let found = futures_util::FutureExt::now_or_never(find(jwks.clone(), Timestamp::default()));
         assert!(matches!(found, Some(Err(_))));
-        respond(issuer.accept().await.unwrap().0, DOCUMENT).await;
+        respond(accept(&issuer).await, DOCUMENT).await;
         let is_closed = || async { jwks.0.breaker.state() == State::Closed };
         eventually("the trial closes the breaker", FETCH_TIMEOUT, is_closed).await;
     }
@@ -403,7 +412,7 @@ mod tests {
         let (jwks, time, issuer) = unavailable().await;
         let now = || jwks.0.clock.now();
         let started = tokio::spawn(find(jwks.clone(), now()));
-        drop(issuer.accept().await.unwrap());
+        drop(accept(&issuer).await);
         let failed = started.await.unwrap();
         assert_eq!(
             failed.unwrap_err().retry_after_seconds,
@@ -414,7 +423,7 @@ mod tests {
         time.advance(Duration::from_secs(10));
         let issued = now();
         let started = tokio::spawn(find(jwks.clone(), issued));
-        respond(issuer.accept().await.unwrap().0, "{\"keys\":[]}").await;
+        respond(accept(&issuer).await, "{\"keys\":[]}").await;
         assert!(matches!(started.await.unwrap(), Ok(None)));
         time.advance(Duration::from_secs(1));
         assert!(matches!(find(jwks.clone(), issued).await, Ok(None)));

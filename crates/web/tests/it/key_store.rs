@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, TempDir, eventually};
+use stanchion_testkit::{Database, Postgres, SqliteFile, eventually};
 use stanchion_web::keys::{CreateKeyError, CreatedKey, KeyCreator, Keys, NewKey};
 
 /// Defines a test for each case on each database.
@@ -38,13 +38,13 @@ on_both! {
 }
 
 enum TestDatabase {
-    Sqlite(TempDir),
+    Sqlite(SqliteFile),
     Postgres(Database),
 }
 
 impl TestDatabase {
     async fn sqlite() -> Self {
-        let database = Self::Sqlite(TempDir::new().unwrap());
+        let database = Self::Sqlite(SqliteFile::temporary());
         migrate(database.url()).await;
         database
     }
@@ -55,7 +55,7 @@ impl TestDatabase {
 
     fn url(&self) -> String {
         match self {
-            Self::Sqlite(directory) => format!("sqlite:{}/keys.db", directory.path().display()),
+            Self::Sqlite(file) => file.url(),
             Self::Postgres(database) => database.url().to_owned(),
         }
     }

@@ -4,7 +4,6 @@ use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use super::PostgresOptions;
 use super::installation::Installation;
@@ -118,7 +117,7 @@ impl Server {
 
     /// Returns the statements that restore a database, without the commands of `psql`.
     pub(super) fn dump(&self, database: &str) -> Result<String, String> {
-        let output = Command::new(self.installation.bin.join("pg_dump"))
+        let output = crate::environment::command(self.installation.bin.join("pg_dump"))
             .args(["--inserts", "-h", "127.0.0.1", "-U", "postgres"])
             .args(["-p", &self.port.to_string(), "-d", database])
             .output()
@@ -133,11 +132,10 @@ impl Server {
 
     /// Runs statements in one transaction. Returns one line for each row, with `|` between the columns.
     pub(super) fn psql(&self, database: &str, sql: &str) -> Result<String, String> {
-        let output = Command::new(self.installation.bin.join("psql"))
+        let output = crate::environment::command(self.installation.bin.join("psql"))
             .args(["-X", "-A", "-t", "-q", "-h", "127.0.0.1", "-U", "postgres"])
             .args(["-v", "ON_ERROR_STOP=1", "-d", database, "-c", sql])
             .args(["-p", &self.port.to_string()])
-            .env("PGSSLMODE", "prefer")
             // A paused server accepts the connection but does not respond.
             .env("PGCONNECT_TIMEOUT", "3")
             .output()

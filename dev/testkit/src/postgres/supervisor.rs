@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 use super::installation::Installation;
@@ -31,7 +31,7 @@ impl Supervisor {
     pub(super) fn start(installation: &Installation, directory: PathBuf) -> Self {
         let log = std::fs::File::create(directory.join("supervisor.log"))
             .expect("the new directory is writable");
-        let mut child = Command::new("sh")
+        let mut child = crate::environment::command("sh")
             .args(["-c", SCRIPT, "supervisor"])
             .arg(&directory)
             .arg(&installation.bin)

@@ -25,6 +25,14 @@ async fn output_errors_and_status_are_captured() {
 }
 
 #[tokio::test]
+async fn a_process_inherits_the_path_but_no_other_variables() {
+    assert!(std::env::var_os("CARGO_MANIFEST_DIR").is_some());
+    let process = shell(r#"echo "$PATH,$CARGO_MANIFEST_DIR""#).start();
+    process.wait(DEADLINE).await;
+    assert_eq!(process.stdout(), std::env::var("PATH").unwrap() + ",\n");
+}
+
+#[tokio::test]
 async fn a_line_is_found_in_output_and_errors() {
     let process = shell("echo one >&2; printf 'two and more\\n'; exec tail -f /dev/null").start();
     assert_eq!(process.wait_for_line("two", DEADLINE).await, "two and more");

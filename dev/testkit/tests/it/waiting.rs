@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use stanchion_testkit::{Clock, eventually, free_port, hold};
+use stanchion_testkit::{Clock, eventually, free_port, hold, within};
 
 #[tokio::test]
 async fn eventually_returns_as_soon_as_the_condition_holds() {
@@ -19,6 +19,19 @@ async fn eventually_returns_as_soon_as_the_condition_holds() {
 async fn eventually_panics_with_its_name_after_the_deadline() {
     let deadline = Duration::from_millis(20);
     eventually("an impossible event", deadline, || async { false }).await;
+}
+
+#[tokio::test]
+#[should_panic(expected = "a future that hangs")]
+async fn within_panics_with_its_name_after_the_deadline() {
+    let never = std::future::pending::<()>();
+    within("a future that hangs", Duration::from_millis(20), never).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_deadline_of_within_ignores_the_paused_clock() {
+    let day = hold("a day on the paused clock", Duration::from_secs(86_400));
+    within("the day ends", Duration::from_secs(60), day).await;
 }
 
 #[tokio::test]

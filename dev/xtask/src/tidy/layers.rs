@@ -21,6 +21,7 @@ enum Layer {
 
 const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-kernel", Layer::Kernel),
+    ("stanchion-http-client", Layer::Kernel),
     ("stanchion-redis", Layer::Store),
     ("stanchion-store", Layer::Store),
     ("stanchion-limiter", Layer::Domain),

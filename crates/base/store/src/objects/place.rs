@@ -110,7 +110,9 @@ fn s3(bucket: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, Object
             builder = builder.with_config(key, value);
         }
     }
-    let builder = builder.with_retry(retries());
+    let builder = builder
+        .with_retry(retries())
+        .with_http_connector(stanchion_http_client::Connector);
     let store = builder.with_bucket_name(bucket).build();
     Ok(Arc::new(
         store.map_err(|error| invalid(&error.to_string()))?,
@@ -132,7 +134,9 @@ fn azure(container: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, 
             builder = builder.with_config(key, value);
         }
     }
-    let builder = builder.with_retry(retries());
+    let builder = builder
+        .with_retry(retries())
+        .with_http_connector(stanchion_http_client::Connector);
     let store = builder.with_container_name(container).build();
     Ok(Arc::new(
         store.map_err(|error| invalid(&error.to_string()))?,

@@ -158,10 +158,12 @@ fn invalid(reason: &str) -> StoreError {
 mod tests {
     #[test]
     fn lists_and_special_characters_are_read_as_in_libpq() {
-        let hosts = super::parse("postgres://a+b&c%40@[::1],h:7,%2Frun/d#?port=1,2,3").unwrap();
-        let names: Vec<_> = hosts.all.iter().map(super::super::hosts::name).collect();
-        assert_eq!(names, ["::1:1", "h:2", "/run"]);
-        assert_eq!(hosts.current().get_username(), "a+b&c@");
-        assert_eq!(hosts.current().get_database(), Some("d#"));
+        stanchion_testkit::in_clean_environment(|| {
+            let hosts = super::parse("postgres://a+b&c%40@[::1],h:7,%2Frun/d#?port=1,2,3").unwrap();
+            let names: Vec<_> = hosts.all.iter().map(super::super::hosts::name).collect();
+            assert_eq!(names, ["::1:1", "h:2", "/run"]);
+            assert_eq!(hosts.current().get_username(), "a+b&c@");
+            assert_eq!(hosts.current().get_database(), Some("d#"));
+        });
     }
 }

@@ -1,10 +1,9 @@
 use stanchion_store::{Backend, MIGRATIONS, Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, PostgresOptions};
-use tempfile::TempDir;
+use stanchion_testkit::{Database, Postgres, PostgresOptions, SqliteFile};
 
 /// Keeps the database of a test alive.
 pub(crate) enum Guard {
-    Directory(TempDir),
+    File(SqliteFile),
     Database(Database),
     Server(Postgres),
 }
@@ -24,9 +23,7 @@ impl Guard {
 
     pub(crate) fn url(&self) -> String {
         match self {
-            Self::Directory(directory) => {
-                format!("sqlite:{}", directory.path().join("store.db").display())
-            }
+            Self::File(file) => file.url(),
             Self::Database(database) => database.url().to_owned(),
             Self::Server(server) => server.url(),
         }
@@ -34,7 +31,7 @@ impl Guard {
 }
 
 pub(crate) async fn sqlite() -> (Store, Guard) {
-    let guard = Guard::Directory(tempfile::tempdir().unwrap());
+    let guard = Guard::File(SqliteFile::temporary());
     (migrated(guard.url()).await, guard)
 }
 

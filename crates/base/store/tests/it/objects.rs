@@ -268,7 +268,7 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
 /// A second database refers to the same objects, like a copy of the first one.
 async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
     let (copy, _guard) = match guard {
-        Guard::Directory(_) => crate::databases::sqlite().await,
+        Guard::File(_) => crate::databases::sqlite().await,
         _ => crate::databases::postgres().await,
     };
     let directory = TempDir::new().unwrap();
@@ -360,7 +360,6 @@ async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: 
 
 /// Stages an object in S3 behind a proxy.
 async fn staged_in_s3(store: &Store) -> (S3, Proxy, Objects, ObjectKey) {
-    let _set = rustls::crypto::ring::default_provider().install_default();
     let s3 = S3::start().await;
     let mut settings = s3.settings();
     let endpoint = settings
@@ -480,8 +479,6 @@ async fn files_of_interrupted_uploads_are_removed() {
 
 /// Checks all operations on a cloud.
 async fn keeps_objects(url: &str, settings: &[(String, String)]) {
-    // Another test may have installed it already.
-    let _set = rustls::crypto::ring::default_provider().install_default();
     let (store, _guard) = crate::databases::sqlite().await;
     let objects = Objects::open(&store, url, settings).unwrap();
     let small = key("media/small.jpeg");

@@ -108,8 +108,13 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
     }
 }
 
-#[tokio::test]
-async fn url_parameters_that_would_be_ignored_are_rejected() {
+#[test]
+fn url_parameters_that_would_be_ignored_are_rejected() {
+    stanchion_testkit::in_clean_environment(reject_ignored_parameters);
+}
+
+#[tokio::main]
+async fn reject_ignored_parameters() {
     for (url, named) in [
         ("postgres://h/d?ssl=true", "`ssl`"),
         ("postgres://h/d?ssl_mode=verify-full", "`ssl_mode`"),

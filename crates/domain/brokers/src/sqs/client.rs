@@ -37,7 +37,8 @@ impl Client {
         let region = region(queue, &settings.variables).ok_or_else(|| {
             BrokerError::Config("the host of the URL names no region; set AWS_REGION".to_owned())
         })?;
-        let http = reqwest::Client::builder().redirect(redirect::Policy::none());
+        let http =
+            stanchion_http_client::for_url(queue.as_str()).redirect(redirect::Policy::none());
         let client = Self {
             http: http.build().map_err(failed)?,
             queue: queue.clone(),
@@ -169,6 +170,7 @@ fn credentials(
     };
     let builder = builder.with_region(region).with_retry(retries);
     let s3 = builder
+        .with_http_connector(stanchion_http_client::Connector)
         .with_s3_express(false)
         .with_bucket_name("unused")
         .build();

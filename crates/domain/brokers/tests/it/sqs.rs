@@ -1,6 +1,6 @@
 use serde_json::json;
 use stanchion_brokers::{BrokerError, Endpoint};
-use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, S3};
+use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, S3, http_client};
 
 use crate::conformance::{self, Queue, events, next_batch, take};
 
@@ -100,7 +100,7 @@ async fn a_message_keeps_its_trace(broker: &Broker) {
         "MessageBody": "{}",
         "MessageAttributes": { "traceparent": { "DataType": "String", "StringValue": "00-1-2-01" } },
     });
-    let request = reqwest::Client::new().post(origin);
+    let request = http_client().post(origin);
     let request = request.header("content-type", "application/x-amz-json-1.0");
     let request = request.header("x-amz-target", "AmazonSQS.SendMessage");
     request
@@ -132,7 +132,7 @@ async fn a_wrong_setting_names_the_next_step(broker: &Broker) {
     // ElasticMQ accepts any key. After this request, moto checks keys and signatures.
     let moto = S3::start().await;
     let origin = &moto.settings()[0].1;
-    let request = reqwest::Client::new().post(format!("{origin}/moto-api/reset-auth"));
+    let request = http_client().post(format!("{origin}/moto-api/reset-auth"));
     request.body("0").send().await.expect("moto responds");
     let url = origin.replace("http", "sqs") + "/123456789012/any?tls=false";
     refuses(&Queue::at(broker, "unknown", &url), "the AWS credentials").await;

@@ -2,10 +2,10 @@
 
 use std::io::Write as _;
 use std::path::Path;
-use std::process::Command;
+use std::time::Duration;
 
 use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline};
-use stanchion_testkit::assert_matches;
+use stanchion_testkit::{Process, assert_matches};
 
 use crate::samples::*;
 
@@ -42,7 +42,7 @@ fn a_child_process_renders_and_prints_its_peak() {
 }
 
 fn measure(image: &Path) -> u64 {
-    let output = Command::new(std::env::current_exe().unwrap())
+    let child = Process::new(std::env::current_exe().unwrap())
         .args([
             "--exact",
             "memory::a_child_process_renders_and_prints_its_peak",
@@ -51,14 +51,10 @@ fn measure(image: &Path) -> u64 {
         .env(IMAGE, image)
         // The allocator returns freed memory at once, so that the peak contains no freed memory.
         .env("MALLOC_MMAP_THRESHOLD_", "65536")
-        .output()
-        .unwrap();
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        output.status.success(),
-        "{text}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+        .start();
+    let status = child.wait_blocking(Duration::from_secs(300));
+    let text = child.stdout();
+    assert!(status.success(), "{text}{}", child.stderr());
     let (_, peak) = text.split_once(PEAK).unwrap();
     peak.split_whitespace().next().unwrap().parse().unwrap()
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use opentelemetry::KeyValue;
 use opentelemetry::trace::TracerProvider as _;
-use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig as _};
+use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::{
@@ -60,8 +60,10 @@ fn provider(
 ) -> Result<SdkTracerProvider, TelemetryError> {
     let failed = |error: &dyn std::fmt::Display| TelemetryError::Export(error.to_string());
     let handle = Handle::try_current().map_err(|error| failed(&error))?;
+    let client = stanchion_http_client::for_url(endpoint).timeout(EXPORT_TIMEOUT);
     let exporter = SpanExporter::builder()
         .with_http()
+        .with_http_client(client.build().map_err(|error| failed(&error))?)
         .with_endpoint(format!("{}/v1/traces", endpoint.trim_end_matches('/')))
         .with_protocol(Protocol::HttpBinary)
         .with_timeout(EXPORT_TIMEOUT)

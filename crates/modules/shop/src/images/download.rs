@@ -155,8 +155,7 @@ impl Images {
     fn client(&self) -> reqwest::Result<Client> {
         // A proxy would resolve names itself, and so bypass the policy.
         let builder = || {
-            Client::builder()
-                .no_proxy()
+            stanchion_http_client::direct()
                 .dns_resolver(Arc::new(AddressPolicy(Arc::clone(&self.settings))))
                 .redirect(redirect::Policy::none())
                 .pool_idle_timeout(Duration::from_secs(5))

@@ -10,7 +10,7 @@ use stanchion_shop::{ImageSettings, Images, MediaSection, Products, Sales, ShopS
 use stanchion_stock::Stock;
 use stanchion_store::objects::Objects;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{SqliteFile, TempDir};
 use stanchion_web::{Host, HostConfig};
 
 /// Time limit for background work, long enough for a busy machine.
@@ -28,6 +28,7 @@ pub(crate) struct Shop {
     pub(crate) sales_clock: ManualClock,
     pub(crate) images: Images,
     directory: TempDir,
+    _file: SqliteFile,
 }
 
 impl Shop {
@@ -45,8 +46,8 @@ impl Shop {
         let directory = TempDir::new().unwrap();
         let at = |name: &str| directory.path().join(name);
         std::fs::create_dir(at("work")).unwrap();
-        let file = format!("sqlite:{}", at("shop.db").display());
-        let config = StoreConfig::new(url.unwrap_or(&file));
+        let file = SqliteFile::temporary();
+        let config = StoreConfig::new(url.unwrap_or(&file.url()));
         let store = Store::open(config, Clock::system(), Entropy::system());
         let store = store.await.unwrap();
         let migrations = [
@@ -83,6 +84,7 @@ impl Shop {
             store,
             jobs,
             directory,
+            _file: file,
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use reqwest::{Client, Url};
+use reqwest::Url;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use stanchion_incident::ingest::prometheus::{RangeSeries, queries};
@@ -58,7 +58,9 @@ pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Vec<Point
 }
 
 async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Vec<Point>> {
-    let client = Client::builder().connect_timeout(CONNECT_TIMEOUT).build()?;
+    let client = stanchion_http_client::for_url(url.as_str())
+        .connect_timeout(CONNECT_TIMEOUT)
+        .build()?;
     let (start, end) = (period.start / SECOND, period.end / SECOND);
     let step = MIN_STEP
         .max((end - start + MAX_STEPS - 1) / MAX_STEPS)

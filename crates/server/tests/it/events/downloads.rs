@@ -65,8 +65,7 @@ async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
     let config = format!(
         "{ALLOWED}\nmedia.max_bytes = 200000\njobs.concurrency = 4\nmedia.upload_timeout_ms = 3600000"
     );
-    let proxy = vec![("HTTP_PROXY".into(), "http://127.0.0.1:1".into())];
-    let shop = Shop::start(&config, None, proxy).await;
+    let shop = Shop::on_sqlite(&config).await;
     let product = format!("/v1/products/{}", shop.product("C").await);
     let (base, requests) = origin("127.0.0.2").await;
     let (slow, hanging) = origin("127.0.0.3").await;

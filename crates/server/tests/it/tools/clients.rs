@@ -35,7 +35,9 @@ fn example(name: &str) -> PathBuf {
 
 fn command(line: &str) -> Process {
     let mut words = line.split(' ');
-    Process::new(words.next().expect("a command")).args(words)
+    // Go and Maven download libraries, for which they need the proxy and the certificates of this machine.
+    let process = Process::new(words.next().expect("a command"));
+    process.envs(std::env::vars_os()).args(words)
 }
 
 /// Imports each module of a Python package, which also finds undefined names in signatures.

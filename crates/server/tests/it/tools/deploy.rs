@@ -4,10 +4,11 @@ use std::net::IpAddr;
 use std::process::Command;
 use std::time::Duration;
 
-use reqwest::Client;
 use serde_json::{Value, json};
 use stanchion::config;
-use stanchion_testkit::{Certificate, Process, TempDir, assert_contains, eventually};
+use stanchion_testkit::{
+    Certificate, Process, TempDir, assert_contains, eventually, http_builder, http_client,
+};
 
 use super::haproxy::configuration;
 use super::run;
@@ -143,13 +144,12 @@ async fn probe(probe: &Value, metrics: &str, api: &str) -> u16 {
         _ => api,
     };
     let path = probe["httpGet"]["path"].as_str().expect("a path");
-    status(Client::new().get(format!("{base}{path}"))).await
+    status(http_client().get(format!("{base}{path}"))).await
 }
 
 #[tokio::test]
 #[ignore = "needs the tools that check deployment files"]
 async fn the_worker_of_the_manifest_is_ready_only_while_it_can_claim_jobs_on_postgres() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let (site, pod) = (cluster().await, pod("stanchion-worker"));
     let container = &pod["containers"][0];
     let worker = process(container, &site).start();
@@ -200,7 +200,7 @@ async fn shoppers_behind_the_ingress_have_separate_limits_on_postgres() {
         (1, "203.0.113.4", 200),
         (1, "203.0.113.5", 429),
     ] {
-        let client = Client::builder().local_address(IpAddr::from([127, 0, 0, peer]));
+        let client = http_builder().local_address(IpAddr::from([127, 0, 0, peer]));
         let client = client.build().expect("a client");
         let request = client.get(format!("{}/v1/products", server.base));
         let request = request.header("x-forwarded-for", forwarded);

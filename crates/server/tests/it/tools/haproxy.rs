@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::Client;
-use stanchion_testkit::{Certificate, Process, Running, eventually, free_port};
+use stanchion_testkit::{Certificate, Process, Running, eventually, free_port, http_builder};
 use tokio_util::task::TaskTracker;
 
 use crate::alerts::read;
@@ -72,7 +72,7 @@ struct Load {
 impl Load {
     fn new(certificate: &Certificate, port: u16, key: String) -> Self {
         let authority = reqwest::Certificate::from_pem(certificate.authority.as_bytes());
-        let client = Client::builder().tls_certs_only([authority.expect("a certificate")]);
+        let client = http_builder().tls_certs_only([authority.expect("a certificate")]);
         Self {
             client: client.build().expect("a client"),
             url: format!("https://127.0.0.1:{port}/v1/products"),

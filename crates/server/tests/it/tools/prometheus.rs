@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use serde_json::json;
 use stanchion_kernel::{Clock, Timestamp};
-use stanchion_testkit::{Process, assert_contains, assert_lacks, eventually, free_address};
+use stanchion_testkit::{
+    Process, assert_contains, assert_lacks, eventually, free_address, http_client,
+};
 
 use crate::incidents::{PROTOBUF, Receiver, shift};
 use crate::process::{DEADLINE, fail, new_key, succeed};
@@ -100,7 +102,7 @@ async fn an_alert_of_alertmanager_starts_an_investigation() {
     let alerts =
         json!([{"labels": {"alertname": "CartSlow", "job": "shop/web"}, "startsAt": start}]);
     let post = || {
-        reqwest::Client::new()
+        http_client()
             .post(format!("http://{address}/api/v2/alerts"))
             .json(&alerts)
             .send()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stanchion_testkit::{Broker, assert_lacks, hold};
+use stanchion_testkit::{Broker, assert_lacks, hold, http_client};
 use tokio::time::timeout;
 
 use super::fixtures::{Queue, reports};
@@ -73,7 +73,13 @@ pub(super) async fn a_source_obeys_its_operator(
         let url = format!(
             "http{url}&Action=GetQueueAttributes&AttributeName.1=ApproximateNumberOfMessagesNotVisible"
         );
-        let held = reqwest::get(url).await.expect("a response").text().await;
+        let held = http_client()
+            .get(url)
+            .await
+            .expect("a response")
+            .text()
+            .send()
+            .await;
         assert!(held.expect("a body").contains("<Value>0</Value>"));
     }
     (shop, queue)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Clock, Direction, MongoDb, Process, Proxy, Running, eventually, free_port, hold,
+    Clock, Direction, MongoDb, Process, Proxy, Running, eventually, free_port, hold, http_client,
 };
 
 use super::node;
@@ -183,7 +183,7 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
     mirror.restore("monday").await;
     mirror.equals_the_catalog("versions go back").await;
 
-    let forged = reqwest::Client::new()
+    let forged = http_client()
         .post(format!("http://127.0.0.1:{port}"))
         .header("webhook-id", "1")
         .header(
