@@ -26,6 +26,30 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     command
 }
 
+/// Keeps a developer's own settings for Stanchion, databases and clouds away from a command that runs tests or examples.
+///
+/// The proxy stays for downloads, but tools such as curl and Python must not send their requests for our private servers there.
+pub(crate) fn isolate(command: &mut Command) -> &mut Command {
+    for (name, _) in std::env::vars_os() {
+        if is_setting(&name.to_string_lossy()) {
+            command.env_remove(name);
+        }
+    }
+    let given = std::env::var("no_proxy").or_else(|_| std::env::var("NO_PROXY"));
+    let direct = format!("localhost,127.0.0.1,::1,{}", given.unwrap_or_default());
+    command.envs(["no_proxy", "NO_PROXY"].map(|name| (name, direct.trim_end_matches(','))))
+}
+
+fn is_setting(name: &str) -> bool {
+    match name.strip_prefix("STANCHION_") {
+        // The other variables with this prefix belong to the tests, such as `STANCHION_DATA`.
+        Some(rest) => rest.contains("__") || rest == "CONFIG" || rest.starts_with("KEY"),
+        None => ["PG", "AWS_", "AZURE_", "OTEL_", "RUST_LOG"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix)),
+    }
+}
+
 /// Prints the command and runs it. An exit status other than 0 is an error.
 pub(crate) fn run(command: &mut Command) -> anyhow::Result<()> {
     run_as(&line(command), command)

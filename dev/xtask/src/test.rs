@@ -89,7 +89,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let postgres = SharedPostgres::start(&metadata.target_directory)?;
     let nextest = |action: &str, build: &[&str]| {
         let mut command = shell::cargo(&format!("nextest {action} --locked"));
-        command.args(build);
+        shell::isolate(&mut command).args(build);
         needs::add_to(&mut command, &tools).env("STANCHION_TEST_POSTGRES", &postgres.directory);
         command
     };

@@ -131,7 +131,7 @@ impl Walk {
         run: &str,
     ) -> anyhow::Result<String> {
         eprintln!("run {run}, {name}");
-        let output = Command::new("bash")
+        let output = shell::isolate(&mut Command::new("bash"))
             .args(["-euo", "pipefail", "-c", script])
             .current_dir(&self.empty)
             .env("PATH", &self.path)

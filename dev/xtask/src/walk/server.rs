@@ -9,6 +9,8 @@ use anyhow::{Context as _, bail, ensure};
 use stanchion_kernel::Clock;
 use tempfile::NamedTempFile;
 
+use crate::shell;
+
 /// Longest wait for the start, and for the stop.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
@@ -33,7 +35,7 @@ impl Server {
 
     fn start_on(address: &str, binary: &Path, directory: &Path) -> anyhow::Result<Self> {
         let log = NamedTempFile::new()?;
-        let child = Command::new(binary)
+        let child = shell::isolate(&mut Command::new(binary))
             .args(["serve", "--demo", "--listen", address])
             .current_dir(directory)
             .stdin(Stdio::null())
@@ -81,17 +83,19 @@ impl Server {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Stops the server as Ctrl-C does and expects exit status 0.
+    /// Stops the server with SIGTERM and expects exit status 0.
+    ///
+    /// SIGINT would not do: a shell script starts its background jobs with that signal ignored, and their children inherit this.
     pub(super) fn stop(mut self) -> anyhow::Result<()> {
         let pid = self.child.id().to_string();
-        let status = Command::new("kill").args(["-INT", &pid]).status()?;
+        let status = Command::new("kill").args(["-TERM", &pid]).status()?;
         ensure!(
             status.success(),
             "the server was gone before it was stopped\n{}",
             self.output()
         );
         let has_ended = |server: &mut Self| Ok(server.child.try_wait()?.is_some());
-        self.wait_for("the server ignores Ctrl-C", has_ended)?;
+        self.wait_for("the server ignores SIGTERM", has_ended)?;
         let (status, output) = (self.child.wait()?, self.output());
         ensure!(status.success(), "the server ended with {status}\n{output}");
         Ok(())
@@ -166,16 +170,17 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_ends_in_order_on_an_interrupt_is_stopped() {
-        let script = "trap 'exit 0' INT; echo key: stn_a_b; while :; do sleep 0.01; done";
+    fn a_server_that_ends_in_order_on_a_signal_is_stopped() {
+        let script = "trap 'exit 0' TERM; echo key: stn_a_b; while :; do sleep 0.01; done";
         let (server, _listener) = start(script).unwrap();
         assert_eq!(server.key, "stn_a_b");
         server.stop().unwrap();
     }
 
     #[test]
-    fn a_server_that_ends_in_disorder_on_an_interrupt_is_an_error() {
-        let script = "trap 'echo lost >&2; exit 1' INT; echo stn_a_b; while :; do sleep 0.01; done";
+    fn a_server_that_ends_in_disorder_on_a_signal_is_an_error() {
+        let script =
+            "trap 'echo lost >&2; exit 1' TERM; echo stn_a_b; while :; do sleep 0.01; done";
         let (server, _listener) = start(script).unwrap();
         let error = server.stop().unwrap_err().to_string();
         assert!(error.contains("lost"), "{error}");
