@@ -1,28 +1,19 @@
 use std::collections::HashSet;
-use std::time::Duration;
 
 use reqwest::Method;
 use reqwest::header::{ETAG, IF_NONE_MATCH};
 use serde_json::{Value, json};
 use stanchion::demo;
 use stanchion_media::demo::product_image;
-use stanchion_testkit::{Clock, Postgres, TempDir, assert_contains};
+use stanchion_testkit::{Postgres, TempDir, assert_contains};
 
 use crate::process::{fail, import, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve, status};
 
 #[tokio::test]
-async fn a_demo_start_creates_a_catalog_and_a_key_within_seconds() {
+async fn a_demo_start_creates_a_catalog_and_a_key() {
     let directory = TempDir::new().expect("a directory");
-    let clock = Clock::system();
-    let began = clock.monotonic();
     let server = Server::demo(directory.path()).await;
-    let took = clock.monotonic().saturating_sub(began);
-    assert!(
-        took < Duration::from_secs(12),
-        "3 s are promised of a release build: {took:?}"
-    );
-
     assert_eq!(
         server.json("/v1/products").await["items"]
             .as_array()

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use reqwest::{Method, Response};
 use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, eventually};
 
@@ -17,11 +18,10 @@ async fn create_large(server: &Server, sku: &str) -> Response {
 
 /// Sends more writes to a full database.
 async fn assert_few_errors_are_logged(server: &Server) {
-    let mut errors = 1;
-    for n in 0..20 {
-        let response = create_large(server, &format!("LATER-{n}")).await;
-        errors += usize::from(response.status() == 507);
-    }
+    // All at once, because the log is limited by time, and a busy machine would spread them over many seconds.
+    let create = async |n| create_large(server, &format!("LATER-{n}")).await.status();
+    let statuses = join_all((0..20).map(create)).await;
+    let errors = 1 + statuses.iter().filter(|status| **status == 507).count();
     let log = server.running.stderr();
     let lines = log.matches("database fault").count();
     assert!(0 < lines && lines < errors / 2, "{errors} errors: {log}");
