@@ -47,6 +47,8 @@ use versions::Versions;
 const DATABASE: &str = "database.sqlite";
 const MANIFEST: &str = "manifest.json";
 const OBJECTS: &str = "objects";
+/// The argument to correct if a bucket does not exist.
+const LOCATION: &str = "the location of the backup";
 /// Version of the format.
 const FORMAT: u32 = 1;
 
@@ -135,7 +137,7 @@ impl Archive {
             Some(directory) if directory.is_dir() => Self::open_directory(directory),
             Some(_) => Err(ArchiveError::NoManifest),
             None => Ok(Self {
-                place: place::open(url, settings)?,
+                place: place::open(url, settings, LOCATION)?,
                 directory: None,
             }),
         }
@@ -143,7 +145,7 @@ impl Archive {
 
     fn open_directory(directory: &FilePath) -> Result<Self, ArchiveError> {
         Ok(Self {
-            place: place::local(&directory.display().to_string())?,
+            place: place::open(&format!("file:{}", directory.display()), &[], LOCATION)?,
             directory: Some(directory.canonicalize()?),
         })
     }

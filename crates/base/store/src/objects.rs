@@ -23,6 +23,7 @@ mod owner;
 mod pause;
 pub mod place;
 mod references;
+mod root;
 mod unfinished;
 
 use std::fmt;
@@ -50,6 +51,8 @@ pub use key::{NotAKey, ObjectKey};
 pub use owner::IfAlive;
 pub use pause::Pause;
 
+/// The setting with the URL of the store, as errors name it.
+pub const SETTING: &str = "`media.store`";
 /// Size of the parts of an upload. S3 does not accept smaller ones.
 const PART_BYTES: usize = 5 << 20;
 /// Default timeout for a request.
@@ -133,18 +136,29 @@ pub struct Collected {
 }
 
 impl Objects {
-    /// Checks the arguments of [`Objects::open`], without creating a directory or sending a request.
+    /// Checks the arguments of [`Objects::open`], and that the store exists and can be read. It creates nothing.
     ///
     /// # Errors
-    /// [`ObjectsError::Config`].
-    pub fn check(url: &str, settings: &[(String, String)]) -> Result<(), ObjectsError> {
-        place::check(url, settings)
+    /// [`ObjectsError::Config`], and those of [`place::probe`].
+    pub async fn probe(url: &str, settings: &[(String, String)]) -> Result<(), ObjectsError> {
+        place::probe(&place::open_existing(url, settings, SETTING)?).await
+    }
+
+    /// Whether the database refers to any object.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn has_references(store: &Store) -> Result<bool, StoreError> {
+        Ok(!references::newest(store, Uuid::nil()).await?.is_empty())
     }
 
     /// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The references are in `store`.
     ///
     /// `settings` contains the credentials, region and endpoint of S3 or Azure. The names are the usual environment variables, for
     /// example `AWS_ACCESS_KEY_ID` or `AZURE_STORAGE_ACCOUNT_NAME`. Other settings are ignored.
+    ///
+    /// A missing directory is created now. Later, all requests fail with [`ObjectsError::NoStore`] while the directory, bucket or
+    /// container does not exist.
     ///
     /// # Errors
     /// [`ObjectsError::Config`] if the URL is invalid, a directory cannot be created, or this build does not include the feature.
@@ -153,7 +167,7 @@ impl Objects {
         url: &str,
         settings: &[(String, String)],
     ) -> Result<Self, ObjectsError> {
-        let (objects, prefix) = place::open(url, settings)?;
+        let (objects, prefix) = place::open(url, settings, SETTING)?;
         Ok(Self {
             store: store.clone(),
             objects,
@@ -367,18 +381,14 @@ impl Objects {
         Ok(removed.map_err(std::io::Error::other).flatten()?)
     }
 
-    /// Checks that the object store responds, or that the directory exists.
+    /// Checks that the object store exists and responds.
     ///
     /// # Errors
-    /// [`ObjectsError::Unavailable`] or [`ObjectsError::File`].
+    /// [`ObjectsError::NoStore`] or [`ObjectsError::Unavailable`].
     pub async fn ping(&self) -> Result<(), ObjectsError> {
         use object_store::Error::{NotFound, PermissionDenied};
 
-        if let Some(directory) = &self.directory {
-            tokio::fs::metadata(directory).await?;
-            return Ok(());
-        }
-        match self.call(self.objects.head(&self.at("ping"))).await? {
+        match self.call(self.objects.get(&self.at("ping"))).await? {
             Ok(_) | Err(NotFound { .. } | PermissionDenied { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }
@@ -394,6 +404,8 @@ impl Objects {
         let _call = calls::begin(CallKind::Dependency, "image store");
         let response = tokio::time::timeout(self.timeout, request).await;
         permit.finish(match &response {
+            // An open breaker would hide the name of the wrong setting.
+            Ok(Err(error)) if root::MissingRoot::of(error).is_some() => true,
             // Errors of a directory concern one file, or only writes.
             Ok(Err(object_store::Error::Generic { .. })) => self.directory.is_some(),
             response => response.is_ok(),

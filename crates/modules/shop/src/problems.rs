@@ -208,7 +208,11 @@ fn from_objects(error: ObjectsError) -> Problem {
         }
         error => {
             tracing::warn!(%error, "the object store failed a request");
-            Problem::new(ProblemKind::UNAVAILABLE).detail("the object store is unavailable")
+            // The name of the bucket or directory is only for the log.
+            Problem::new(ProblemKind::UNAVAILABLE).detail(match error {
+                ObjectsError::NoStore(_) => "the object store in `media.store` does not exist",
+                _ => "the object store is unavailable",
+            })
         }
     }
 }

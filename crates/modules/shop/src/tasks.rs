@@ -4,6 +4,7 @@ pub(crate) mod cache;
 mod popularity;
 mod stock;
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use stanchion_kernel::observe::Dependency;
@@ -13,7 +14,7 @@ use crate::images::Images;
 use crate::products::Products;
 use crate::settings::ShopSettings;
 
-/// Interval at which the image store is checked, and timeout for a check.
+/// Interval at which the image store and the inbox are checked, and timeout for a check.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire.
@@ -44,18 +45,29 @@ pub(crate) fn start_media(background: &Background, images: &Images) {
     background.run("heartbeat", images.clone(), |images| async move {
         images.heartbeat().await;
     });
-    background.run("image-store-check", images.clone(), check_image_store);
+    background.run("image-store-check", images.clone(), |images| async move {
+        watch("image_store", || images.ping()).await;
+    });
+    if let Some(inbox) = &images.settings().inbox {
+        background.run("image-inbox-check", inbox.clone(), |inbox| async move {
+            watch("image_inbox", || inbox.probe()).await;
+        });
+    }
 }
 
-async fn check_image_store(images: Images) {
-    let image_store = Dependency::new("image_store");
+/// Checks a dependency periodically, forever.
+async fn watch<E: Display, F: Future<Output = Result<(), E>>>(
+    name: &'static str,
+    check: impl Fn() -> F,
+) {
+    let dependency = Dependency::new(name);
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     loop {
         ticks.tick().await;
-        match tokio::time::timeout(CHECK_INTERVAL, images.ping()).await {
-            Ok(Ok(())) => image_store.record(Ok(())),
-            Ok(Err(error)) => image_store.record(Err(&error)),
-            Err(_) => image_store.record(Err(&"timeout")),
+        match tokio::time::timeout(CHECK_INTERVAL, check()).await {
+            Ok(Ok(())) => dependency.record(Ok(())),
+            Ok(Err(error)) => dependency.record(Err(&error)),
+            Err(_) => dependency.record(Err(&"timeout")),
         }
     }
 }

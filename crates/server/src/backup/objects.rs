@@ -3,7 +3,7 @@
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rusqlite::Connection;
 use stanchion_store::StoreError;
-use stanchion_store::objects::place::{Place, at, responds};
+use stanchion_store::objects::place::{Place, at, probe};
 
 use super::transfer::{Digest, transfer};
 use super::{Archive, ArchiveError, Counts, Event, OBJECTS, Schema};
@@ -135,7 +135,7 @@ async fn skip_unreadable(
     let mut is_repeated = false;
     loop {
         match copy().await {
-            Err(error @ ArchiveError::Unreadable { .. }) if responds(store).await => {
+            Err(error @ ArchiveError::Unreadable { .. }) if probe(store).await.is_ok() => {
                 if is_repeated {
                     tracing::warn!(%error, "skipped an object");
                     return Ok(None);

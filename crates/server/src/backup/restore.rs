@@ -5,7 +5,7 @@ use std::path::{Path as FilePath, PathBuf};
 use object_store::ObjectStoreExt as _;
 use rusqlite::Connection;
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_store::objects::place;
+use stanchion_store::objects::{SETTING, place};
 use stanchion_store::{Backend, Postgres, Store, StoreConfig, StoreError, restore_mark};
 use tempfile::TempPath;
 
@@ -57,7 +57,9 @@ impl Target {
                 Database::Postgres(store, postgres)
             }
         };
-        let objects = place::open(objects, settings)?;
+        let objects = place::open(objects, settings, SETTING)?;
+        // Before the database is marked, and also if the backup has no images.
+        place::probe(&objects).await?;
         Ok(Self {
             database,
             objects,

@@ -2,7 +2,9 @@
 
 mod failover;
 
+use std::path::Path;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use stanchion_events::Plan;
@@ -10,8 +12,9 @@ use stanchion_kernel::settings::variables;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_limits_api::{BackendWord, buckets};
 use stanchion_shop::{ImageSettings, Redis};
-use stanchion_store::objects::Objects;
+use stanchion_store::objects::{Objects, ObjectsError, place};
 use stanchion_store::{Backend, Store, StoreError};
+use tokio::time::timeout;
 
 use super::{Session, print};
 use crate::database::{self, IfMissing};
@@ -42,7 +45,7 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         Redis::new(redis.clone()).context("cannot use `cache.redis_urls`")?;
         print(shared_cache(&Redis::check(&redis).await))?;
     }
-    check_media(session)?;
+    check_media(session).await?;
     check_events(session).await?;
     let store = match database::connect(session, IfMissing::Fail).await {
         Ok(store) => store,
@@ -85,6 +88,7 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
     let newer = store.describe_newer_schema(&MIGRATIONS).await?;
     let schema = newer.as_deref().unwrap_or("the schema is up to date");
     print(format_args!("# {schema}"))?;
+    check_images(store, session).await?;
     if let Backend::Postgres(postgres) = store.backend() {
         store.check_writable().await?;
         if !postgres.check_feed().await? {
@@ -96,12 +100,46 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Checks the settings of images without access to the storage.
-fn check_media(session: &Session) -> anyhow::Result<()> {
+/// Reads from both object stores. `serve` would start without them, but a mistyped bucket must not pass a check.
+async fn check_media(session: &Session) -> anyhow::Result<()> {
     let media = &session.config.media;
-    ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
-    let checked = Objects::check(media.store.reveal(), &variables());
-    checked.with_context(|| format!("cannot open {}", media.store))
+    let settings = ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
+    let (url, variables) = (media.store.reveal(), variables());
+    let limit = Duration::from_millis(media.store_timeout_ms);
+    let store = timeout(limit, Objects::probe(url, &variables)).await;
+    let mut results = vec![("media.store", store)];
+    if let Some(inbox) = &settings.inbox {
+        results.push(("media.inbox", timeout(limit, inbox.probe()).await));
+    }
+    let mut errors = Vec::new();
+    for (setting, result) in results {
+        match result {
+            Ok(Ok(())) => print(format_args!("# `{setting}` can be read"))?,
+            Ok(Err(ObjectsError::NoStore(_))) if setting == "media.store" && is_new(url) => {
+                print("# the directory of `media.store` does not exist yet; `serve` creates it")?;
+            }
+            Ok(Err(error)) => errors.push(format!("cannot open `{setting}`: {error}")),
+            Err(_) => errors.push(format!("cannot open `{setting}`: timeout")),
+        }
+    }
+    anyhow::ensure!(errors.is_empty(), errors.join("\n"));
+    Ok(())
+}
+
+/// Checks that `media.store` is the store with the images of this database.
+async fn check_images(store: &Store, session: &Session) -> anyhow::Result<()> {
+    let media = &session.config.media;
+    if !is_new(media.store.reveal()) {
+        media.objects(store)?.check_content().await?;
+    } else if Objects::has_references(store).await? {
+        bail!(ObjectsError::OtherStore);
+    }
+    Ok(())
+}
+
+/// Whether the URL names a directory that `serve` would create.
+fn is_new(url: &str) -> bool {
+    place::directory(url).is_some_and(|directory| !Path::new(directory).exists())
 }
 
 /// Connects to all brokers and webhooks. `serve` would start without them, but a wrong password must not pass a check.

@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
     /// Address of the API; port 0 takes a free one
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) listen: Option<String>,
-    /// Check the configuration, the database, brokers and webhooks, print the effective configuration and exit
+    /// Check the configuration, the database, the image stores, brokers and webhooks, print the effective configuration and exit
     #[arg(long)]
     check: bool,
 }

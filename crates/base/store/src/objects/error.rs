@@ -2,6 +2,7 @@ use std::error::Error;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use super::root::MissingRoot;
 use crate::StoreError;
 
 /// Errors of the object store.
@@ -14,6 +15,10 @@ pub enum ObjectsError {
     /// The object does not exist.
     #[error("object not found")]
     NotFound,
+    /// The bucket, container or directory does not exist. This is an outage, which says nothing about an object. The text names the
+    /// setting.
+    #[error("{0}")]
+    NoStore(String),
     /// The object has no byte in the requested range.
     #[error("the object has only {bytes} bytes")]
     Range {
@@ -74,6 +79,9 @@ impl ObjectsError {
 
 impl From<object_store::Error> for ObjectsError {
     fn from(error: object_store::Error) -> Self {
+        if let Some(missing) = MissingRoot::of(&error) {
+            return Self::NoStore(missing.to_string());
+        }
         match error {
             object_store::Error::NotFound { .. } => Self::NotFound,
             error if is_full(&error) => Self::Full(error.to_string()),

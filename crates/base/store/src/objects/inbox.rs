@@ -14,18 +14,27 @@ use super::place::{self, Place};
 pub struct Inbox(Place);
 
 impl Inbox {
-    /// Opens a URL like [`Objects::open`](super::Objects::open).
+    /// Opens a URL like [`Objects::open`](super::Objects::open), but creates no directory: an empty one would hide a typo.
     ///
     /// # Errors
-    /// [`ObjectsError::Config`].
+    /// [`ObjectsError::Config`], or [`ObjectsError::NoStore`] for a missing directory.
     pub fn open(url: &str, settings: &[(String, String)]) -> Result<Self, ObjectsError> {
-        place::open(url, settings).map(Self)
+        place::open_existing(url, settings, "`media.inbox`").map(Self)
+    }
+
+    /// Checks that the inbox exists and can be read.
+    ///
+    /// # Errors
+    /// Those of [`place::probe`].
+    pub async fn probe(&self) -> Result<(), ObjectsError> {
+        place::probe(&self.0).await
     }
 
     /// Reads the file with this key below the prefix of the URL.
     ///
     /// # Errors
-    /// [`ObjectsError::NotFound`], also for a key with `..` or an empty segment; [`ObjectsError::Unavailable`].
+    /// [`ObjectsError::NotFound`], also for a key with `..` or an empty segment; [`ObjectsError::NoStore`],
+    /// [`ObjectsError::Unavailable`].
     pub async fn read(
         &self,
         key: &str,

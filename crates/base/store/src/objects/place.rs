@@ -7,6 +7,7 @@ use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt as _};
 
 use super::ObjectsError;
+use super::root::{MissingRoot, Rooted};
 
 /// An object store and the prefix of all keys.
 pub type Place = (Arc<dyn ObjectStore>, Path);
@@ -20,22 +21,43 @@ pub fn directory(url: &str) -> Option<&str> {
     url.strip_prefix("file:")
 }
 
-/// Checks a URL and its settings, without creating a directory or sending a request.
-pub(super) fn check(url: &str, settings: &[Setting]) -> Result<(), ObjectsError> {
-    if directory(url).is_some() {
-        return Ok(());
-    }
-    open(url, settings).map(drop)
-}
-
-/// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`.
+/// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, and creates a missing directory.
+///
+/// While the directory, bucket or container does not exist, requests fail with an error that converts to [`ObjectsError::NoStore`].
+/// That error tells the operator to correct `setting`.
 ///
 /// # Errors
 /// [`ObjectsError::Config`] if the URL or a setting is invalid, or if the directory cannot be created.
-pub fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
-    if let Some(directory) = directory(url) {
-        return local(directory);
+pub fn open(url: &str, settings: &[Setting], setting: &str) -> Result<Place, ObjectsError> {
+    let (root, (inner, prefix)) = match directory(url) {
+        Some(directory) => (format!("directory {directory}"), local(directory)?),
+        None => cloud(url, settings)?,
+    };
+    let store = Rooted {
+        inner,
+        directory: directory(url).map(Into::into),
+        missing: MissingRoot::new(&root, setting),
+    };
+    Ok((Arc::new(store), prefix))
+}
+
+/// Like [`open`], but a missing directory is the error [`ObjectsError::NoStore`].
+pub(super) fn open_existing(
+    url: &str,
+    settings: &[Setting],
+    setting: &str,
+) -> Result<Place, ObjectsError> {
+    match directory(url) {
+        Some(directory) if matches!(std::fs::exists(directory), Ok(false)) => {
+            let MissingRoot(reason) = MissingRoot::new(&format!("directory {directory}"), setting);
+            Err(ObjectsError::NoStore(reason))
+        }
+        _ => open(url, settings, setting),
     }
+}
+
+/// Opens a bucket or a container, and also returns its description.
+fn cloud(url: &str, settings: &[Setting]) -> Result<(String, Place), ObjectsError> {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
     if bucket.is_empty() || rest.contains('?') {
@@ -43,9 +65,9 @@ pub fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
             "the URL must be `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, without parameters",
         ));
     }
-    let store = match scheme {
-        "s3" => s3(bucket, settings)?,
-        "az" => azure(bucket, settings)?,
+    let (kind, store) = match scheme {
+        "s3" => ("bucket", s3(bucket, settings)?),
+        "az" => ("container", azure(bucket, settings)?),
         _ => {
             return Err(invalid(
                 "the URL must start with `file:`, `s3://` or `az://`",
@@ -53,7 +75,7 @@ pub fn open(url: &str, settings: &[Setting]) -> Result<Place, ObjectsError> {
         }
     };
     let prefix = Path::parse(prefix).map_err(|error| invalid(&error.to_string()))?;
-    Ok((store, prefix))
+    Ok((format!("{kind} {bucket}"), (store, prefix)))
 }
 
 /// Place of an object in an object store.
@@ -62,10 +84,15 @@ pub fn at((store, prefix): &Place, key: &str) -> Place {
     (Arc::clone(store), join(prefix, key))
 }
 
-/// Whether an object store responds. If so, the error of an earlier request concerns one object only.
-pub async fn responds((store, prefix): &Place) -> bool {
-    let found = store.head(&join(prefix, "ping")).await;
-    matches!(found, Ok(_) | Err(object_store::Error::NotFound { .. }))
+/// Checks that an object store exists and can be read. If so, the error of an earlier request concerns one object only.
+///
+/// # Errors
+/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store rejects the credentials.
+pub async fn probe((store, prefix): &Place) -> Result<(), ObjectsError> {
+    match store.get(&join(prefix, "ping")).await {
+        Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// Path of an object below a prefix.

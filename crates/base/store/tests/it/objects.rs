@@ -5,9 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::objects::{Collected, IfAlive, ObjectKey, Objects, ObjectsError, Wanted};
+use stanchion_store::objects::{Collected, IfAlive, Inbox, ObjectKey, Objects, ObjectsError, Wanted};
 use stanchion_store::{Store, StoreError};
-use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, assert_matches, eventually};
+use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, assert_contains, assert_matches, eventually};
 use tokio::task::JoinHandle;
 
 use crate::databases::{Guard, on_both};
@@ -504,6 +504,81 @@ async fn s3_keeps_objects() {
 async fn azure_keeps_objects() {
     let azure = Azure::start().await;
     keeps_objects(&azure.url("images"), &azure.settings()).await;
+}
+
+/// Checks that every request fails with the description of the missing `root` and with its setting.
+async fn assert_outage(objects: &Objects, inbox: &Inbox, root: &str) {
+    let (key, large) = (key("a"), tempfile::NamedTempFile::new().unwrap());
+    std::fs::write(&large, vec![0; 5 << 20]).unwrap();
+    let mut results = vec![
+        objects.put(&key, Bytes::from("bytes")).await.map(drop),
+        objects.put_file(&key, large.path()).await.map(drop),
+        objects.get(&key, Wanted::From(1)).await.map(drop),
+        objects.take_ownership(IfAlive::Force).await.map(drop),
+        objects.claim().await,
+        objects.ping().await,
+    ];
+    // So many failures would open the circuit breaker.
+    for _ in 0..30 {
+        results.push(objects.get(&key, Wanted::All).await.map(drop));
+    }
+    let expected = |setting| format!("the {root} does not exist: correct `{setting}`");
+    for result in results {
+        assert_contains(&result.unwrap_err().to_string(), &expected("media.store"));
+    }
+    let error = inbox.read("a").await.map(drop).unwrap_err();
+    assert_contains(&error.to_string(), &expected("media.inbox"));
+}
+
+#[tokio::test]
+async fn a_missing_directory_is_an_outage_until_it_returns() {
+    let (store, _guard) = crate::databases::sqlite().await;
+    let parent = TempDir::new().unwrap();
+    let (path, away) = (parent.path().join("media"), parent.path().join("away"));
+    let url = format!("file:{}", path.display());
+    let objects = Objects::open(&store, &url, &[]).unwrap();
+    let inbox = Inbox::open(&url, &[]).unwrap();
+    std::fs::rename(&path, &away).unwrap();
+    assert_outage(&objects, &inbox, &format!("directory {}", path.display())).await;
+    assert!(!path.exists());
+    std::fs::rename(&away, &path).unwrap();
+    writes_once_and_reads_parts(&objects, &key("a")).await;
+}
+
+/// `url` exists, and `typo` does not.
+async fn tells_missing_files_from_a_missing_root(
+    (url, settings): (&str, &[(String, String)]),
+    typo: &str,
+    root: &str,
+) {
+    let _set = rustls::crypto::ring::default_provider().install_default();
+    let (store, _guard) = crate::databases::sqlite().await;
+    let objects = Objects::open(&store, typo, settings).unwrap();
+    assert_outage(&objects, &Inbox::open(typo, settings).unwrap(), root).await;
+    let error = Objects::probe(typo, settings).await.unwrap_err(); // NEW
+    assert_contains(&error.to_string(), root); // NEW
+    Objects::probe(url, settings).await.unwrap(); // NEW
+    let inbox = Inbox::open(url, settings).unwrap();
+    for name in ["a", "<Code>NoSuchBucket</Code>"] {
+        let read = inbox.read(name).await.map(drop);
+        assert_matches!(read, Err(ObjectsError::NotFound));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs moto (S3)"]
+async fn a_missing_s3_bucket_is_an_outage() {
+    let s3 = S3::start().await;
+    let existing = (&*s3.url("images"), &*s3.settings());
+    tells_missing_files_from_a_missing_root(existing, "s3://typo/images", "bucket typo").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Azurite"]
+async fn a_missing_azure_container_is_an_outage() {
+    let azure = Azure::start().await;
+    let existing = (&*azure.url("images"), &*azure.settings());
+    tells_missing_files_from_a_missing_root(existing, "az://typo/images", "container typo").await;
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -61,7 +61,7 @@ impl ImageSettings {
         recipe.check().context("`[media]` is invalid")?;
         let encodings = Encoding::ALL.into_iter();
         let encodings = encodings.filter(|encoding| section.webp || *encoding == Encoding::Jpeg);
-        let inbox = section.inbox.as_ref().map(|url| inbox(url.reveal()));
+        let inbox = section.inbox.as_ref().map(|url| Inbox::open(url.reveal(), &variables()));
         Ok(Self {
             pipeline: Pipeline { limits, recipe },
             encodings: encodings.collect(),
@@ -78,15 +78,4 @@ impl ImageSettings {
             download_slots: 32,
         })
     }
-}
-
-fn inbox(url: &str) -> anyhow::Result<Inbox> {
-    // An empty directory in the place of a mistyped or unmounted one would make every import a dead letter.
-    if let Some(path) = url
-        .strip_prefix("file:")
-        .filter(|it| !Path::new(it).is_dir())
-    {
-        anyhow::bail!("the directory {path} does not exist; create or mount it");
-    }
-    Ok(Inbox::open(url, &variables())?)
 }

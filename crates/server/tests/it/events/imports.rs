@@ -6,8 +6,8 @@ use stanchion_media::demo::product_image;
 use stanchion_testkit::assert_contains;
 
 use super::shop::{Shop, Webhook};
-use crate::process::new_key;
-use crate::server::{id_of, status};
+use crate::process::{fail, new_key, succeed};
+use crate::server::{Fetch as _, id_of, status};
 
 fn import(sku: &str, key: &str) -> Value {
     json!({"kind": "image.import", "queue": "images", "args": {"sku": sku, "key": key}})
@@ -58,6 +58,45 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
         assert_eq!(dead["attempt"], 1, "{dead}");
         hook.event("job.dead", id_of(&dead)).await;
     }
+}
+
+#[tokio::test]
+async fn missing_stores_are_outages_that_name_their_settings() {
+    let shop = Shop::on_sqlite("media.inbox = 'file:inbox'\nmedia.store = 'file:media'").await;
+    let product = format!("/v1/products/{}", shop.product("A-1").await);
+    let path = |name| shop.directory.path().join(name);
+    let rename = |from, to| std::fs::rename(path(from), path(to)).expect("a directory");
+    let lamp = product_image(1).expect("an image");
+    std::fs::write(path("inbox/lamp.jpg"), &lamp).expect("a file");
+
+    rename("inbox", "away");
+    let job = enqueue(&shop, "lamp.jpg").await;
+    let has_failed = |job: &Value| job["failures"] != 0 || job["state"] == "dead";
+    let failed = shop.until(&format!("/v1/jobs/{job}"), has_failed).await;
+    assert_contains(&failed.to_string(), "correct `media.inbox`");
+    rename("away", "inbox");
+    shop.job_in_state(&job, "completed").await;
+    let is_rendered = |it: &Value| it["images"][0]["renditions"][5].is_object();
+    let rendered = shop.until(&product, is_rendered).await;
+    let check = || shop.command().args(["serve", "--check"]);
+    assert_contains(&succeed(check()).await, "`media.inbox` can be read");
+
+    rename("media", "away");
+    let url = rendered["images"][0]["renditions"][0]["url"].as_str();
+    let url = url.expect("a URL");
+    assert_eq!(shop.status(url).await, 503);
+    let upload = shop.request(Method::POST, &format!("{product}/images"));
+    let upload = upload.header("content-type", "image/jpeg").body(lamp);
+    let (status, problem) = upload.status_and_json().await;
+    assert_eq!(status, 503, "{problem}");
+    assert_contains(&problem.to_string(), "`media.store`");
+    assert_contains(&fail(check()).await, "set `media.store`");
+    assert!(!path("media").exists());
+    std::fs::create_dir(path("media")).expect("a mount point without its volume");
+    assert_contains(&fail(check()).await, "set `media.store`");
+    rename("away", "media");
+    assert_eq!(shop.status(url).await, 200);
+    shop.wait_for_metric(r#"up{dependency="image_inbox"}"#).await;
 }
 
 #[tokio::test]
