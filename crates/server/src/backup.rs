@@ -64,8 +64,8 @@ pub struct Schema {
     pub references: &'static [Reference],
     /// Query for the keys of objects that a client can request and that are missing in the table `archived_objects`.
     pub missing_objects: &'static str,
-    /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` or `bytes` contradict the key or another table. These
-    /// objects were damaged before the backup. They are treated as missing, so that a restore never replaces an intact copy with them.
+    /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` contradicts their key. These objects were damaged before
+    /// the backup. They are treated as missing, so that a restore never replaces an intact copy with them.
     pub damaged_objects: &'static str,
 }
 

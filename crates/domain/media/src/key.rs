@@ -8,13 +8,13 @@ use crate::Encoding;
 const ORIGINAL: &str = "o-";
 const RENDITION: &str = "r-";
 
-/// The BLAKE3 hash of an original's bytes. Written as 64 hexadecimal digits.
+/// The BLAKE3 hash of a file's bytes. Written as 64 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct ContentHash(pub [u8; 32]);
 
 impl ContentHash {
-    /// Hashes a complete original.
+    /// Hashes a complete file.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self(*blake3::hash(bytes).as_bytes())
@@ -78,20 +78,17 @@ impl Hasher {
 
 /// Name of a stored file: one path segment of ASCII letters, digits, `-` and `.`.
 ///
-/// The name shows whether the file is an original. Originals are private, because their metadata can contain a location.
+/// The name contains the hash of the file, so its content never changes and can be verified without any other record.
+/// It also shows whether the file is an original. Originals are private, because their metadata can contain a location.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Key {
     /// An original: `o-` and the hash of its bytes.
     Original(ContentHash),
-    /// A rendition: `r-`, the hash of the original and all parameters, and the extension of the encoding.
+    /// A rendition: `r-`, the hash of its bytes, and the extension of the encoding.
     Rendition(ContentHash, Encoding),
 }
 
 impl Key {
-    pub(crate) fn rendition(hash: blake3::Hash, encoding: Encoding) -> Self {
-        Self::Rendition(ContentHash(*hash.as_bytes()), encoding)
-    }
-
     /// Returns whether the file can be read without authorization.
     #[must_use]
     pub fn is_public(&self) -> bool {

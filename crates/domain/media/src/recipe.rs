@@ -1,9 +1,7 @@
 use serde::{Deserialize, Serialize};
 
-use crate::{ContentHash, Key, MediaError, Size, encode, scale};
+use crate::{MediaError, Size, scale};
 
-/// Domain of the hashes of renditions, so that they cannot equal the hash of an original.
-const CONTEXT: &str = "stanchion-media 2026 rendition key v1";
 /// Largest height of a rendition, which is the limit of WebP.
 const MAX_HEIGHT: u32 = 16_383;
 
@@ -186,50 +184,6 @@ impl Recipe {
             height: scale::proportional(upright, width).min(widest.height),
         };
         widths.into_iter().map(rendition).collect()
-    }
-
-    /// Returns the name under which a rendition is stored.
-    ///
-    /// The key changes whenever the bytes of the rendition can change. It depends on wider renditions, because a narrow rendition
-    /// is made from a wider one. It does not depend on narrower renditions.
-    #[must_use]
-    pub fn key(&self, original: &ContentHash, rendition: &Rendition) -> Key {
-        let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
-        hasher.update(original.as_bytes());
-        hasher.update(self.parameters(rendition).as_bytes());
-        Key::rendition(hasher.finalize(), rendition.encoding)
-    }
-
-    /// Returns all parameters that affect the bytes of a rendition. The text is only hashed.
-    fn parameters(&self, rendition: &Rendition) -> String {
-        let [red, green, blue] = self.background;
-        let mut wider = self.widths.clone();
-        wider.retain(|&width| width > rendition.width);
-        wider.sort_unstable();
-        wider.dedup();
-        let encoder = encode::version(rendition.encoding, self.jpeg_codec);
-        let settings = match rendition.encoding {
-            Encoding::Jpeg => {
-                format!("q={} on={red},{green},{blue}", self.jpeg_quality)
-            }
-            Encoding::Webp => format!("q={}", self.webp_quality),
-        };
-        // These names are part of stored keys, so they must survive a renaming of the variants.
-        let codec = match self.jpeg_codec {
-            JpegCodec::Rust => "Rust",
-            JpegCodec::Turbojpeg => "Turbojpeg",
-        };
-        let light = match self.light {
-            Light::Gamma => "Gamma",
-            Light::Linear => "Linear",
-        };
-        let wider: Vec<String> = wider.iter().map(u32::to_string).collect();
-        format!(
-            "{encoder} codec={codec} w={} {settings} light={light} wider=[{}] headroom={}",
-            rendition.width,
-            wider.join(", "),
-            self.headroom_percent,
-        )
     }
 
     /// Returns the smallest width of the source for a rendition of this width.

@@ -358,15 +358,31 @@ fn two_images(site: &Site) -> [PathBuf; 2] {
 }
 
 #[tokio::test]
-async fn truncated_images_are_not_certified() {
+async fn damaged_images_are_neither_certified_nor_restored() {
     let (site, _server) = filled().await;
-    for file in two_images(&site) {
-        std::fs::write(file, b"").expect("a truncated file");
-    }
-    for arguments in [&["backup", "one"][..], &["restore", "--check", "one"]] {
-        let (_, ended) = finish(process(site.path(), SHOP, arguments)).await;
-        assert_contains(&ended.stdout(), "5 files of images; 2 missing");
-    }
+    let files = two_images(&site);
+    let read = |file| std::fs::read(file).expect("an image");
+    let intact = files.each_ref().map(read);
+    let write = |change: fn(&[u8]) -> Vec<u8>| {
+        for (file, bytes) in files.iter().zip(&intact) {
+            std::fs::write(file, change(bytes)).expect("a file");
+        }
+    };
+    let assert_two_missing = async |name| {
+        for arguments in [&["backup", name][..], &["restore", "--check", name]] {
+            let (status, ended) = finish(process(site.path(), SHOP, arguments)).await;
+            assert_contains(&ended.stdout(), "5 files of images; 2 missing");
+            assert_eq!(status.code(), Some(1));
+        }
+    };
+    write(|_| Vec::new());
+    assert_two_missing("truncated").await;
+    write(|bytes| vec![0; bytes.len()]);
+    assert_two_missing("one").await;
+
+    write(<[u8]>::to_vec);
+    finish(restore_beside(site.path(), "sqlite:new.db")).await;
+    assert!(files.each_ref().map(read) == intact, "damaged again");
 }
 
 #[tokio::test]

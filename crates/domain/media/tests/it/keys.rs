@@ -1,7 +1,7 @@
 //! Names of stored files.
 
 use stanchion_media::{
-    ContentHash, Encoding, Hasher, JpegCodec, Key, Light, Recipe, RenderTask, Rendition, Size,
+    ContentHash, Encoding, Hasher, JpegCodec, Key, Recipe, RenderTask, Rendition, Size,
 };
 
 use crate::samples::{jpeg, renditions, with_codec};
@@ -10,64 +10,20 @@ fn recipe() -> Recipe {
     with_codec(JpegCodec::Rust).recipe
 }
 
-/// Returns the key of a JPEG rendition after a change of the recipe.
-fn key_after(change: fn(&mut Recipe)) -> Key {
-    let mut recipe = recipe();
-    change(&mut recipe);
-    recipe.key(&ContentHash::of(b"an original"), &rendition(Encoding::Jpeg))
-}
-
-fn rendition(encoding: Encoding) -> Rendition {
-    Rendition {
-        encoding,
-        width: 600,
-        height: 450,
-    }
-}
-
 #[test]
 fn keys_stay_the_same_between_releases() {
-    let original = ContentHash::of(b"an original");
+    let hash = ContentHash::of(b"an original");
     let keys = [
-        Key::Original(original),
-        recipe().key(&original, &rendition(Encoding::Jpeg)),
-        recipe().key(&original, &rendition(Encoding::Webp)),
+        Key::Original(hash),
+        Key::Rendition(hash, Encoding::Jpeg),
+        Key::Rendition(hash, Encoding::Webp),
     ];
     let keys: Vec<String> = keys.iter().map(Key::to_string).collect();
     insta::assert_snapshot!(keys.join("\n"), @"
     o-b68145d2e26602db389dbfc2bc679cd2f04cbd2f10c9a0ff41e983252f30785c
-    r-112eb1fd969f93d9b847b0aee624cca2b4fc6269a46c0df7392966182895fe45.jpg
-    r-a07580dec5ec65cca1a344ad6dc04ee68de8e44a967b89c376e41c272ccd1aa0.webp
+    r-b68145d2e26602db389dbfc2bc679cd2f04cbd2f10c9a0ff41e983252f30785c.jpg
+    r-b68145d2e26602db389dbfc2bc679cd2f04cbd2f10c9a0ff41e983252f30785c.webp
     ");
-}
-
-#[test]
-fn every_parameter_that_affects_the_bytes_changes_the_key() {
-    let original = ContentHash::of(b"an original");
-    let jpeg = rendition(Encoding::Jpeg);
-    let mut keys = vec![
-        recipe().key(&original, &jpeg),
-        recipe().key(&ContentHash::of(b"another"), &jpeg),
-        recipe().key(&original, &rendition(Encoding::Webp)),
-        recipe().key(&original, &Rendition { width: 601, ..jpeg }),
-        key_after(|it| it.jpeg_quality = 81),
-        key_after(|it| it.background = [255, 255, 254]),
-        key_after(|it| it.light = Light::Linear),
-        key_after(|it| it.headroom_percent = 200),
-        key_after(|it| it.jpeg_codec = JpegCodec::Turbojpeg),
-        key_after(|it| it.widths = vec![1600, 600]),
-    ];
-    let all = keys.len();
-    keys.sort_unstable();
-    keys.dedup();
-    assert_eq!(keys.len(), all);
-}
-
-#[test]
-fn other_parameters_do_not_change_the_key() {
-    let unchanged = key_after(|_| {});
-    assert_eq!(key_after(|it| it.widths = vec![1200, 600]), unchanged);
-    assert_eq!(key_after(|it| it.webp_quality = 1), unchanged);
 }
 
 #[test]
@@ -86,7 +42,7 @@ fn a_written_key_can_be_parsed_and_other_strings_are_rejected() {
     let original = ContentHash::of(b"an original");
     for key in [
         Key::Original(original),
-        recipe().key(&original, &rendition(Encoding::Webp)),
+        Key::Rendition(original, Encoding::Webp),
     ] {
         assert_eq!(key.to_string().parse(), Ok(key));
     }
@@ -111,7 +67,7 @@ fn a_written_key_can_be_parsed_and_other_strings_are_rejected() {
 fn only_renditions_are_public() {
     let original = ContentHash::of(b"an original");
     assert!(!Key::Original(original).is_public());
-    assert!(key_after(|_| {}).is_public());
+    assert!(Key::Rendition(original, Encoding::Jpeg).is_public());
 }
 
 #[test]

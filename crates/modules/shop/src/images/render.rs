@@ -185,8 +185,8 @@ impl Images {
             () = context.cancelled() => return Err(Failure::Cancelled),
         };
         let with_key = |file: RenderedFile| {
-            let key = task.recipe.key(&task.original, &file.rendition);
-            Ok((file, object_key(key)?))
+            let key = object_key(file.key())?;
+            Ok((file, key))
         };
         let files: Result<Vec<_>, Failure> = rendered.into_iter().map(with_key).collect();
         let files = files?;

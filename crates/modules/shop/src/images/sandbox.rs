@@ -10,7 +10,7 @@ use std::process::{ExitStatus, Stdio};
 
 use serde::{Deserialize, Serialize};
 use stanchion_jobs::Failure;
-use stanchion_media::{Encoding, Pipeline, RenderTask, Rendition};
+use stanchion_media::{ContentHash, Encoding, Key, Pipeline, RenderTask, Rendition};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Command;
 
@@ -53,7 +53,14 @@ enum Response {
 pub(super) struct RenderedFile {
     pub(super) rendition: Rendition,
     pub(super) bytes: u64,
+    hash: ContentHash,
     pub(super) name: String,
+}
+
+impl RenderedFile {
+    pub(super) fn key(&self) -> Key {
+        Key::Rendition(self.hash, self.rendition.encoding)
+    }
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -117,7 +117,7 @@ impl Images {
             let reserved = self.renderings.reserve(IMPORT_QUEUE, needed).await;
             let render = sandbox::render(&self.settings, &task, directory);
             for file in self.measured(encoding, render).await? {
-                let key = object_key(task.recipe.key(&original, &file.rendition))?;
+                let key = object_key(file.key())?;
                 renditions.push(published(file.rendition, file.bytes, &key));
                 files.push((key, file.name));
             }
@@ -144,7 +144,7 @@ impl Images {
         let mut files = vec![(object_key(Key::Original(hash))?, original)];
         let mut renditions = Vec::new();
         for file in render.await.map_err(std::io::Error::from)?? {
-            let key = object_key(pipeline.recipe.key(&hash, &file.rendition))?;
+            let key = object_key(Key::Rendition(ContentHash::of(&file.bytes), Encoding::Jpeg))?;
             renditions.push(published(file.rendition, file.bytes.len() as u64, &key));
             files.push((key, file.bytes.into()));
         }

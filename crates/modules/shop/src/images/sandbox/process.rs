@@ -2,7 +2,7 @@ use std::io::{self, Read as _, Write as _};
 
 use rustix::process::{Resource, Rlimit, setrlimit};
 use stanchion_jobs::fleet::die_with_parent;
-use stanchion_media::{ErrorClass, Extent, MediaError, Pipeline};
+use stanchion_media::{ContentHash, ErrorClass, Extent, MediaError, Pipeline};
 
 use super::{ORIGINAL, RenderedFile, Request, Response};
 
@@ -109,6 +109,7 @@ fn render(request: &Request, used_bytes: u64) -> Result<Vec<RenderedFile>, Media
         files.push(RenderedFile {
             rendition: rendered.rendition,
             bytes: rendered.bytes.len() as u64,
+            hash: ContentHash::of(&rendered.bytes),
             name,
         });
     }
