@@ -297,7 +297,7 @@ pub trait ImageRecords {
     ) -> Result<Vec<Uuid>, CatalogError>;
 
     /// Adds an image after the other images of its product. If the product has an image with the same bytes already,
-    /// the result contains that one. It stays listed only if the new image is listed too.
+    /// the result contains that one. It stays listed only if the new image is listed too, and then takes its source.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`] if there is no such product.
@@ -357,6 +357,9 @@ pub trait ImageRecords {
 
     /// Stores [`ImageList::listed`] of different products. Neither their versions nor their images change.
     async fn put_image_lists(&self, tx: &mut Tx, lists: &[ImageList]) -> Result<(), CatalogError>;
+
+    /// Stores [`ImageList::downloaded`] of a product that has a list. The caller has locked the product.
+    async fn put_downloaded(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError>;
 }
 
 /// Id of an image, and the hash and the size in bytes of its original.
@@ -478,7 +481,7 @@ fn change(topic: &'static str, key: impl fmt::Display, version: i64, kind: Kind)
     }
 }
 
-fn to_json(items: &[impl serde::Serialize]) -> Result<String, CatalogError> {
+fn to_json(items: &(impl serde::Serialize + ?Sized)) -> Result<String, CatalogError> {
     serde_json::to_string(items).map_err(|error| crate::error::corrupt(&error))
 }
 

@@ -28,7 +28,7 @@ pub use variants::ImportTarget;
 use writer::{Content, Writer};
 
 use crate::shop_file::{Reader, Report, ShopFileError};
-use crate::{Catalog, CatalogError};
+use crate::{Catalog, CatalogError, ImportedImages};
 
 /// Number of parsed batches that wait for the database.
 const QUEUE: usize = 2;
@@ -75,6 +75,9 @@ pub struct ImportSummary {
     /// Quantities of a shop file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stock: Option<ImportedStock>,
+    /// Images of a shop file that was imported to its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub images: Option<ImportedImages>,
 }
 
 /// Numbers of variants that have a quantity in a shop file.

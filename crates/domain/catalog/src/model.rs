@@ -12,8 +12,8 @@ mod product;
 pub use attributes::{AttributeValue, Attributes, AttributesJson, PrivateAttributes, Scalar};
 pub use category::{Category, CategoryEdit, CategoryInput, SavedCategory};
 pub use image::{
-    AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ListedImage, NewImage,
-    Rendition,
+    AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
+    NewImage, Rendition,
 };
 pub use input::{
     ATTRIBUTE_NAME_RULE, FieldError, NewProduct, PriceInput, ProductInput, check_sku,

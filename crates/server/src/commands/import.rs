@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::Context as _;
 use clap::Args;
 use stanchion_catalog::shop_file::Warning;
-use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedStock};
+use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedImages, ImportedStock};
 use stanchion_shop::{Import, ImportInput, Products};
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
@@ -152,14 +152,13 @@ fn print_report(
             skipped.saturating_sub(summary.failed),
             "; existing SKUs need --set-stock",
         );
-        let later = hint(file.images, ", downloaded when the server or a worker runs");
         lines.extend([
             format!("format    {:?} CSV", file.format),
             format!("products  {}", file.products),
             format!("variants  {counts}"),
             format!("stock     {applied} counts applied, {skipped} skipped{existing}"),
-            format!("images    {}{later}", file.images),
         ]);
+        lines.extend(summary.images.into_iter().flat_map(describe_images));
         for Warning {
             message,
             count,
@@ -188,4 +187,31 @@ fn print_report(
     lines
         .iter()
         .try_for_each(|line| print(printable(line).trim_end()))
+}
+
+fn describe_images(images: ImportedImages) -> Vec<String> {
+    let ImportedImages {
+        present,
+        waiting,
+        failed,
+        removed,
+        kept,
+    } = images;
+    let counts = format!(
+        "images    {present} present, {waiting} waiting, {failed} failed, {removed} removed"
+    );
+    let remarks = [
+        (
+            kept,
+            "kept from earlier imports until their replacements are ready",
+        ),
+        (waiting, "to be downloaded when the server or a worker runs"),
+        (
+            failed,
+            "to be tried again; if they fail again, see `stanchion jobs list --state dead --queue images`",
+        ),
+    ];
+    let remarks = remarks.into_iter().filter(|(count, _)| *count > 0);
+    let remarks = remarks.map(|(count, remark)| format!("          {count} {remark}"));
+    std::iter::once(counts).chain(remarks).collect()
 }

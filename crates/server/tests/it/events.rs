@@ -5,6 +5,7 @@ mod brokers;
 mod downloads;
 mod imports;
 mod proxies;
+mod replaced_images;
 mod settings;
 pub(crate) mod shop;
 mod webhooks;

@@ -5,9 +5,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
-use stanchion_store::objects::{Collected, IfAlive, Inbox, ObjectKey, Objects, ObjectsError, Wanted};
+use stanchion_store::objects::{
+    Collected, IfAlive, Inbox, ObjectKey, Objects, ObjectsError, Wanted,
+};
 use stanchion_store::{Store, StoreError};
-use stanchion_testkit::{Azure, Direction, Proxy, S3, TempDir, assert_contains, assert_matches, eventually};
+use stanchion_testkit::{
+    Azure, Direction, Proxy, S3, TempDir, assert_contains, assert_matches, eventually,
+};
 use tokio::task::JoinHandle;
 
 use crate::databases::{Guard, on_both};
@@ -555,9 +559,9 @@ async fn tells_missing_files_from_a_missing_root(
     let (store, _guard) = crate::databases::sqlite().await;
     let objects = Objects::open(&store, typo, settings).unwrap();
     assert_outage(&objects, &Inbox::open(typo, settings).unwrap(), root).await;
-    let error = Objects::probe(typo, settings).await.unwrap_err(); // NEW
-    assert_contains(&error.to_string(), root); // NEW
-    Objects::probe(url, settings).await.unwrap(); // NEW
+    let error = Objects::probe(typo, settings).await.unwrap_err();
+    assert_contains(&error.to_string(), root);
+    Objects::probe(url, settings).await.unwrap();
     let inbox = Inbox::open(url, settings).unwrap();
     for name in ["a", "<Code>NoSuchBucket</Code>"] {
         let read = inbox.read(name).await.map(drop);

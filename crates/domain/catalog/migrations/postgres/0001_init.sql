@@ -116,7 +116,9 @@ CREATE INDEX images_unsettled ON stanchion_catalog.images (state, id) WHERE stat
 -- The images that the last import has listed for a product, also those that are not downloaded. A foreign key would lock the product.
 CREATE TABLE stanchion_catalog.image_lists (
     product_id uuid PRIMARY KEY,
-    list json NOT NULL
+    list json NOT NULL,
+    -- Id of the image for the hash of each downloaded URL. Jobs write it, whereas imports write the list.
+    downloaded json NOT NULL DEFAULT '{}'
 );
 
 -- Views of each product by day, counted from 1970. A foreign key would lock the product for each new row.

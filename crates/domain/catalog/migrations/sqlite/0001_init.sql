@@ -102,7 +102,9 @@ CREATE INDEX stanchion_catalog_images_unsettled
 -- The images that the last import has listed for a product, also those that are not downloaded.
 CREATE TABLE stanchion_catalog_image_lists (
     product_id BLOB PRIMARY KEY CHECK (length(product_id) = 16),
-    list TEXT NOT NULL
+    list TEXT NOT NULL,
+    -- Id of the image for the hash of each downloaded URL. Jobs write it, whereas imports write the list.
+    downloaded TEXT NOT NULL DEFAULT '{}'
 ) STRICT, WITHOUT ROWID;
 
 -- Views of each product by day, counted from 1970.

@@ -114,8 +114,12 @@ pub struct ImageList {
     pub sku: String,
     /// The images in their order.
     pub listed: Vec<ListedImage>,
-    /// Ids of the images that lists have added, by their source, also if the present list lacks them.
+    /// The image with the bytes of each downloaded source. Several sources can have the same image, and a client may have deleted it.
+    #[serde(skip_serializing)]
     pub downloaded: BTreeMap<String, Uuid>,
+    /// All images of the product, each with its [`NewImage::is_listed`].
+    #[serde(skip_serializing)]
+    pub images: BTreeMap<Uuid, bool>,
 }
 
 /// An entry of an [`ImageList`].
@@ -125,6 +129,35 @@ pub struct ListedImage {
     pub source: String,
     /// Alternative text.
     pub alt: Option<String>,
+    /// The latest job that downloads it.
+    pub job: Option<Uuid>,
+    /// Whether the first list of the product had this file already, so that it is no replacement for another file.
+    pub is_initial: bool,
+}
+
+/// Numbers of images by their state at the time of an import. An image that the variants of a product share counts once.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ImportedImages {
+    /// Images of the file that their products have already.
+    pub present: u64,
+    /// Images of the file that a job will download.
+    pub waiting: u64,
+    /// Images of the file whose last download has failed or was cancelled. The import tries them again.
+    pub failed: u64,
+    /// Images of earlier imports that a job removes now, and images of the file that a client has deleted.
+    pub removed: u64,
+    /// Images of earlier imports that the file lacks, and that stay until their replacements are ready.
+    pub kept: u64,
+}
+
+impl std::ops::AddAssign for ImportedImages {
+    fn add_assign(&mut self, other: Self) {
+        self.present += other.present;
+        self.waiting += other.waiting;
+        self.failed += other.failed;
+        self.removed += other.removed;
+        self.kept += other.kept;
+    }
 }
 
 /// A valid change of an image. The default changes nothing.

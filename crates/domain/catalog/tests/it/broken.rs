@@ -357,6 +357,10 @@ impl ImageRecords for Faulty {
     async fn put_image_lists(&self, tx: &mut Tx, lists: &[ImageList]) -> Result<(), CatalogError> {
         self.inner.put_image_lists(tx, lists).await
     }
+
+    async fn put_downloaded(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError> {
+        self.inner.put_downloaded(tx, list).await
+    }
 }
 
 #[async_trait]

@@ -22,6 +22,10 @@ const MAX_REDIRECTS: usize = 5;
 const SLOTS_PER_HOST: usize = 4;
 /// Time between the turns of jobs that found no slot. It bounds the cost of a large backlog, which would otherwise be polled.
 const PACE: Duration = Duration::from_millis(50);
+/// Time for which further failures with the same host and cause are not logged.
+const LOG_INTERVAL: Duration = Duration::from_hours(1);
+/// Largest number of failures that are logged within this time.
+const MAX_LOGGED: usize = 1_000;
 /// Shop CDNs convert other formats, such as HEIC, to one of these.
 const FORMATS: &str = "image/jpeg, image/png, image/webp, image/gif";
 /// The special-purpose ranges of IANA, multicast, the host agent of Azure, and IPv6 outside `2000::/3`.
@@ -34,6 +38,8 @@ const NOT_PUBLIC: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.
 pub(super) struct Downloads {
     client: OnceCell<Client>,
     hosts: Mutex<Hosts>,
+    /// Time of the last log line for each host and cause of a failure.
+    logged: Mutex<HashMap<(String, String), Duration>>,
     /// Jobs with the same URL run one after another, so that the later ones find the image.
     pub(super) sources: Locks,
 }
@@ -117,6 +123,28 @@ impl Images {
         let response = self.get(url.clone()).await?;
         let bytes = response.bytes_stream().map_err(|why| failed(&url, why));
         self.receive(sender, product, bytes.boxed()).await
+    }
+
+    /// Logs the failed download of a job, once for each host and cause, because an import can have a million URLs of one host.
+    pub(super) fn log_failure(&self, url: &str, error: &ShopError) {
+        let cause = match error {
+            // See `describe`.
+            BadUrl(text) | Download(text) => text.split_once(": ").map_or(&**text, |it| it.1),
+            ShopError::Media(_) | ShopError::Undecodable(_) => {
+                "the file is not an acceptable image"
+            }
+            _ => return,
+        };
+        let url = Url::parse(url).ok();
+        let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
+        let (now, logged) = (self.store.clock().monotonic(), self.downloads.logged.lock());
+        let mut logged = logged.unwrap_or_else(PoisonError::into_inner);
+        logged.retain(|_, at| now.saturating_sub(*at) < LOG_INTERVAL);
+        let key = (host.to_owned(), cause.to_owned());
+        if logged.len() < MAX_LOGGED && !logged.contains_key(&key) {
+            logged.insert(key, now);
+            tracing::warn!(host, %error, "an image cannot be downloaded; similar failures are not logged for an hour");
+        }
     }
 
     /// Requests a file and follows redirects. One deadline applies to all requests and to the body.

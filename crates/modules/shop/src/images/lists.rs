@@ -1,17 +1,27 @@
 //! The image URLs that an import states for its products, and the job `image.download`, which applies them.
 //!
-//! A job reads the present list under the lock of its product, so jobs of older imports can run in any order.
+//! A job reads the present list under the lock of its product, so jobs of older imports can run in any order. Only imports write
+//! the list, and only jobs write what was downloaded for it, so neither can undo a concurrent change of the other.
+
+mod outdated;
+mod tally;
 
 use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CatalogError, Image, ImageEdit, ImageList, ImagePatch, ListedImage};
-use stanchion_jobs::{Failure, Job, JobsError, MAX_BULK, Policy, Weight};
+use stanchion_catalog::{
+    CatalogError, Image, ImageEdit, ImageList, ImagePatch, ImportedImages, ListedImage, Product,
+};
+use stanchion_jobs::{Failure, Job, JobsError, MAX_BULK, NewJob, Policy, Weight};
 use stanchion_kernel::Uuid;
+use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
 
+pub(super) use self::outdated::source_of;
+use self::outdated::{Fate, Outdated, is_same_file, outdated};
+use self::tally::Tally;
 use super::import::failure;
-use super::shared::{Shared, source_of};
+use super::shared::Shared;
 use super::{IMPORT_QUEUE, Images, ImportImage};
 use crate::{Products, ShopError};
 
@@ -40,14 +50,17 @@ pub struct ImageUrl {
 /// Result of [`Products::state_images`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StatedImages {
-    /// Number of enqueued jobs: one for each URL of the products whose list has changed.
+    /// Number of new jobs: one for each URL of the products whose list has changed.
     pub enqueued: u64,
     /// Number of images that are left out, because they exceed `media.max_per_product` or their URL is too long.
     pub skipped: u64,
+    /// States of the other images, before any of the new jobs has run.
+    pub images: ImportedImages,
 }
 
 impl Products {
     /// Stores the image lists of about 1,000 products, and enqueues the jobs that apply those that have changed, in one transaction.
+    /// Failed downloads of the other lists are tried again.
     ///
     /// Call it after the products are committed, also for unchanged ones, so that a second import repairs a crash in between. No SKU
     /// may occur twice, and an unknown one is ignored. A `dry_run` writes nothing, and counts an unknown SKU as a new product.
@@ -63,43 +76,35 @@ impl Products {
         let skus: Vec<&str> = products.iter().map(|it| it.sku.as_str()).collect();
         let lists = catalog.image_lists(None, &skus).await?.into_iter();
         let mut lists: HashMap<_, _> = lists.map(|list| (list.sku.clone(), list)).collect();
-        let (mut changed, mut stated) = (Vec::new(), StatedImages::default());
-        let mut by_url: BTreeMap<Option<&str>, Vec<Uuid>> = BTreeMap::new();
+        let (mut changed, mut urls_of_changed) = (Vec::new(), Vec::new());
+        let (mut stated, mut tally) = (StatedImages::default(), Tally::default());
         for product in products {
             let old = lists.remove(&product.sku);
-            let Some(old) = old.or_else(|| dry_run.then(ImageList::default)) else {
+            let Some(mut list) = old.or_else(|| dry_run.then(ImageList::default)) else {
                 continue;
             };
             let (mut urls, mut listed) = (Vec::new(), Vec::new());
-            for ImageUrl { url, alt } in &product.images {
-                if url.len() > MAX_URL_BYTES || urls.len() == self.max_images() {
+            for image in &product.images {
+                if image.url.len() > MAX_URL_BYTES || urls.len() == self.max_images() {
                     stated.skipped += 1;
-                } else if !urls.contains(&Some(url.as_str())) {
-                    urls.push(Some(url.as_str()));
-                    let alt = alt.clone().filter(|alt| edit(Some(alt), 0).is_ok());
-                    let source = source_of(url);
-                    listed.push(ListedImage { source, alt });
+                } else if !urls.contains(&image.url.as_str()) {
+                    urls.push(image.url.as_str());
+                    listed.push(entry(image, &list.listed));
                 }
             }
-            if listed != old.listed {
-                // An empty list needs a job without a URL.
-                urls.resize(urls.len().max(1), None);
-                for url in urls {
-                    by_url.entry(url).or_default().push(old.product);
-                }
-                changed.push(ImageList { listed, ..old });
+            let has_changed = listed != list.listed;
+            list.listed = listed;
+            if tally.add(jobs, &list, has_changed).await? {
+                changed.push(list);
+                urls_of_changed.push(urls);
             }
         }
-        let mut new = Vec::new();
-        for (url, products) in by_url {
-            for products in products.chunks(PRODUCTS_PER_JOB) {
-                let (url, products) = (url.map(str::to_owned), products.to_vec());
-                let job = jobs.job::<DownloadImage>(&DownloadArgs { url, products });
-                new.push(job.map_err(JobsError::from)?);
-            }
+        let new = self.assign_jobs(&mut changed, &urls_of_changed)?;
+        (stated.enqueued, stated.images) = (new.len() as u64, tally.counts());
+        if dry_run {
+            return Ok(stated);
         }
-        stated.enqueued = new.len() as u64;
-        if !dry_run && !changed.is_empty() {
+        if !changed.is_empty() {
             let mut tx = self.host().store.begin().await?;
             catalog.put_image_lists(&mut tx, &changed).await?;
             for new in new.chunks(MAX_BULK) {
@@ -107,7 +112,56 @@ impl Products {
             }
             tx.commit().await?;
         }
+        // New jobs would leave another dead letter for each broken URL in each import.
+        let dead = Vec::from_iter(tally.dead);
+        jobs.requeue_paced(&dead, None, u32::MAX).await?;
         Ok(stated)
+    }
+
+    /// Creates a job for each URL, and records it in the entries. `urls` has the URLs of each list, in the same order.
+    fn assign_jobs(
+        &self,
+        lists: &mut [ImageList],
+        urls: &[Vec<&str>],
+    ) -> Result<Vec<NewJob>, JobsError> {
+        let mut by_url: BTreeMap<Option<&str>, Vec<(usize, usize)>> = BTreeMap::new();
+        for (list, urls) in urls.iter().enumerate() {
+            // An empty list needs a job without a URL.
+            for entry in 0..urls.len().max(1) {
+                let url = urls.get(entry).copied();
+                by_url.entry(url).or_default().push((list, entry));
+            }
+        }
+        let mut jobs = Vec::new();
+        for (url, entries) in by_url {
+            for entries in entries.chunks(PRODUCTS_PER_JOB) {
+                let args = DownloadArgs {
+                    url: url.map(str::to_owned),
+                    products: entries.iter().map(|it| lists[it.0].product).collect(),
+                };
+                let job = self.jobs().job::<DownloadImage>(&args)?;
+                for &(list, entry) in entries {
+                    if let Some(listed) = lists[list].listed.get_mut(entry) {
+                        listed.job = Some(job.id.0);
+                    }
+                }
+                jobs.push(job);
+            }
+        }
+        Ok(jobs)
+    }
+}
+
+/// Returns the entry for an image of a file, with the history that it has in the `old` list.
+fn entry(ImageUrl { url, alt }: &ImageUrl, old: &[ListedImage]) -> ListedImage {
+    let source = source_of(url);
+    let same = old.iter().find(|it| it.source == source);
+    let related = same.or_else(|| old.iter().find(|it| is_same_file(&it.source, &source)));
+    ListedImage {
+        alt: alt.clone().filter(|alt| edit(Some(alt), 0).is_ok()),
+        job: same.and_then(|it| it.job),
+        is_initial: related.map_or(old.is_empty(), |it| it.is_initial),
+        source,
     }
 }
 
@@ -162,8 +216,8 @@ impl Images {
         result
     }
 
-    /// Removes the downloaded images that a product no longer lists, and sorts the others. Returns whether it lacked the image from
-    /// `source`, and adds `shared` in that case.
+    /// Brings a product in line with its list, as far as the images are downloaded. Returns whether it lacked the image from `source`,
+    /// and adds `shared` in that case.
     async fn apply_list(
         &self,
         product: Uuid,
@@ -178,29 +232,72 @@ impl Images {
         };
         let lists = catalog.image_lists(Some(&mut tx), &[&current.sku]).await;
         let mut list = lists?.pop().unwrap_or_default();
-        let is_listed = |source: &str| list.listed.iter().any(|it| it.source == source);
-        for (_, &image) in list.downloaded.iter().filter(|it| !is_listed(it.0)) {
-            catalog.remove_image(Some(&mut tx), image).await?;
+        let before = list.downloaded.clone();
+        let is_listed = list.listed.iter().any(|it| it.source == source);
+        let (is_lacking, mut added) = (is_listed && !before.contains_key(source), None);
+        if let Some(shared) = shared.filter(|_| is_lacking) {
+            // A product that has these bytes already keeps its image, whatever its URL was.
+            let image = self.add_shared(&mut tx, product, shared, true).await?;
+            list.downloaded.insert(source.to_owned(), image);
+            added = (!list.images.contains_key(&image)).then_some(source);
+            list.images.entry(image).or_insert(true);
+        }
+        for image in self.drop_outdated(&mut list, added)? {
+            current = catalog.remove_image(Some(&mut tx), image).await?;
             Objects::release(&mut tx, image).await?;
         }
-        let is_lacking = is_listed(source) && !list.downloaded.contains_key(source);
-        if let Some(shared) = shared.filter(|_| is_lacking) {
-            let image = self.add_shared(&mut tx, product, shared, true).await?;
-            if current.images.iter().all(|it| it.id != image) {
-                list.downloaded.insert(source.to_owned(), image);
-            }
+        if list.downloaded != before {
+            catalog.put_downloaded(&mut tx, &list).await?;
         }
+        self.arrange(&mut tx, &list, current).await?;
+        tx.commit().await?;
+        Ok(is_lacking)
+    }
+
+    /// Takes the images that can be removed now out of `list`, and returns them. `added` is the source of an image that needs room.
+    fn drop_outdated(
+        &self,
+        list: &mut ImageList,
+        added: Option<&str>,
+    ) -> Result<Vec<Uuid>, ShopError> {
+        let (mut removed, mut kept): (Vec<_>, Vec<_>) =
+            (outdated(list).into_iter()).partition(|it| it.fate == Fate::Remove);
+        let max = self.settings.max_per_product;
+        if let Some(source) = added.filter(|_| removed.is_empty() && list.images.len() > max) {
+            // A full gallery exchanges one image for another, or it could never be replaced.
+            let fits =
+                |it: &Outdated| it.fate == Fate::AwaitsAny || is_same_file(&it.source, source);
+            let exchanged = kept.iter().position(fits);
+            removed.push(kept.remove(exchanged.ok_or(ShopError::TooManyImages { max })?));
+        }
+        // A listed source stays without its image, so that an image that a client has deleted does not return.
+        list.downloaded.retain(|source, image| {
+            list.listed.iter().any(|it| it.source == *source)
+                || kept.iter().any(|it| it.image == *image)
+        });
+        Ok(removed.into_iter().map(|it| it.image).collect())
+    }
+
+    /// Gives the images that lists have added their positions and alternative texts. The first of several entries of an image counts.
+    async fn arrange(
+        &self,
+        tx: &mut Tx,
+        list: &ImageList,
+        mut current: Product,
+    ) -> Result<(), CatalogError> {
+        let mut open = list.images.clone();
         for (listed, position) in list.listed.iter().zip(0..) {
             let is_right = |it: &&Image| it.position == position && it.alt == listed.alt;
             let right = current.images.iter().find(is_right).map(|it| it.id);
-            let image = list.downloaded.get(&listed.source).copied();
-            if let Some(image) = image.filter(|_| image != right) {
+            if let Some(&image) = list.downloaded.get(&listed.source)
+                && open.remove(&image) == Some(true)
+                && right != Some(image)
+            {
                 let edit = edit(listed.alt.as_ref(), position)?;
-                current = catalog.edit_image(Some(&mut tx), image, edit).await?;
+                current = self.catalog.edit_image(Some(tx), image, edit).await?;
             }
         }
-        tx.commit().await?;
-        Ok(is_lacking)
+        Ok(())
     }
 }
 

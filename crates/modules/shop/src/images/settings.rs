@@ -61,7 +61,10 @@ impl ImageSettings {
         recipe.check().context("`[media]` is invalid")?;
         let encodings = Encoding::ALL.into_iter();
         let encodings = encodings.filter(|encoding| section.webp || *encoding == Encoding::Jpeg);
-        let inbox = section.inbox.as_ref().map(|url| Inbox::open(url.reveal(), &variables()));
+        let inbox = section
+            .inbox
+            .as_ref()
+            .map(|url| Inbox::open(url.reveal(), &variables()));
         Ok(Self {
             pipeline: Pipeline { limits, recipe },
             encodings: encodings.collect(),

@@ -9,6 +9,7 @@ use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
 
 use super::import::failure;
+use super::lists::source_of;
 use super::render::{USUAL_MEMORY_BYTES, published};
 use super::sandbox::{self, ORIGINAL};
 use super::upload::new_image;
@@ -19,11 +20,6 @@ use crate::ShopError;
 pub(super) struct Shared {
     image: NewImage,
     renditions: Vec<Rendition>,
-}
-
-/// Returns the hash under which a URL is stored.
-pub(super) fn source_of(url: &str) -> String {
-    ContentHash::of(url.as_bytes()).to_string()[..32].to_owned()
 }
 
 impl Images {
@@ -46,6 +42,8 @@ impl Images {
     }
 
     /// Gives a product the image in the state `ready`. Returns its id, which is an old one if the product has the same bytes already.
+    ///
+    /// The caller checks `max_per_product` for a listed image, because that may replace another.
     pub(super) async fn add_shared(
         &self,
         tx: &mut Tx,
@@ -60,7 +58,7 @@ impl Images {
         let (images, max) = (added.product.images, self.settings.max_per_product);
         if (images.iter()).any(|it| it.id == added.id && it.state == Ready) {
             return Ok(added.id);
-        } else if added.id == id && images.len() > max {
+        } else if added.id == id && !is_listed && images.len() > max {
             return Err(ShopError::TooManyImages { max });
         }
         let urls = shared.renditions.iter().map(|it| &it.url);
@@ -82,7 +80,8 @@ impl Images {
         let Some((id, content_hash, bytes)) = self.catalog.image_of_source(&source).await? else {
             return Ok((guard, None));
         };
-        let product = self.catalog.product_of_image(id).await?.into_iter();
+        // The backend returns the stored URLs of the renditions, without `media.public_url`.
+        let product = (*self.catalog).product_of_image(id).await?.into_iter();
         let found = product.flat_map(|it| it.images).find(|it| it.id == id);
         let shared = found.map(|it| Shared {
             image: NewImage {
@@ -102,6 +101,7 @@ impl Images {
     /// Downloads an image for `product`, renders it in all encodings in the sandbox, and stores it with its renditions.
     pub(super) async fn store_url(&self, product: Uuid, url: &str) -> Result<Shared, Failure> {
         let upload = self.download(IMPORT_QUEUE, product, url).await;
+        let upload = upload.inspect_err(|error| self.log_failure(url, error));
         let (upload, mut renditions) = (upload.map_err(failure)?, Vec::new());
         let (original, directory) = (upload.hash, upload.directory.path());
         let mut files = vec![(object_key(Key::Original(original))?, ORIGINAL.to_owned())];

@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use stanchion_catalog::shop_file::{self, DETECT_BYTES, Reader, ShopFileError, Variant, Warning};
 use stanchion_catalog::{
     CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure, ImportOptions,
-    ImportReport, ImportSummary, ImportTarget, Precondition, Product,
+    ImportReport, ImportSummary, ImportTarget, ImportedImages, Precondition, Product,
 };
 use stanchion_guard::Switch;
 use stanchion_jobs::JobsError;
@@ -24,7 +24,7 @@ use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
 use super::Products;
-use crate::images::{ImageUrl, ProductImages};
+use crate::images::{ImageUrl, ProductImages, StatedImages};
 use crate::{Sales, ShopError};
 
 /// Largest part of an import that is read without a look at the switch `read-only`.
@@ -167,6 +167,7 @@ impl Products {
             products: self.clone(),
             dry_run: options.dry_run,
             warnings: Mutex::default(),
+            images: Mutex::default(),
         });
         let Self(inner) = self.clone();
         Ok(Box::pin(async move {
@@ -192,10 +193,12 @@ impl Products {
                 }
             };
             if let Ok(ImportReport {
-                file: Some(file), ..
+                file: Some(file),
+                summary,
             }) = &mut outcome
             {
                 file.warnings.append(&mut target.warnings());
+                summary.images = Some(*target.images());
             }
             // An import that an outage has stopped before its first commit must not empty the cache.
             if !options.dry_run
@@ -219,9 +222,14 @@ struct Target {
     products: Products,
     dry_run: bool,
     warnings: Mutex<Vec<Warning>>,
+    images: Mutex<ImportedImages>,
 }
 
 impl Target {
+    fn images(&self) -> MutexGuard<'_, ImportedImages> {
+        self.images.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn warnings(&self) -> MutexGuard<'_, Vec<Warning>> {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -339,7 +347,10 @@ impl ImportTarget for Target {
         };
         let lists: Vec<_> = variants.iter().filter_map(list).collect();
         let stated = self.products.state_images(&lists, self.dry_run).await;
-        let skipped = stated.map_err(to_catalog)?.skipped;
+        let StatedImages {
+            skipped, images, ..
+        } = stated.map_err(to_catalog)?;
+        *self.images() += images;
         if let (1.., Some(most)) = (skipped, variants.iter().max_by_key(|it| it.images.len())) {
             self.warn(Warning {
                 kind: "skipped_images".to_owned(),

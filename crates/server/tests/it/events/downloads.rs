@@ -22,7 +22,7 @@ use crate::process::DEADLINE;
 use crate::server::id_of;
 
 /// With the long lease, no stall repeats a download.
-const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
+pub(super) const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
 const NO_WORKER: &str = "\njobs.embedded_worker = false";
 
 /// Starts a host with the images `/0` to `/9`. Returns its URL, and a function that counts its requests.
@@ -161,7 +161,11 @@ async fn follow_lists(shop: Shop) {
     let embedded = "STANCHION_JOBS__EMBEDDED_WORKER";
     let worker = shop.serve(shop.command().env(embedded, "true")).await;
     galleries(&shop, &ids, ["12", "12", "21"]).await;
-    assert_eq!((state("AB", "1 404 2", false).await, requests()), (0, 3));
+    assert_eq!(requests(), 3);
+    // The same list again repeats only the failed download.
+    assert_eq!(state("AB", "1 404 2", false).await, 0);
+    galleries(&shop, &ids, ["12", "12", "21"]).await;
+    assert_eq!(requests(), 4);
     let dead = shop.get("/v1/jobs?state=dead").await;
     assert_contains(&dead.to_string(), "responded with 404");
     let rendered = r#"renders_total{encoding="jpg",outcome="rendered"} 2"#;
@@ -176,7 +180,7 @@ async fn follow_lists(shop: Shop) {
     // A later import finds the image 3.
     state("C", "3", false).await;
     galleries(&shop, &ids, ["32", "321", "31"]).await;
-    assert_eq!((state("AB", "", false).await, requests()), (1, 5));
+    assert_eq!((state("AB", "", false).await, requests()), (1, 6));
     galleries(&shop, &ids, ["", "1", "31"]).await;
 }
 

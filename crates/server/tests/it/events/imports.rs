@@ -96,7 +96,8 @@ async fn missing_stores_are_outages_that_name_their_settings() {
     assert_contains(&fail(check()).await, "set `media.store`");
     rename("away", "media");
     assert_eq!(shop.status(url).await, 200);
-    shop.wait_for_metric(r#"up{dependency="image_inbox"}"#).await;
+    shop.wait_for_metric(r#"up{dependency="image_inbox"}"#)
+        .await;
 }
 
 #[tokio::test]

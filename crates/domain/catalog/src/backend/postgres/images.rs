@@ -28,6 +28,7 @@ const FORGET: &str = include_str!("forget_image.sql");
 const ORPHAN: &str = include_str!("orphan_images.sql");
 const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
+const PUT_DOWNLOADED: &str = include_str!("put_downloaded.sql");
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]
@@ -74,7 +75,8 @@ impl ImageRecords for PostgresCatalog {
                 let known = sqlx::query_scalar(OF_CONTENT)
                     .bind(new.product_id)
                     .bind(new.content_hash.as_slice())
-                    .bind(new.is_listed);
+                    .bind(new.is_listed)
+                    .bind(&new.source);
                 if let Some(id) = known.fetch_optional(&mut *connection).await? {
                     return Ok(AddedImage { id, product });
                 }
@@ -212,6 +214,15 @@ impl ImageRecords for PostgresCatalog {
         });
         put.await.map(drop)
     }
+
+    async fn put_downloaded(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError> {
+        let row = (list.product, to_json(&list.downloaded)?);
+        let put = self.write(Some(tx), "image_downloaded_put", row, |connection, row| {
+            let put = sqlx::query(PUT_DOWNLOADED).bind(row.0).bind(&row.1);
+            Box::pin(async move { Ok(put.execute(connection).await?) })
+        });
+        put.await.map(drop)
+    }
 }
 
 /// Marks the images of a product that is being deleted.
@@ -268,6 +279,8 @@ mod tests {
         let database = Server::shared().await.empty_database().await;
         plans::filled(database.url()).await;
         database.psql(FILL).await;
+        let lists = "INSERT INTO stanchion_catalog.image_lists SELECT id, '[]' FROM stanchion_catalog.products";
+        database.psql(lists).await;
         database.psql("VACUUM ANALYZE").await;
         let statements = [
             (PENDING, "images_unsettled"),
@@ -281,6 +294,7 @@ mod tests {
             (REMOVE, "images_pkey"),
             (FORGET, "images_unsettled"),
             (LISTS, "products_by_sku"),
+            (PUT_DOWNLOADED, "image_lists_pkey"),
             (TOUCH, "products_pkey"),
             (ORPHAN, "images_product_id_"),
         ];

@@ -1,7 +1,9 @@
 SELECT json_group_array(json_object(
     'product', lower(hex(p.id)), 'sku', p.sku,
     'listed', json(coalesce((SELECT list FROM stanchion_catalog_image_lists WHERE product_id = p.id), '[]')),
-    'downloaded', (
-        SELECT json_group_object(source, lower(hex(id))) FROM stanchion_catalog_images WHERE product = p.number AND is_listed)))
+    'downloaded', json(coalesce((SELECT downloaded FROM stanchion_catalog_image_lists WHERE product_id = p.id), '{}')),
+    'images', (
+        SELECT json_group_object(lower(hex(id)), json(iif(is_listed, 'true', 'false')))
+        FROM stanchion_catalog_images WHERE product = p.number)))
 FROM json_each(?1) AS given CROSS JOIN stanchion_catalog_products AS p
 WHERE p.sku = given.value AND p.deleted_at_us IS NULL

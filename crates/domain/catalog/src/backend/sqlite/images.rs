@@ -26,6 +26,7 @@ const FORGET: &str = include_str!("forget_image.sql");
 const ORPHAN: &str = include_str!("orphan_images.sql");
 const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
+const PUT_DOWNLOADED: &str = include_str!("put_downloaded.sql");
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]
@@ -69,7 +70,12 @@ impl ImageRecords for SqliteCatalog {
     ) -> Result<AddedImage, CatalogError> {
         let add = self.write(tx, "image_add", move |connection, now| {
             let product = existing(connection, new.product_id)?;
-            let same = (product.id.as_bytes(), new.content_hash, new.is_listed);
+            let same = (
+                product.id.as_bytes(),
+                new.content_hash,
+                new.is_listed,
+                &new.source,
+            );
             if let Some(id) = one(connection, OF_CONTENT, same, |row| row.get(0))? {
                 let id = Uuid::from_bytes(id);
                 return Ok(AddedImage { id, product });
@@ -191,6 +197,14 @@ impl ImageRecords for SqliteCatalog {
         let json = to_json(lists)?;
         let put = self.write(Some(tx), "image_lists_put", move |connection, _| {
             Ok(connection.prepare_cached(PUT_LISTS)?.execute([json])?)
+        });
+        put.await.map(drop)
+    }
+
+    async fn put_downloaded(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError> {
+        let row = (list.product.into_bytes(), to_json(&list.downloaded)?);
+        let put = self.write(Some(tx), "image_downloaded_put", move |connection, _| {
+            Ok(connection.prepare_cached(PUT_DOWNLOADED)?.execute(row)?)
         });
         put.await.map(drop)
     }

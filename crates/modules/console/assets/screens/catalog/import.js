@@ -11,9 +11,10 @@ const CHUNK_BYTES = 1 << 20;
 const MAX_SHOWN_ERRORS = 100;
 const NEWLINE = 10;
 const COUNTS = /** @type {const} */ (["created", "updated", "unchanged", "failed"]);
+const IMAGE_STATES = /** @type {const} */ (["present", "waiting", "failed", "removed", "kept"]);
 
 /** @typedef {Record<(typeof COUNTS)[number], number> & { bytes: number, errors: Schemas["BadLine"][] }} Counts */
-/** @typedef {Counts & { file?: Schemas["ShopFileReport"] | null, stock?: Schemas["ImportedStock"] | null }} Report */
+/** @typedef {Counts & { file?: Schemas["ShopFileReport"] | null } & Pick<Schemas["ImportSummary"], "stock" | "images">} Report */
 
 /** Opens the dialog. Closing it stops the import. @param {() => unknown} onImported */
 export function importDialog(onImported) {
@@ -77,7 +78,7 @@ async function importFile(file, { isCsv, query, signal }, report, onProgress) {
       const line = /** @type {Schemas["ImportLine"]} */ (JSON.parse(text));
       if ("summary" in line) {
         for (const count of COUNTS) report[count] += line.summary[count];
-        Object.assign(report, { file: line.file, stock: line.summary.stock });
+        Object.assign(report, { file: line.file, stock: line.summary.stock, images: line.summary.images });
         if (line.error) throw new Problem(line.error.status, line.error);
       } else if (report.errors.length < MAX_SHOWN_ERRORS) {
         report.errors.push({ ...line, line: linesBefore + line.line });
@@ -109,14 +110,14 @@ function renderReport(report, file) {
   return [
     h("progress", { max: file.size, value: report.bytes || undefined, "aria-label": "Progress" }),
     h("div", { class: "columns narrow" }, counts),
-    report.file && renderFindings(report.file, report.stock),
+    report.file && renderFindings(report.file, report),
     report.errors.length > 0 && table(columns, report.errors),
     report.failed > MAX_SHOWN_ERRORS && h("p", { class: "muted" }, `These are the first ${MAX_SHOWN_ERRORS} errors.`),
   ];
 }
 
-/** @param {Schemas["ShopFileReport"]} file @param {Report["stock"]} stock */
-function renderFindings({ format, products, images, warnings, ignored_columns }, stock) {
+/** @param {Schemas["ShopFileReport"]} file @param {Report} report */
+function renderFindings({ format, products, warnings, ignored_columns }, { stock, images }) {
   /** @type {Columns<Schemas["ShopFileWarning"]>} */
   const columns = [
     { title: "Warning", kind: "wide", cell: ({ message }) => message },
@@ -128,7 +129,7 @@ function renderFindings({ format, products, images, warnings, ignored_columns },
       Format: format === "shopify" ? "Shopify" : "WooCommerce",
       Products: number(products),
       "Stock counts": stock && `${number(stock.applied)} applied, ${number(stock.skipped)} skipped`,
-      Images: `${number(images)}${images > 0 ? ", downloaded in the background" : ""}`,
+      Images: images && IMAGE_STATES.map((state) => `${number(images[state])} ${state}`).join(", "),
       "Ignored columns": ignored_columns.join(", ") || undefined,
     }),
     warnings.length > 0 && table(columns, warnings),

@@ -1,0 +1,1 @@
+UPDATE stanchion_catalog.image_lists SET downloaded = $2::text::json WHERE product_id = $1
