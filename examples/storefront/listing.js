@@ -2,7 +2,7 @@
 import { get } from "./api.js";
 import { CURRENCY, FACETS } from "./config.js";
 import { AVAILABILITY, h, heading, photo, price } from "./elements.js";
-import { toMajor, toMinor } from "./money.js";
+import { amountPattern, toMajor, toMinor } from "./money.js";
 
 const PAGE_SIZE = 24;
 // Largest `offset` of the API. To go further, follow `next_cursor`.
@@ -119,7 +119,8 @@ function choice(label, isSelected, href, count) {
 
 function priceFilter(state, { min, max, currency }) {
   const field = (name, label, bound) => h("input", {
-    name, type: "number", min: 0, step: "any", "aria-label": label, placeholder: toMajor(bound, currency),
+    name, inputmode: "decimal", pattern: amountPattern(currency), title: "A price without thousands separators",
+    "aria-label": label, placeholder: toMajor(bound, currency),
     value: state.has(name) && toMajor(state.get(name), currency),
   });
   const fields = [field("price_min", "Lowest price", min), field("price_max", "Highest price", max)];

@@ -10,7 +10,11 @@ const decimals = (currency) => DECIMALS.find(([, codes]) => codes.includes(curre
 
 export const toMajor = (amount, currency) => amount / 10 ** decimals(currency);
 
-export const toMinor = (number, currency) => Math.round(number * 10 ** decimals(currency));
+// The `pattern` of a text field for an amount. It accepts "19.50" and "19,50", but not "1,950", which has two readings.
+// Do not use `type="number"`: browsers drop a comma there, so that "19,50" becomes 1950.
+export const amountPattern = (currency) => (decimals(currency) ? `\\d+(\\.\\d{1,${decimals(currency)}}|,\\d{1,2})?` : "\\d+");
+
+export const toMinor = (text, currency) => Math.round(text.replace(",", ".") * 10 ** decimals(currency));
 
 export function money(amount, currency) {
   const format = { style: "currency", currency, minimumFractionDigits: decimals(currency) };

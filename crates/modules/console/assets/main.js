@@ -1,7 +1,7 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
 import { caller, can, connection, hasStatus, identify, signOut, useKey } from "./lib/api.js";
 import { fill, h, icon } from "./lib/dom.js";
-import { field, formDialog, hasInput, input } from "./lib/forms.js";
+import { field, formDialog, hasInput, input, mayDiscard } from "./lib/forms.js";
 import { href, View } from "./lib/router.js";
 import { button, empty, failure, loading, notice, page, toast } from "./lib/ui.js";
 import * as catalog from "./screens/catalog.js";
@@ -96,6 +96,7 @@ async function signIn() {
 }
 
 function leave() {
+  if (!mayDiscard()) return;
   signOut();
   history.pushState(null, "", "#/");
   return show();
@@ -132,7 +133,10 @@ connection.addEventListener("online", () => fill(offline));
 const reconnect = () => fetch("/healthz", { cache: "no-store" }).then(() => fill(offline));
 setInterval(() => offline.hasChildNodes() && reconnect().catch(() => {}), 2000);
 
-window.addEventListener("hashchange", async () => {
+window.addEventListener("beforeunload", (event) => hasInput() && event.preventDefault());
+window.addEventListener("hashchange", async ({ oldURL }) => {
+  // The address has changed already, so staying means restoring it. A sign-in link must not remain in the history.
+  if (!mayDiscard()) return history[location.hash.startsWith("#key=") ? "replaceState" : "pushState"](null, "", oldURL);
   await show();
   window.scrollTo(0, 0);
   if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });

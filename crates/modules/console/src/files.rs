@@ -21,6 +21,7 @@ const FILES: &[(&str, &str)] = embed![
     "lib/dom.js",
     "lib/format.js",
     "lib/forms.js",
+    "lib/numbers.js",
     "lib/router.js",
     "lib/ui.js",
     "logo.svg",

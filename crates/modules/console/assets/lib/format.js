@@ -22,7 +22,7 @@ export const plural = (count, noun) => `${number(count)} ${noun}${count === 1 ? 
 export const words = (name) => name.charAt(0).toUpperCase() + name.slice(1).replaceAll(/[_-]/g, " ");
 
 /** Returns the decimal places of a currency by ISO 4217. `Intl` differs: it has none for HUF, IDR and others. @param {string} currency */
-function decimals(currency) {
+export function decimals(currency) {
   if (/BIF|CLP|DJF|GNF|ISK|JPY|KMF|KRW|PYG|RWF|UGX|UYI|VND|VUV|XAF|XOF|XPF/.test(currency)) return 0;
   if (/BHD|IQD|JOD|KWD|LYD|OMR|TND/.test(currency)) return 3;
   return /CLF|UYW/.test(currency) ? 4 : 2;
@@ -33,12 +33,6 @@ export function money(amount, currency) {
   const digits = decimals(currency);
   return format(amount / 10 ** digits, { style: "currency", currency, minimumFractionDigits: digits });
 }
-
-/** Converts minor units to the value of an input, such as "12.90". @param {Value} amount @param {string} currency */
-export const toMajor = (amount, currency) => (amount == null ? "" : (amount / 10 ** decimals(currency)).toFixed(decimals(currency)));
-
-/** Converts the value of an input to minor units. @param {string} text @param {string} currency */
-export const toMinor = (text, currency) => (text === "" ? null : Math.round(Number(text) * 10 ** decimals(currency)));
 
 /** Returns "4.2 ms", "1.5 s", "3 min 20 s", "5 h" or "2 d". @param {Value} ms */
 export function duration(ms) {

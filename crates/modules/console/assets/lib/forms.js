@@ -26,25 +26,43 @@ export function select(name, labels, value, attributes) {
 /** @param {Child} label @param {Attributes} attributes */
 export const checkbox = (label, attributes) => h("label", { class: "check" }, h("input", { type: "checkbox", ...attributes }), label);
 
-/** Creates a form. If `submit` fails, the input stays and the form shows the errors.
- * @param {Submit} submit @param {Child} content @param {Child} footer Contains the submit button. */
-export function form(submit, content, footer) {
+/** Creates a form. If `submit` fails, the input stays and the form shows the errors. The input counts as unsaved until `submit` succeeds
+ * with a result other than `false`.
+ * @param {Submit} submit @param {Child} content @param {Child} footer Contains the submit button.
+ * @param {{ savesNothing?: boolean }} [options] The user can leave a form that saves nothing, such as a search, without being asked. */
+export function form(submit, content, footer, { savesNothing } = {}) {
   const summary = h("div", { role: "alert" });
   const element = h("form", { class: "stack" }, content, h("footer", { class: "row" }, summary, footer));
-  element.oninput = () => element.classList.add("edited");
+  if (!savesNothing) protectInput(element);
+  async function save() {
+    const values = valuesOf(element);
+    const isSaved = (await submit(values, element)) !== false;
+    // The user may have typed more while the request was running.
+    if (isSaved && JSON.stringify(valuesOf(element)) === JSON.stringify(values)) element.classList.remove("edited");
+  }
   element.onsubmit = (event) => {
     event.preventDefault();
     fill(summary);
     for (const message of element.querySelectorAll(".field-error")) message.remove();
     for (const control of element.querySelectorAll("[aria-invalid]")) control.ariaInvalid = null;
-    const values = valuesOf(element);
-    whileBusy(event.submitter ?? element, () => submit(values, element)).catch((error) => fill(summary, showErrors(element, error)));
+    whileBusy(event.submitter ?? element, save).catch((error) => fill(summary, showErrors(element, error)));
   };
   return element;
 }
 
+/** Marks a form as unsaved as soon as the user changes it. @param {HTMLFormElement} form */
+export const protectInput = (form) => form.addEventListener("input", () => form.classList.add("edited"));
+
 /** Tells whether rendering the view again would lose what the user has typed. */
 export const hasInput = () => document.querySelector("form.edited") !== null;
+
+/** Tells whether the forms in an element may be removed. If one has unsaved input, the user decides. @param {ParentNode} [within] */
+export function mayDiscard(within = document) {
+  const edited = within.querySelectorAll("form.edited");
+  if (edited.length > 0 && !confirm("Discard your unsaved changes?")) return false;
+  for (const form of edited) form.classList.remove("edited");
+  return true;
+}
 
 /** Returns the text of each control by its name. @param {HTMLFormElement} form */
 export const valuesOf = (form) => /** @type {Values} */ (Object.fromEntries(new FormData(form)));
@@ -67,11 +85,16 @@ function showErrors(form, error) {
 /** @param {string} label @param {"primary" | "danger"} [kind] */
 export const submitButton = (label, kind = "primary") => h("button", { class: `button ${kind}` }, label);
 
-/** Opens a modal dialog. Escape, its close button and leaving the view close it.
+/** Opens a modal dialog. Escape, its close button and leaving the view close it, unless the user keeps unsaved input.
  * @param {{ title: string, wide?: boolean }} options @param {Child[]} content */
 export function dialog({ title, wide }, ...content) {
   const element = h("dialog", { class: wide && "wide", "aria-label": title });
-  element.onclose = () => element.remove();
+  // A browser does not always let a page prevent Escape, so the dialog opens again instead. Later listeners see only a final close.
+  element.onclose = (event) => {
+    if (element.returnValue || mayDiscard(element)) return element.remove();
+    event.stopImmediatePropagation();
+    element.showModal();
+  };
   const close = button("Close", () => element.close(), { kind: "quiet", icon: "close", iconOnly: true, small: true });
   // The close button comes last, so that the first field gets the focus.
   document.body.append(fill(element, h("h2", {}, title), h("div", { class: "stack" }, content), close));

@@ -1,8 +1,9 @@
 // Stock levels at `#/inventory`, reservations at `#/inventory/reservations`, and one SKU at `#/inventory/stock/SKU`.
-import { api, can } from "../lib/api.js";
+import { api, can, etagOf } from "../lib/api.js";
 import { h, icon } from "../lib/dom.js";
 import { number, words } from "../lib/format.js";
 import { field, formDialog, input, select } from "../lib/forms.js";
+import { integerIn, integerInput } from "../lib/numbers.js";
 import { go, href } from "../lib/router.js";
 import { badge, button, card, empty, linkButton, page, paged, region, stat, stateBadge, table, tabs, time, toast } from "../lib/ui.js";
 
@@ -75,8 +76,8 @@ function levels(view, state) {
 /** @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
 function adjust({ sku, on_hand, reserved }, refresh) {
   /** @param {Values} values @param {HTMLFormElement} form */
-  async function submit({ delta, reason }, form) {
-    const body = { delta: Number(delta), reason: reason || null };
+  async function submit(values, form) {
+    const body = { delta: integerIn(values, "delta", { min: -Infinity }), reason: values.reason || null };
     const stock = await api.post("/v1/stock/{sku}/adjustments", { path: { sku }, body, onceFor: form });
     toast(`${sku} has ${number(stock.on_hand)} on hand`);
     refresh();
@@ -84,7 +85,8 @@ function adjust({ sku, on_hand, reserved }, refresh) {
   const hint = `${number(on_hand)} on hand, of which ${number(reserved)} reserved. A negative number removes units.`;
   return formDialog(
     { title: `Adjust ${sku}`, action: "Adjust", submit },
-    field("Units to add", input("delta", { type: "number", required: true }), hint),
+    // The numeric keyboard of a phone may have no minus sign.
+    field("Units to add", integerInput("delta", { inputmode: "text", required: true }), hint),
     field("Reason", input("reason", { placeholder: "Delivery, stocktaking, damage…" })),
   );
 }
@@ -92,8 +94,9 @@ function adjust({ sku, on_hand, reserved }, refresh) {
 /** @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
 function setThreshold({ sku, low_stock }, refresh) {
   /** @param {Values} values */
-  const submit = ({ threshold }) => api.put("/v1/stock/{sku}/low-stock", { path: { sku }, body: { threshold: +threshold } }).then(refresh);
-  const control = input("threshold", { type: "number", min: 0, required: true, value: low_stock });
+  const submit = (values) =>
+    api.put("/v1/stock/{sku}/low-stock", { path: { sku }, body: { threshold: integerIn(values, "threshold") } }).then(refresh);
+  const control = integerInput("threshold", { required: true, value: low_stock });
   return formDialog(
     { title: "Low-stock threshold", action: "Save", submit },
     field("Units", control, "The SKU counts as low when no more than this number is available."),
@@ -118,10 +121,11 @@ function reservations(view) {
 /** @param {View} view @param {() => Query} filters @param {() => unknown} [onReleased] */
 function reservationList(view, filters, onReleased) {
   /** @param {Schemas["Reservation"]} reservation */
-  function release({ id, lines }) {
+  async function release({ id }) {
+    const shown = await api.get("/v1/reservations/{id}", { path: { id }, signal: view.signal });
     /** @param {Values} _ @param {HTMLFormElement} form */
     async function submit(_, form) {
-      await api.post("/v1/reservations/{id}/release", { path: { id }, body: {}, onceFor: form });
+      await api.post("/v1/reservations/{id}/release", { path: { id }, body: {}, ifMatch: etagOf(shown), onceFor: form });
       toast("Reservation released");
       list.refresh();
       onReleased?.();
@@ -129,7 +133,7 @@ function reservationList(view, filters, onReleased) {
     return formDialog(
       { title: "Release this reservation?", action: "Release", danger: true, submit },
       h("p", {}, "These units become available again, and the checkout that holds them can no longer buy them:"),
-      h("div", {}, lines.map(line)),
+      h("div", {}, shown.lines.map(line)),
     );
   }
   /** @param {Schemas["HeldLine"]} line */

@@ -3,6 +3,7 @@ import { api, caller, can } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
 import { checkbox, dialog, field, formDialog, input, select } from "../lib/forms.js";
+import { integerIn, integerInput } from "../lib/numbers.js";
 import { href } from "../lib/router.js";
 import { announce, badge, button, card, empty, notice, page, paged, region, table, tabs, time, toast } from "../lib/ui.js";
 
@@ -162,7 +163,7 @@ function switches(view) {
 }
 
 /** @param {Schemas["GuardChange"]} change */
-function describe({ switch: name, enabled, scope, requests_per_second }) {
+function describe({ switch: name, enabled, scope, ...values }) {
   if (name) return `Turn ${enabled ? "on" : "off"} ${name}`;
   return scope ? `Limit ${scope} to ${number(requests_per_second)} requests/s` : "–";
 }
@@ -220,14 +221,16 @@ async function startMitigation(refresh) {
     "fieldset",
     { class: "stack" },
     field("Requests", input("scope", { required: true }), "class:lists, route:GET /v1/search, client:ADDRESS or key:ID"),
-    field("Requests per second on each server", input("requests_per_second", { type: "number", min: 0, required: true })),
+    field("Requests per second on each server", integerInput("requests_per_second", { required: true })),
   );
   const effect = select("switch", { "": "Limit requests", ...Object.fromEntries(flips) });
   effect.onchange = () => (limit.hidden = limit.disabled = effect.value !== "");
   /** @param {Values} values */
   async function submit({ name, reason, ttl_seconds, scope, requests_per_second }) {
     const enabled = !items.find(({ name }) => name === effect.value)?.permanently_enabled;
-    const change = effect.value ? { switch: effect.value, enabled } : { scope, requests_per_second: Number(requests_per_second) };
+    const change = effect.value
+      ? { switch: effect.value, enabled }
+      : { scope, requests_per_second: integerIn(values, "requests_per_second") };
     const body = { ...change, reason, ttl_seconds: Number(ttl_seconds) };
     announce("Mitigation started", await api.put("/v1/mitigations/{name}", { path: { name }, body }));
     refresh();

@@ -94,6 +94,8 @@ journeys! {
     the_overview_shows_traffic_and_starts_drills: on_demo("overview"),
     products_are_imported_found_illustrated_and_archived: on_empty_server("catalog"),
     an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
+    a_typed_number_is_saved_as_meant_or_rejected: on_empty_server("numbers"),
+    no_way_out_of_a_form_loses_its_input_without_asking: on_empty_server("leaving"),
     markup_in_a_product_stays_text: on_empty_server("injection"),
     stock_is_adjusted_and_a_reservation_released: on_empty_server("inventory"),
     jobs_with_markup_are_paused_retried_replayed_and_cancelled: on_empty_server("jobs"),

@@ -89,7 +89,11 @@ async function browse(shopper) {
     assert.equal((await shopper.follow(choice)).total, count);
     assert.equal(await shopper.text(`${choice}[aria-current] small`), String(count));
   }
-  await page.getByLabel("Lowest price").fill("20.5");
+  const lowest = page.getByLabel("Lowest price");
+  await lowest.pressSequentially("2,050");
+  assert.equal(await lowest.evaluate((input) => input.validity.valid), false);
+  await lowest.clear();
+  await lowest.pressSequentially("20,5");
   await shopper.follow("button:text-is('Go')");
   assert.equal(new URL(page.url()).searchParams.get("price_min"), "2050");
   await shopper.follow("text=In stock only");

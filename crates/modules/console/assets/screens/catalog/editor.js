@@ -1,8 +1,8 @@
 // Creates and edits a product. An edit sends only the changed fields, and only if nobody else has saved in the meantime.
-import { api, etagOf, hasStatus, parseJson, Problem } from "../../lib/api.js";
+import { api, etagOf, hasStatus, parseJson } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { toMajor, toMinor } from "../../lib/format.js";
 import { field, form, formDialog, input, select, submitButton, valuesOf } from "../../lib/forms.js";
+import { amountIn, amountInput, integerIn, integerInput, toMajor } from "../../lib/numbers.js";
 import { go, href } from "../../lib/router.js";
 import { badge, card, linkButton, page, table, toast } from "../../lib/ui.js";
 
@@ -48,7 +48,8 @@ function fields(values, categories) {
   /** @param {string} name @param {number} rows @param {string} hint */
   const lines = (name, rows, hint) => field(LABELS[name], h("textarea", { name, rows }, values[name]), hint);
   const row = (/** @type {Child[]} */ ...children) => h("div", { class: "columns narrow" }, children);
-  const amount = { type: "number", min: 0, step: "any" };
+  /** @param {string} name @param {typeof input} control */
+  const numeric = (name, control, required = false) => field(LABELS[name], control(name, { value: values[name], required }));
   const names = categories.map(({ name }) => h("option", { value: name }));
 
   const main = [
@@ -56,10 +57,10 @@ function fields(values, categories) {
       {},
       line("name", { required: true }),
       lines("description", 5, "Text or HTML."),
-      row(line("sku", { required: true }), line("barcode"), line("weight_grams", { type: "number", min: 1 })),
+      row(line("sku", { required: true }), line("barcode"), numeric("weight_grams", integerInput)),
       row(
-        line("price/amount", { ...amount, required: true }),
-        line("compare_at_amount", amount),
+        numeric("price/amount", amountInput, true),
+        numeric("compare_at_amount", amountInput),
         line("price/currency", { required: true, maxlength: 3 }),
       ),
     ),
@@ -157,20 +158,14 @@ function toValues({ name, description, sku, status, category, price, ...product 
 /** @param {Values} values @returns {Schemas["ProductInput"]} */
 function toInput({ name, description, sku, status, category, ...values }) {
   const currency = values["price/currency"].toUpperCase();
-  /** @param {string} name */
-  function amount(name) {
-    const minor = toMinor(values[name], currency);
-    if (Number(toMajor(minor, currency)) === Number(values[name])) return minor;
-    throw new Problem(422, { errors: [{ pointer: `/${name}`, message: `has more decimal places than ${currency}` }] });
-  }
   return {
     ...{ name, description, sku, category },
     status: /** @type {Schemas["Status"]} */ (status),
-    price: { amount: amount("price/amount") ?? 0, currency },
-    compare_at_amount: amount("compare_at_amount"),
+    price: { amount: amountIn(values, "price/amount", currency), currency },
+    compare_at_amount: values.compare_at_amount.trim() ? amountIn(values, "compare_at_amount", currency) : null,
     track_stock: values.track_stock === "true",
     barcode: values.barcode || null,
-    weight_grams: Number(values.weight_grams) || null,
+    weight_grams: values.weight_grams.trim() ? integerIn(values, "weight_grams", { min: 1 }) : null,
     slug: values.slug || null,
     collections: splitLines(values.collections),
     options: splitLines(values.options),

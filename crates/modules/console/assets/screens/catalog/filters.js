@@ -1,7 +1,9 @@
 // The filters next to the products: the category tree, the price range and the facets of the attributes.
+import { Problem } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
-import { number, toMajor, toMinor, words } from "../../lib/format.js";
-import { checkbox, input } from "../../lib/forms.js";
+import { number, words } from "../../lib/format.js";
+import { checkbox } from "../../lib/forms.js";
+import { amountIn, amountInput, toMajor } from "../../lib/numbers.js";
 
 /** @typedef {(changes: Query) => void} Filter */
 
@@ -82,11 +84,25 @@ function priceRange(view, filter) {
   let currency = view.query.get("currency") ?? "";
   const [min, max] = Object.entries({ price_min: "Lowest price", price_max: "Highest price" }).map(([name, label]) => {
     const value = view.query.has(name) && toMajor(Number(view.query.get(name)), currency);
-    return input(name, { type: "number", min: 0, step: "any", "aria-label": label, value, onchange: apply });
+    return amountInput(name, { "aria-label": label, value, onchange: apply });
   });
+  /** Returns the amount of a control, and marks the control if its text is invalid. @param {HTMLInputElement} control */
+  function read(control) {
+    control.setCustomValidity("");
+    control.ariaInvalid = null;
+    try {
+      return control.value.trim() ? amountIn({ price: control.value }, "price", currency) : null;
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      control.setCustomValidity(`The price ${error.errors[0].message}.`);
+      control.ariaInvalid = "true";
+      return null;
+    }
+  }
   function apply() {
-    const [price_min, price_max] = [min, max].map(({ value }) => toMinor(value, currency));
-    filter({ price_min, price_max, currency: min.value || max.value ? currency : null });
+    const [price_min, price_max] = [min, max].map(read);
+    if (!min.reportValidity() || !max.reportValidity()) return;
+    filter({ price_min, price_max, currency: (price_min ?? price_max) === null ? null : currency });
   }
   /** @param {Schemas["PriceRange"] | undefined} range */
   function update(range) {

@@ -3,7 +3,7 @@
 import { Problem, can, send } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
-import { checkbox, dialog, field, input, valuesOf } from "../../lib/forms.js";
+import { checkbox, dialog, field, input, protectInput, valuesOf } from "../../lib/forms.js";
 import { button, explain, facts, notice, stat, table } from "../../lib/ui.js";
 import { acceptFiles, filePicker } from "./images.js";
 
@@ -29,6 +29,7 @@ export function importDialog(onImported) {
     checkbox("Dry run: show the report, and change nothing", { name: "dry_run" }),
     acceptFiles(filePicker("Drop a file here, or choose one", {}, choose), choose),
   );
+  protectInput(options);
   options.onsubmit = (event) => event.preventDefault();
   const content = h("div", { class: "stack" }, options);
   dialog({ title: "Import products", wide: true }, content).addEventListener("close", () => stop.abort());

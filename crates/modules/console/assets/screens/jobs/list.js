@@ -3,6 +3,7 @@ import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { duration, number, plural, words } from "../../lib/format.js";
 import { field, formDialog, input, select } from "../../lib/forms.js";
+import { integerIn, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { button, card, empty, facts, notice, page, paged, region, stateBadge, table, time, toast } from "../../lib/ui.js";
 
@@ -90,14 +91,15 @@ async function replay(view) {
   const { jobs: ids } = await api.post("/v1/dead-letters/replay", { body: { filter: filterOf(view), dry_run: true } });
   if (ids.length === 0) return toast("No dead letter can be replayed.", "warn");
   /** @param {Values} values */
-  async function submit({ per_second }) {
-    const { jobs, left } = await api.post("/v1/dead-letters/replay", { body: { ids, per_second: Number(per_second) } });
+  async function submit(values) {
+    const per_second = integerIn(values, "per_second", { min: 1 });
+    const { jobs, left } = await api.post("/v1/dead-letters/replay", { body: { ids, per_second } });
     toast(`Replaying ${plural(jobs.length, "job")}.${left.length > 0 ? ` Skipped: ${number(left.length)}.` : ""}`);
   }
   await formDialog(
     { title: `Replay ${plural(ids.length, "dead letter")}?`, action: "Replay", submit },
     h("p", {}, "The jobs return to their queues, the oldest first. One replay takes at most 1,000."),
-    field("Jobs per second", input("per_second", { type: "number", min: 1, value: 100, required: true })),
+    field("Jobs per second", integerInput("per_second", { value: 100, required: true })),
   );
 }
 

@@ -4,6 +4,7 @@ import { chart } from "../../lib/chart.js";
 import { fill, h } from "../../lib/dom.js";
 import { duration, number } from "../../lib/format.js";
 import { field, form, input, submitButton } from "../../lib/forms.js";
+import { integerIn, integerInput } from "../../lib/numbers.js";
 import { badge, card, toastError } from "../../lib/ui.js";
 
 const HISTORY_SECONDS = 20;
@@ -40,9 +41,11 @@ export function bucket(view, { name, rate, burst }) {
     fill(verdict, describe(decisions.filter(({ cost }) => cost > 0).slice(-20)));
   }
   /** Sends the requests one frame apart, so that the eye can follow them. @param {Values} values */
-  async function submit({ cost, count }) {
-    for (let sent = 0; sent < Number(count); sent++) {
-      await Promise.all([check(Number(cost)), new Promise((resolve) => setTimeout(resolve, FRAME_MS))]);
+  async function submit(values) {
+    const count = integerIn(values, "count", { min: 1, max: 100 });
+    const cost = integerIn(values, "cost", { min: 1, max: burst });
+    for (let sent = 0; sent < count; sent++) {
+      await Promise.all([check(cost), new Promise((resolve) => setTimeout(resolve, FRAME_MS))]);
     }
   }
   /** Reads the bucket of a new key. A cost of 0 takes nothing. */
@@ -52,10 +55,10 @@ export function bucket(view, { name, rate, burst }) {
   }
   const key = input("key", { required: true, value: "customer-4711", onchange: look });
   const amounts = [
-    field("Requests", input("count", { type: "number", min: 1, max: 100, required: true, value: 8 })),
-    field("Cost of each", input("cost", { type: "number", min: 1, max: burst, required: true, value: Math.ceil(burst / 5) })),
+    field("Requests", integerInput("count", { required: true, value: 8 })),
+    field("Cost of each", integerInput("cost", { required: true, value: Math.ceil(burst / 5) })),
   ];
-  const controls = form(submit, [field("Key", key), h("div", { class: "pair" }, amounts)], submitButton("Send"));
+  const controls = form(submit, [field("Key", key), h("div", { class: "pair" }, amounts)], submitButton("Send"), { savesNothing: true });
   look();
   draw();
   view.poll(FRAME_MS, draw);

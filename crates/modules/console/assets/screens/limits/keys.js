@@ -3,12 +3,13 @@ import { api } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { duration, number, rateOf } from "../../lib/format.js";
 import { field, form, formDialog, input, submitButton } from "../../lib/forms.js";
+import { integerIn, integerInput } from "../../lib/numbers.js";
 import { badge, button, card, facts, notice, region, table } from "../../lib/ui.js";
 
 const SHOWN_OVERRIDES = 100;
 
 /** @param {string} name @param {number} value */
-const integer = (name, value) => input(name, { type: "number", min: 1, required: true, value });
+const integer = (name, value) => integerInput(name, { required: true, value });
 
 /** Creates the fields that a limit and an override have in common. @param {Schemas["OverrideInput"]} [limit] */
 export function rateFields(limit) {
@@ -20,8 +21,10 @@ export function rateFields(limit) {
 
 /** Reads the values of `rateFields`. @param {Values} values */
 export function rateIn(values) {
-  const rate = { tokens: Number(values["rate/tokens"]), period_seconds: Number(values["rate/period_seconds"]) };
-  return { rate, burst: Number(values.burst) };
+  const [tokens, period_seconds, burst] = ["rate/tokens", "rate/period_seconds", "burst"].map((name) =>
+    integerIn(values, name, { min: 1 }),
+  );
+  return { rate: { tokens, period_seconds }, burst };
 }
 
 /** @param {View} view @param {Schemas["Limit"]} limit */
@@ -53,8 +56,13 @@ export function keys(view, { name }) {
   /** @param {string} key @param {Schemas["LimitBucket"]} bucket */
   function refund(key, { debt }) {
     /** @param {Values} values @param {HTMLFormElement} onceFor */
-    const submit = ({ tokens }, onceFor) =>
-      api.post("/v1/limits/{name}/bucket/refund", { path, query: { key }, body: { tokens: Number(tokens) }, onceFor });
+    const submit = (values, onceFor) =>
+      api.post("/v1/limits/{name}/bucket/refund", {
+        path,
+        query: { key },
+        body: { tokens: integerIn(values, "tokens", { min: 1 }) },
+        onceFor,
+      });
     const tokens = field("Tokens", integer("tokens", debt || 1), "They pay the debt first, and then fill the bucket up to the burst.");
     return change(key, { title: `Refund tokens to ${key}`, action: "Refund", submit }, tokens);
   }
@@ -84,7 +92,8 @@ export function keys(view, { name }) {
       items.length > 0 && table(columns, items.slice(0, SHOWN_OVERRIDES)),
     ],
   });
-  const search = form(({ key }) => show(key), field("Key to look up", input("key", { required: true })), submitButton("Look up"));
+  const lookup = field("Key to look up", input("key", { required: true }));
+  const search = form(({ key }) => show(key), lookup, submitButton("Look up"), { savesNothing: true });
   const header = { title: `Manage a key of ${name}`, subtitle: "Undo a wrong cost, or give one customer another rate." };
   return card(header, h("div", { class: "trial" }, search, found), overrides);
 }

@@ -41,7 +41,7 @@ async function importAndSearch(user) {
   await total(user, 1);
   await page.getByRole("searchbox").clear();
   await total(user, 2);
-  await page.getByLabel("Lowest price").fill("20");
+  await user.fill({ "Lowest price": "20,50" });
   await page.keyboard.press("Enter");
   await total(user, 1);
   await user.sees("Desk lamp");
@@ -103,9 +103,9 @@ exports.catalog = async (user) => {
 exports.conflict = async (user) => {
   await user.signIn();
   await user.open("catalog/new");
-  await user.fill({ Name: "Enamel mug", SKU: "MUG-1", Price: "1.299", Category: "kitchen" });
+  await user.fill({ Name: "Enamel mug", SKU: "MUG-1", Price: "0.299", Category: "kitchen" });
   await user.press("Create product");
-  await user.sees("has more decimal places than EUR");
+  await user.sees("must have at most 2 decimal places");
   await user.fill({ Price: "12.90", Attributes: "model: 1.10\ncode: 12e3\nsize: 1.5\nids: [9007199254740993]" });
   await user.press("Create product");
   await user.sees("9007199254740993");
@@ -187,7 +187,7 @@ async function retryAdjustments(user) {
   // The same values in another dialog are another adjustment.
   await user.press("Adjust");
   await adjustWithLostResponse(user);
-  await user.confirm("Cancel");
+  await user.answers("accept", () => user.confirm("Cancel"));
   await user.press("Adjust");
   await user.confirm("Adjust", { "Units to add": 1 });
   assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 53);
@@ -198,7 +198,7 @@ exports.inventory = async (user) => {
     await user.api("POST", "/v1/products", product(sku, `Product ${sku}`));
     await user.api("POST", `/v1/stock/${sku}/adjustments`, { delta });
   }
-  await user.api("POST", "/v1/reservations", { lines: [{ sku: "TENT-1", quantity: 2 }] });
+  const cart = await user.api("POST", "/v1/reservations", { lines: [{ sku: "TENT-1", quantity: 2 }] });
   await user.signIn();
   await user.link("Inventory").click();
   await user.sees("In stock", user.row("MUG-1"));
@@ -211,6 +211,12 @@ exports.inventory = async (user) => {
 
   await user.link("Reservations").click();
   await user.sees(/^in 1\d min/, user.row("TENT-1"));
+  await user.press("Release");
+  await user.dialog.waitFor();
+  await user.api("PATCH", `/v1/reservations/${cart.id}`, { lines: [{ sku: "TENT-1", quantity: 3 }] });
+  await user.press("Release", user.dialog);
+  await user.sees("The reservation has changed", user.dialog);
+  await user.confirm("Cancel");
   await user.press("Release");
   await user.confirm("Release");
   await user.sees("Released", user.row("TENT-1"));

@@ -9,8 +9,9 @@ const DEADLINE_MS = 60_000;
 const HOSTILE = `"><img src=x onerror=top.injected=1><script>top.injected=1</script>`;
 
 class User {
-  /** Uncaught exceptions, and violations of the content security policy. */
+  /** Uncaught exceptions, violations of the content security policy, and unexpected questions. */
   faults = [];
+  expectsQuestion = false;
 
   /** Runs `action` with a user of the server at `base`, and fails if the page had a fault. */
   static async run({ base, key, ...options }, action) {
@@ -32,6 +33,11 @@ class User {
   async watch() {
     this.page.setDefaultTimeout(DEADLINE_MS);
     this.page.on("pageerror", (error) => this.faults.push(error));
+    this.page.on("dialog", (question) => {
+      if (this.expectsQuestion) return;
+      this.faults.push(`unexpected question: ${question.type()} ${question.message()}`);
+      return question.accept();
+    });
     await this.page.exposeFunction("reportViolation", (violation) => this.faults.push(violation));
     // The frame of a description is meant to block things, so only the console's own document counts.
     await this.page.addInitScript(() => {
@@ -74,8 +80,20 @@ class User {
     return this.page.getByRole("dialog").last();
   }
 
+  /** Types key by key, because a browser may drop or change keystrokes, which setting the value would hide. */
   async fill(values) {
-    for (const [label, value] of Object.entries(values)) await this.page.getByLabel(label, { exact: true }).last().fill(String(value));
+    for (const [label, value] of Object.entries(values)) {
+      const control = this.page.getByLabel(label, { exact: true }).last();
+      await control.clear();
+      await control.pressSequentially(String(value));
+    }
+  }
+
+  /** Runs an action at which the browser must ask whether to discard the input, and answers with `accept` or `dismiss`. */
+  async answers(answer, action) {
+    this.expectsQuestion = true;
+    await Promise.all([this.page.waitForEvent("dialog").then((question) => question[answer]()), action()]);
+    this.expectsQuestion = false;
   }
 
   /** Fills and submits the open dialog, and waits until it has closed. */

@@ -1,0 +1,129 @@
+// Journeys through what all forms have in common: typing numbers, and leaving.
+const assert = require("node:assert/strict");
+const { User } = require("./user.cjs");
+
+async function createMug(user) {
+  const mug = { sku: "MUG-1", name: "Mug", category: "kitchen", status: "active", price: { amount: 1290, currency: "EUR" } };
+  const { id } = await user.api("POST", "/v1/products", mug);
+  await user.api("POST", "/v1/stock/MUG-1/adjustments", { delta: 50 });
+  return id;
+}
+
+/** Types each text into a field, and expects that submitting marks this field. */
+async function isRejected(user, label, texts, submit) {
+  for (const text of texts) {
+    await user.fill({ [label]: text });
+    await user.page.locator("form [aria-busy]").waitFor({ state: "detached" });
+    await submit();
+    await user.page.getByLabel(label, { exact: true }).and(user.page.locator("[aria-invalid=true]")).waitFor();
+  }
+}
+
+async function savesPrices(user, id, prices) {
+  for (const [Price, Currency, amount] of prices) {
+    await user.open(`catalog/${id}/edit`);
+    await user.fill({ Price, Currency });
+    await user.press("Save changes");
+    await user.link("Edit").waitFor();
+    assert.equal((await user.api("GET", `/v1/products/${id}`)).price.amount, amount, `${Price} ${Currency}`);
+  }
+}
+
+exports.numbers = async (user) => {
+  const { page } = user;
+  const id = await createMug(user);
+  const save = () => user.press("Save changes");
+  await user.signIn();
+  await savesPrices(user, id, [
+    ["19,50", "EUR", 1950],
+    [" 1.1 ", "EUR", 110],
+    ["1950", "JPY", 1950],
+    ["1.950", "KWD", 1950],
+  ]);
+  await user.link("Edit").click();
+  await isRejected(user, "Price", ["1,950"], save);
+  await user.fill({ Currency: "EUR" });
+  await isRejected(user, "Price", ["1,950", "1.950", "1.950,00", "19 50", "1e3", "-5", " ", "9".repeat(17)], save);
+  await user.fill({ Price: "20" });
+  await isRejected(user, "Crossed-out price", ["2.500"], save);
+  await user.fill({ "Crossed-out price": "24,9" });
+  await isRejected(user, "Weight in grams", ["1,5", "1.000"], save);
+  await user.audit();
+  await user.fill({ "Weight in grams": "1500" });
+  await save();
+  await user.link("Edit").waitFor();
+  const saved = await user.api("GET", `/v1/products/${id}`);
+  assert.deepEqual([saved.price.amount, saved.compare_at_amount, saved.weight_grams], [2000, 2490, 1500]);
+
+  await user.until("/v1/search", ({ price_range }) => price_range?.currency === "EUR");
+  await user.open("catalog");
+  await page.locator("[name=price_min][placeholder]").waitFor();
+  await isRejected(user, "Lowest price", ["1,950"], () => page.keyboard.press("Enter"));
+  await user.fill({ "Lowest price": "19,50" });
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/price_min=1950(&|$)/);
+
+  await user.open("inventory/stock/MUG-1");
+  await user.press("Adjust");
+  await isRejected(user, "Units to add", ["1,5", "1.000", "1e3"], () => user.press("Adjust", user.dialog));
+  await user.confirm("Adjust", { "Units to add": "-5" });
+  assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 45);
+
+  await User.run({ base: user.base, key: user.key, locale: "de-DE" }, async (german) => {
+    await german.signIn();
+    await savesPrices(german, id, [
+      ["19.50", "EUR", 1950],
+      ["1,250", "KWD", 1250],
+    ]);
+    await german.link("Edit").click();
+    assert.equal(await german.page.getByLabel("Price", { exact: true }).inputValue(), "1,250");
+    await isRejected(german, "Price", ["1.250"], () => german.press("Save changes"));
+  });
+};
+
+exports.leaving = async (user) => {
+  const { page } = user;
+  const id = await createMug(user);
+  /** Tries each way out, chooses to stay, and expects the same address and input. */
+  async function stays(label, ways) {
+    const url = page.url();
+    await user.fill({ [label]: "Kept" });
+    for (const leave of ways) {
+      await user.answers("dismiss", leave);
+      await page.waitForFunction((url) => location.href === url, url);
+      await page.getByLabel(label, { exact: true }).waitFor();
+      assert.equal(await page.getByLabel(label, { exact: true }).inputValue(), "Kept", String(leave));
+    }
+  }
+  const back = () => page.evaluate(() => history.back());
+  const reload = () => page.evaluate(() => void setTimeout(() => location.reload()));
+  const click = (name) => () => user.link(name).click();
+  const press = (name) => () => user.press(name);
+  const escape = () => page.keyboard.press("Escape");
+
+  await user.signIn();
+  await user.open(`catalog/${id}`);
+  // An untouched form does not ask.
+  await user.link("Edit").click();
+  await user.link("Cancel").click();
+  await user.link("Edit").click();
+  await stays("Name", [back, click("Inventory"), click("Cancel"), click("API reference"), reload, press("Sign out")]);
+  // After a conflict, the input is still not saved.
+  await user.api("PATCH", `/v1/products/${id}`, { name: "Theirs" });
+  await user.press("Save changes");
+  await user.confirm("Cancel");
+  await user.answers("accept", click("Inventory"));
+
+  await user.press("Adjust", user.row("MUG-1"));
+  await stays("Reason", [escape, escape, press("Close"), press("Cancel"), back, reload]);
+  await user.answers("accept", escape);
+  await page.locator("dialog").waitFor({ state: "detached" });
+  // A saved form does not ask either.
+  await user.press("Adjust", user.row("MUG-1"));
+  await user.confirm("Adjust", { "Units to add": 1 });
+  await user.link("Catalog").click();
+  await user.press("Import");
+  await user.fill({ Currency: "EUR" });
+  await user.answers("accept", back);
+  await user.row("MUG-1").waitFor();
+};
