@@ -3,7 +3,7 @@
 use std::fmt::{self, Write as _};
 
 use axum::extract::FromRequestParts;
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_MATCH, IF_NONE_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse as _, Response};
@@ -129,7 +129,7 @@ impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
 /// # Errors
 /// `precondition-required` if it is missing, `bad-request` if it is invalid.
 pub fn required_if_match(headers: &HeaderMap) -> Result<Tags, Problem> {
-    Tags::read(headers, &axum::http::header::IF_MATCH)?.ok_or_else(|| {
+    Tags::read(headers, &IF_MATCH)?.ok_or_else(|| {
         Problem::new(ProblemKind::PRECONDITION_REQUIRED)
             .detail("send `If-Match` with the `ETag` of the version that you read")
     })
@@ -166,6 +166,26 @@ pub fn version(host: &Host, opaque: &str) -> Option<i64> {
     (incarnation == host.store.incarnation()).then_some(version)
 }
 
+/// Returns the version that `If-Match` requires of a [`versioned`] resource; `None` without the header or for `*`. A foreign tag
+/// requires -1, which never matches.
+///
+/// # Errors
+/// `bad-request` if the header is invalid or names several versions.
+pub fn required_version(host: &Host, headers: &HeaderMap) -> Result<Option<i64>, Problem> {
+    let Some(Tags::List(tags)) = Tags::read(headers, &IF_MATCH)? else {
+        return Ok(None);
+    };
+    let ours: Vec<i64> = tags.iter().filter_map(|tag| version(host, tag)).collect();
+    match ours.as_slice() {
+        [] => Ok(Some(-1)),
+        [version] => Ok(Some(*version)),
+        _ => {
+            Err(Problem::new(ProblemKind::BAD_REQUEST)
+                .detail("`If-Match` may name only one version"))
+        }
+    }
+}
+
 fn malformed(name: &HeaderName) -> Problem {
     Problem::new(ProblemKind::BAD_REQUEST)
         .detail(format!("`{name}` must be `*` or a list of entity tags"))
@@ -197,7 +217,6 @@ fn parse_list(mut text: &str, tags: &mut Vec<String>) -> Option<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use axum::http::header::IF_MATCH;
     use proptest::prelude::*;
 
     fn read(fields: &[&str]) -> Result<Option<Tags>, ProblemKind> {

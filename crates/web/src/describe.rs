@@ -15,12 +15,13 @@ use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
 use crate::route::RouteKind;
 
 pub(crate) use generators::adapt_to_generators;
-pub use headers::{IdempotencyKey, IfMatch};
+pub use headers::{IdempotencyKey, IfMatch, OptionalIfMatch};
 pub use problems::{ContentProblems, Responses, add_problem};
 
 const SCHEME: &str = "bearer";
 const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
-     an explanation. All responses have the header `X-Request-Id`.";
+     an explanation. All responses have the header `X-Request-Id`. Every `GET` evaluates `If-Match` and `If-None-Match`. Other \
+     operations reject a precondition that they do not list with 400.";
 
 #[derive(utoipa::OpenApi)]
 #[openapi(components(schemas(ProblemSchema, FieldProblem)))]

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
-use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use stanchion_kernel::Uuid;
@@ -29,12 +29,7 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Strict<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
-        let bytes = json_body(
-            request,
-            module.host().http.body_limits(),
-            &["application/json"],
-        )
-        .await?;
+        let bytes = json_body(request, module.host().http.body_limits()).await?;
         Ok(Self {
             value: json::parse(&bytes)?,
             bytes,
@@ -50,7 +45,7 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Bulk<T> {
 
     async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
         let limits = module.host().http.body_limits();
-        let bytes = json_body(request, limits, &["application/json"]).await?;
+        let bytes = json_body(request, limits).await?;
         // A body that is invalid outside of its items gets the same problem as on other routes.
         let value = stanchion_kernel::json::from_slice(&bytes).or_else(|_| json::parse(&bytes))?;
         Ok(Self(Strict { value, bytes }))
@@ -74,7 +69,7 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Optional<T> {
         if bytes.is_empty() {
             return Ok(Self { value: None, bytes });
         }
-        require_media_type(&parts.headers, &["application/json"])?;
+        require_json(&parts)?;
         Ok(Self {
             value: Some(json::parse(&bytes)?),
             bytes,
@@ -89,20 +84,25 @@ impl<M: Module> FromRequest<Arc<M>> for MergePatch {
     type Rejection = Problem;
 
     async fn from_request(request: Request, module: &Arc<M>) -> Result<Self, Problem> {
-        let types = ["application/merge-patch+json", "application/json"];
-        let bytes = json_body(request, module.host().http.body_limits(), &types).await?;
+        let bytes = json_body(request, module.host().http.body_limits()).await?;
         Ok(Self(json::parse(&bytes)?))
     }
 }
 
-async fn json_body(
-    request: Request,
-    limits: BodyLimits,
-    types: &[&'static str],
-) -> Result<Bytes, Problem> {
+async fn json_body(request: Request, limits: BodyLimits) -> Result<Bytes, Problem> {
     let (parts, body): (Parts, Body) = request.into_parts();
-    require_media_type(&parts.headers, types)?;
+    require_json(&parts)?;
     body::read(&parts.headers, body, limits).await
+}
+
+/// The method decides, so that all `PATCH` routes accept the same media types.
+fn require_json(parts: &Parts) -> Result<(), Problem> {
+    let types: &[&str] = if parts.method == Method::PATCH {
+        &["application/merge-patch+json", "application/json"]
+    } else {
+        &["application/json"]
+    };
+    require_media_type(&parts.headers, types)
 }
 
 /// Rejects a body with another media type.

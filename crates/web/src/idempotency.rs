@@ -16,6 +16,7 @@ use crate::body::collect;
 use crate::host::Host;
 use crate::problem::{Problem, ProblemKind};
 
+pub use fingerprint::fingerprint;
 pub use once::{KeyedResponse, OnceError, run_once};
 
 const FIELD: HeaderName = HeaderName::from_static("idempotency-key");
@@ -52,7 +53,7 @@ pub fn key(
         caller: caller.key(),
         route: route.to_owned(),
         key: text.to_owned(),
-        fingerprint: fingerprint::of(target, headers, body),
+        fingerprint: fingerprint(target, headers, body),
     }))
 }
 

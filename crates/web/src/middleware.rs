@@ -2,13 +2,14 @@
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication and rate limits.
+//! 3. [`for_caller`]: authentication, rate limits and preconditions.
 //! 4. [`under_load`]: mitigations and the adaptive concurrency limit, then the handler.
 
 mod admission;
 mod detach;
 mod metrics;
 mod permits;
+mod preconditions;
 mod request_id;
 mod request_scope;
 mod security_headers;
@@ -35,6 +36,7 @@ use crate::response_body::GuardedBody;
 use crate::route::RouteKind;
 use crate::{body, guard};
 use admission::Client;
+use preconditions::Preconditions;
 use request_scope::RequestScope;
 
 pub use state::{AdoptContext, MiddlewareConfig};
@@ -106,11 +108,13 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         LimitResult::Allowed(quota) => (refusal, quota),
         LimitResult::Denied(problem, quota) => (Some(problem), quota),
     };
-    let mut response = match refusal {
-        Some(problem) => problem.into_response(),
-        None => under_load(route, client, caller, request, next)
-            .await
-            .into_response(),
+    let preconditions = Preconditions::read(&route.route.info, request.headers());
+    let mut response = match (refusal, preconditions) {
+        (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
+        (None, Ok(preconditions)) => {
+            let response = under_load(route, client, caller, request, next).await;
+            preconditions.apply(response.into_response())
+        }
     };
     quota.add(&mut response);
     response

@@ -51,6 +51,8 @@ pub struct RouteInfo {
     pub class: Class,
     /// Limits on concurrency and time.
     pub kind: RouteKind,
+    /// Whether the OpenAPI operation declares `If-Match`, which obliges the handler to evaluate it. Other writes refuse the header.
+    pub has_if_match: bool,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -91,7 +93,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     #[must_use]
     pub fn new(operation: UtoipaMethodRouter<S>, access: Access, class: Class) -> Self {
         let (schemas, mut paths, handler) = operation;
-        let (method, path) = only_operation(&mut paths);
+        let (method, path, has_if_match) = only_operation(&mut paths);
         Self {
             info: RouteInfo {
                 method,
@@ -99,6 +101,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 access,
                 class,
                 kind: RouteKind::Ordinary,
+                has_if_match,
             },
             is_compressed: false,
             schemas,
@@ -168,6 +171,7 @@ impl RouteInfo {
             access: Access::Open,
             class,
             kind: RouteKind::Light,
+            has_if_match: false,
         }
     }
 
@@ -178,10 +182,16 @@ impl RouteInfo {
     }
 }
 
-fn only_operation(paths: &mut Paths) -> (&'static str, String) {
+/// Returns the method and the path, and whether the operation declares `If-Match`.
+fn only_operation(paths: &mut Paths) -> (&'static str, String, bool) {
     let mut found = Vec::new();
     for (path, item) in &mut paths.paths {
-        found.extend(operations(item).map(|(method, _)| (method, path.clone())));
+        for (method, operation) in operations(item) {
+            let mut parameters = operation.parameters.iter().flatten();
+            let has_if_match =
+                parameters.any(|it| matches!(it, RefOr::T(it) if it.name == "If-Match"));
+            found.push((method, path.clone(), has_if_match));
+        }
     }
     assert_eq!(found.len(), 1, "each handler needs its own route");
     found.remove(0)

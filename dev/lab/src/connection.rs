@@ -65,8 +65,12 @@ impl Connection {
 /// Writes a request with an API key.
 pub(crate) fn request(method: &str, path: &str, key: &str, body: &str) -> Vec<u8> {
     let length = body.len();
+    let precondition = match method {
+        "PATCH" | "DELETE" => "if-match: *\r\n",
+        _ => "",
+    };
     let text = format!(
-        "{method} {path} HTTP/1.1\r\nhost: lab\r\nauthorization: Bearer {key}\r\nif-match: *\r\n\
+        "{method} {path} HTTP/1.1\r\nhost: lab\r\nauthorization: Bearer {key}\r\n{precondition}\
          content-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
     );
     text.into_bytes()

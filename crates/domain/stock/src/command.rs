@@ -10,6 +10,9 @@ use stanchion_store::idempotency::IdempotencyKey;
 use crate::model::{Lines, Reservation, State};
 use crate::request::Count;
 
+/// Route of the keys that [`Stock::implicit_key`](crate::Stock::implicit_key) creates.
+pub(crate) const IMPLICIT_ROUTE: &str = "implicit";
+
 /// A requested change. It is decided once, under the locks of its rows.
 #[derive(Clone, Debug)]
 pub struct Command {
@@ -43,6 +46,8 @@ pub enum Action {
         ttl: Option<Duration>,
         /// Longest lifetime since the creation.
         longest: Duration,
+        /// The required version of the reservation.
+        if_version: Option<i64>,
     },
     /// Ends a reservation.
     Settle {
@@ -51,6 +56,8 @@ pub enum Action {
         seen: Reservation,
         /// The way it ends.
         end: End,
+        /// The required version of the reservation.
+        if_version: Option<i64>,
     },
     /// Changes the quantity on hand.
     Adjust {
@@ -76,6 +83,8 @@ pub enum Action {
         sku: String,
         /// Largest number of available units that counts as low.
         threshold: i64,
+        /// The required version of the row.
+        if_version: Option<i64>,
     },
 }
 
@@ -116,6 +125,12 @@ impl Command {
             Action::Count { count, .. } => vec![&count.sku],
             Action::Adjust { sku, .. } | Action::SetLowStock { sku, .. } => vec![sku],
         }
+    }
+
+    /// Whether the command has a key under which a refusal is stored too.
+    pub(crate) fn stores_refusal(&self) -> bool {
+        let key = self.key.as_ref();
+        key.is_some_and(|key| key.route != IMPLICIT_ROUTE)
     }
 
     /// The lowest SKU, which decides the queue.
@@ -172,10 +187,11 @@ impl Batch {
         ids
     }
 
-    /// The keys whose first outcome has to be read. A first attempt reads none, because the unique index rejects a known
-    /// key.
+    /// The keys whose first outcome has to be read. A first attempt skips those that it stores in any case, because the unique index
+    /// rejects a known key.
     pub fn keys(&self) -> impl Iterator<Item = &IdempotencyKey> {
-        let commands = self.commands.iter().filter(|_| self.is_retry);
+        let commands = self.commands.iter();
+        let commands = commands.filter(|command| self.is_retry || !command.stores_refusal());
         commands.filter_map(|command| command.key.as_ref())
     }
 }

@@ -71,6 +71,7 @@ macro_rules! conformance_cases {
             settlements::an_expired_reservation_is_ended_once,
             carts::a_line_follows_its_record_when_the_switch_changes,
             carts::an_amendment_moves_only_the_difference_or_nothing,
+            carts::only_one_of_the_changes_that_require_a_version_succeeds,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,
             keys::a_retried_key_gets_the_first_result_and_changes_nothing,
             keys::a_key_with_another_request_is_refused,

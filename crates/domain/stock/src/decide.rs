@@ -149,7 +149,8 @@ impl Decider {
             Some(_) => Outcome::Refused(Refusal::KeyReused),
             None => {
                 let outcome = self.decide(&command.action);
-                if outcome == Outcome::Stale {
+                let is_refused = matches!(outcome, Outcome::Refused(_));
+                if outcome == Outcome::Stale || (is_refused && !command.stores_refusal()) {
                     return outcome;
                 }
                 self.known.insert(scope, (key.fingerprint, outcome.clone()));
@@ -180,8 +181,13 @@ impl Decider {
                 lines,
                 ttl,
                 longest,
-            } => self.amend(seen, lines.as_ref(), *ttl, *longest),
-            Action::Settle { seen, end } => self.settle(seen.id, end).map(Outcome::Settled),
+                if_version,
+            } => self.amend(seen, lines.as_ref(), *ttl, *longest, *if_version),
+            Action::Settle {
+                seen,
+                end,
+                if_version,
+            } => self.settle(seen.id, end, *if_version).map(Outcome::Settled),
             Action::Count { count, reason } => self.count(count, reason.as_deref()),
             Action::Adjust {
                 sku,
@@ -191,9 +197,13 @@ impl Decider {
             } => self
                 .adjust(sku, *delta, reason.as_deref(), *if_version)
                 .map(Outcome::Changed),
-            Action::SetLowStock { sku, threshold } => {
-                self.set_low_stock(sku, *threshold).map(Outcome::Changed)
-            }
+            Action::SetLowStock {
+                sku,
+                threshold,
+                if_version,
+            } => self
+                .set_low_stock(sku, *threshold, *if_version)
+                .map(Outcome::Changed),
         };
         decided.unwrap_or_else(Outcome::Refused)
     }
@@ -238,13 +248,24 @@ impl Decider {
         Ok(changed)
     }
 
-    fn set_low_stock(&mut self, sku: &str, threshold: i64) -> Result<StockRow, Refusal> {
+    fn set_low_stock(
+        &mut self,
+        sku: &str,
+        threshold: i64,
+        if_version: Option<i64>,
+    ) -> Result<StockRow, Refusal> {
         let unknown = || Refusal::UnknownSkus {
             skus: vec![sku.to_owned()],
         };
         let row = self.row(sku).ok_or_else(unknown)?;
-        if row.low_stock == threshold {
+        // A retry finds its own change, which has raised the version by one.
+        if row.low_stock == threshold && is_repeatable(row.version, if_version) {
             return Ok(row.clone());
+        }
+        if if_version.is_some_and(|version| version != row.version) {
+            return Err(Refusal::VersionConflict {
+                current: row.clone(),
+            });
         }
         let mut changed = self.change(sku, MovementKind::LowStockSet, (0, 0), None, None);
         changed.low_stock = threshold;
@@ -326,6 +347,11 @@ impl Decider {
             ..plan
         }
     }
+}
+
+/// Whether a command whose result is there already meets its precondition: it names that result, or the version just before it.
+fn is_repeatable(current: i64, if_version: Option<i64>) -> bool {
+    if_version.is_none_or(|version| version == current || version == current - 1)
 }
 
 fn announcement(row: &StockRow, is_new: bool) -> Change {

@@ -128,7 +128,11 @@ mod tests {
 
     fn command(sku: &str) -> Command {
         let (sku, threshold) = (sku.to_owned(), 1);
-        let action = Action::SetLowStock { sku, threshold };
+        let action = Action::SetLowStock {
+            sku,
+            threshold,
+            if_version: None,
+        };
         Command { action, key: None }
     }
 

@@ -34,6 +34,8 @@ pub struct Amend {
     pub lines: Option<Lines>,
     /// The lifetime from now on; `None` keeps the expiry. It ends [`StockConfig::longest_ttl`] after the creation at the latest.
     pub ttl: Option<Duration>,
+    /// The required version of the reservation.
+    pub if_version: Option<i64>,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
 }
@@ -71,6 +73,8 @@ pub struct SetLowStock {
     pub sku: String,
     /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
     pub threshold: i64,
+    /// The required version of the row.
+    pub if_version: Option<i64>,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
 }

@@ -14,7 +14,7 @@ mod upkeep;
 use crate::backend::postgres::PostgresLedger;
 use crate::backend::sqlite::SqliteLedger;
 use crate::backend::{StickyConnection, StockStore, corrupt};
-use crate::command::{Action, Command, End};
+use crate::command::{Action, Command, End, IMPLICIT_ROUTE};
 use crate::config::StockConfig;
 use crate::engine::{Engine, only};
 use crate::error::StockError;
@@ -147,14 +147,20 @@ impl Stock {
     /// reservation as it was.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`] or [`Refusal::Settled`]; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`] or [`Refusal::ReservationChanged`]; otherwise as
+    /// for [`Stock::reserve`].
     pub async fn amend(
         &self,
         id: Uuid,
         amend: Amend,
         tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
-        let Amend { lines, ttl, key } = amend;
+        let Amend {
+            lines,
+            ttl,
+            if_version,
+            key,
+        } = amend;
         check_ttl(ttl, self.config())?;
         // Without a key, a retry after a lost commit could undo a later amendment.
         let key = key.or_else(|| tx.is_none().then(|| self.new_key()));
@@ -163,6 +169,7 @@ impl Stock {
             lines: lines.clone(),
             ttl,
             longest: self.config().longest_ttl,
+            if_version,
         };
         self.decide_held(id, action, key, tx).await
     }
@@ -180,7 +187,7 @@ impl Stock {
         key: Option<IdempotencyKey>,
         tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
-        self.settle(id, End::Commit(lines), key, tx).await
+        self.settle(id, End::Commit(lines), None, key, tx).await
     }
 
     /// Releases the units of a reservation. A repeated call gets the same result.
@@ -193,7 +200,28 @@ impl Stock {
         key: Option<IdempotencyKey>,
         tx: Option<&mut dyn Transaction>,
     ) -> Result<Reservation, StockError> {
-        self.settle(id, End::Release, key, tx).await
+        self.settle(id, End::Release, None, key, tx).await
+    }
+
+    /// Ends a reservation like [`Stock::commit`] or [`Stock::release`], but with `if_version` only if it still has that version. A
+    /// repeated call gets the same result, although the first one has raised the version.
+    ///
+    /// # Errors
+    /// [`StockError::Refused`] with [`Refusal::ReservationChanged`]; otherwise as for [`Stock::commit`].
+    pub async fn settle(
+        &self,
+        id: Uuid,
+        end: End,
+        if_version: Option<i64>,
+        key: Option<IdempotencyKey>,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<Reservation, StockError> {
+        let action = |seen| Action::Settle {
+            seen,
+            end: end.clone(),
+            if_version,
+        };
+        self.decide_held(id, action, key, tx).await
     }
 
     /// Changes the quantity on hand: a receipt, a loss or a correction.
@@ -219,7 +247,7 @@ impl Stock {
     /// Sets the low-stock threshold of a SKU.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::UnknownSkus`] or [`Refusal::KeyReused`]; otherwise as for
+    /// [`StockError::Refused`] with [`Refusal::UnknownSkus`], [`Refusal::VersionConflict`] or [`Refusal::KeyReused`]; otherwise as for
     /// [`Stock::reserve`].
     pub async fn set_low_stock(
         &self,
@@ -230,11 +258,15 @@ impl Stock {
         let SetLowStock {
             sku,
             threshold,
+            if_version,
             key,
         } = set;
-        row(self
-            .decide(Action::SetLowStock { sku, threshold }, key, tx)
-            .await?)
+        let action = Action::SetLowStock {
+            sku,
+            threshold,
+            if_version,
+        };
+        row(self.decide(action, key, tx).await?)
     }
 
     /// Reads the stock of a SKU; `None` if it never had any.
@@ -280,24 +312,25 @@ impl Stock {
         }
     }
 
+    /// Creates the idempotency key of an [`Amend`] that has a required version but no key, from a hash of the whole request.
+    ///
+    /// Each version is amended only once, so an equal request is a retry. Only a success is stored under this key, because the caller
+    /// could not choose another key to try again after a refusal.
+    #[must_use]
+    pub fn implicit_key(caller: String, fingerprint: [u8; 32]) -> IdempotencyKey {
+        let half = std::array::from_fn(|index| fingerprint[index]);
+        IdempotencyKey {
+            caller,
+            route: IMPLICIT_ROUTE.to_owned(),
+            key: Uuid::from_bytes(half).to_string(),
+            fingerprint,
+        }
+    }
+
     /// Number of commands that wait for the next batch in the queue of a SKU.
     #[must_use]
     pub fn waiting(&self, sku: &str) -> usize {
         self.queues.depth(sku)
-    }
-
-    async fn settle(
-        &self,
-        id: Uuid,
-        end: End,
-        key: Option<IdempotencyKey>,
-        tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        let action = |seen| Action::Settle {
-            seen,
-            end: end.clone(),
-        };
-        self.decide_held(id, action, key, tx).await
     }
 
     /// Reads a reservation to learn its rows, and decides an action on it. Starts again if it was amended in between.

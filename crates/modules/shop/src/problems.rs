@@ -92,13 +92,13 @@ problem_sets! {
     AmendProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::NOT_FOUND,
-        ShopProblem::RESERVATION_SETTLED,
+        ShopProblem::RESERVATION_SETTLED, ProblemKind::PRECONDITION_FAILED,
     ];
     /// Problems of committing or releasing a reservation.
     SettleProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
-        ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
     ];
     /// Problems of changing a stock level.
     StockProblems = [
@@ -327,6 +327,9 @@ fn refused(refusal: &Refusal) -> Problem {
         Refusal::Settled { reservation } => {
             because(ShopProblem::RESERVATION_SETTLED).with("reservation", json!(reservation))
         }
+        Refusal::ReservationChanged { reservation } => because(ProblemKind::PRECONDITION_FAILED)
+            .with("current_version", reservation.version)
+            .with("reservation", json!(reservation)),
         Refusal::MoreThanReserved { lines } => {
             because(ShopProblem::MORE_THAN_RESERVED).with("lines", json!(lines))
         }

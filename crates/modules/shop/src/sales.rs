@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use stanchion_catalog::{CatalogError, Status};
 use stanchion_kernel::Uuid;
+use stanchion_stock::command::End;
 use stanchion_stock::{
     Adjust, Amend, Count, Counted, Lines, Reservation, Reserve, SetLowStock, Short, State, Stock,
     StockError, StockRow,
@@ -171,31 +172,19 @@ impl Sales {
         Ok(())
     }
 
-    /// Sells the reserved units, or only `lines` of them.
+    /// Commits or releases a reservation; with `if_version`, only if it still has that version.
     ///
     /// # Errors
     /// Errors of the stock.
-    pub async fn commit(
+    pub async fn settle(
         &self,
         id: Uuid,
-        lines: Option<Lines>,
+        end: End,
+        if_version: Option<i64>,
         key: Option<IdempotencyKey>,
     ) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
-        Ok(self.stock.commit(id, lines, key, None).await?)
-    }
-
-    /// Makes the reserved units available again.
-    ///
-    /// # Errors
-    /// Errors of the stock.
-    pub async fn release(
-        &self,
-        id: Uuid,
-        key: Option<IdempotencyKey>,
-    ) -> Result<Reservation, ShopError> {
-        self.products.check_writable()?;
-        Ok(self.stock.release(id, key, None).await?)
+        Ok(self.stock.settle(id, end, if_version, key, None).await?)
     }
 
     /// Sets the level at which the stock of a product counts as low.

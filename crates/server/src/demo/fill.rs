@@ -142,6 +142,7 @@ async fn stock_sku(stock: &Stock, sku: &str, delivered: i64, left: i64) -> Resul
         let low = SetLowStock {
             sku: sku.to_owned(),
             threshold: LOW_STOCK,
+            if_version: None,
             key: None,
         };
         stock.set_low_stock(low, None).await?;

@@ -84,10 +84,9 @@ async fn an_unsupported_media_type_is_rejected() {
         (Method::POST, "/v1/products/import", "application/json"),
         (Method::POST, "/v1/products/import", "multipart/form-data"),
     ] {
-        let request = world.request(method, path).bearer_auth(&key).body("{}");
+        let request = world.overwrite(method, path).bearer_auth(&key).body("{}");
         let request = request.header("content-type", media_type);
-        let response = request.header("if-match", "*").fetch().await;
-        problem(response, "unsupported-media-type").await;
+        problem(request.fetch().await, "unsupported-media-type").await;
     }
 }
 

@@ -117,10 +117,9 @@ async fn read_only_rejects_every_write_of_the_shop() {
         let path = path.replace("{id}/views", "00000000-0000-7000-8000-000000000000/views");
         let path = path.replace("{id}", lamp["id"].as_str().unwrap());
         let mut request = world
-            .request(route.method.parse().unwrap(), &path)
+            .overwrite(route.method.parse().unwrap(), &path)
             .bearer_auth(&key)
-            .header("content-type", media_type)
-            .header("if-match", "*");
+            .header("content-type", media_type);
         if has_key {
             request = request.header("idempotency-key", "1");
         }

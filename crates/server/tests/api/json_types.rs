@@ -56,11 +56,8 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 .map(|schema| bodies(&document, schema))
                 .unwrap_or_default()
             {
-                let request = world.request(method.to_uppercase().parse().unwrap(), &path);
-                let request = request
-                    .bearer_auth(&key)
-                    .header("if-match", "*")
-                    .json(&body);
+                let request = world.overwrite(method.to_uppercase().parse().unwrap(), &path);
+                let request = request.bearer_auth(&key).json(&body);
                 let text = request.read_text().await;
                 let mut words = text.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));

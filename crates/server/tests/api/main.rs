@@ -46,6 +46,7 @@ mod media;
 mod overload;
 mod postgres_cache;
 mod postgres_pool;
+mod preconditions;
 mod private_attributes;
 mod products;
 mod queues;

@@ -56,8 +56,8 @@ impl Shop {
     }
 
     async fn change(&self, method: Method, path: &str, body: Value) {
-        let request = self.0.request(method, path).bearer_auth(&self.1);
-        let response = request.header("if-match", "*").json(&body).fetch().await;
+        let request = self.0.overwrite(method, path).bearer_auth(&self.1);
+        let response = request.json(&body).fetch().await;
         assert!(
             response.status().is_success(),
             "{:?}",

@@ -29,8 +29,8 @@ impl FromWorld for Shop {
 
 impl Shop {
     async fn send(&self, method: Method, path: &str, body: Value) -> Response {
-        let request = self.world.request(method, path).bearer_auth(&self.key);
-        request.header("if-match", "*").json(&body).fetch().await
+        let request = self.world.overwrite(method, path).bearer_auth(&self.key);
+        request.json(&body).fetch().await
     }
 
     async fn rename(&self, sku: &str) -> Response {

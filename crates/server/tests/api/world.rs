@@ -174,6 +174,16 @@ impl World {
         self.client.request(method, self.url(path))
     }
 
+    /// Creates a request that changes any version of a resource. Routes that create something refuse `If-Match`.
+    pub(crate) fn overwrite(&self, method: Method, path: &str) -> RequestBuilder {
+        let replaces_product = method == Method::PUT && path.starts_with("/v1/products/");
+        if replaces_product || method == Method::PATCH || method == Method::DELETE {
+            self.request(method, path).header("if-match", "*")
+        } else {
+            self.request(method, path)
+        }
+    }
+
     pub(crate) fn get(&self, path: &str) -> RequestBuilder {
         self.request(Method::GET, path)
     }

@@ -28,3 +28,12 @@ pub struct IfMatch {
     #[param(rename = "If-Match", pattern = r#"^(\*|(W/)?"[!#-~]*")$"#)]
     if_match: String,
 }
+
+/// The header `If-Match` of an operation that also works without it.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Header)]
+pub struct OptionalIfMatch {
+    /// `ETag` of the version to change
+    #[param(rename = "If-Match", pattern = r#"^(\*|(W/)?"[!#-~]*")$"#)]
+    if_match: Option<String>,
+}

@@ -11,7 +11,9 @@ use serde_json::value::RawValue;
 /// Nesting from which on values are hashed as text, because each level parses its content again.
 const MAX_DEPTH: u32 = 16;
 
-pub(super) fn of(target: Option<&str>, headers: &HeaderMap, body: &[u8]) -> [u8; 32] {
+/// Hashes the path parameter, the `If-Match` header and the JSON body of a request.
+#[must_use]
+pub fn fingerprint(target: Option<&str>, headers: &HeaderMap, body: &[u8]) -> [u8; 32] {
     let mut hasher = Hasher::new();
     add(&mut hasher, b'/', target.unwrap_or_default().as_bytes());
     for field in headers.get_all(IF_MATCH) {
@@ -67,7 +69,7 @@ mod tests {
 
     #[test]
     fn only_the_meaning_of_a_body_counts() {
-        let hash = |body: &str| of(None, &HeaderMap::new(), body.as_bytes());
+        let hash = |body: &str| fingerprint(None, &HeaderMap::new(), body.as_bytes());
         for (one, other, is_same) in [
             (
                 r#"{"a":[1],"b":"x"}"#,

@@ -125,6 +125,8 @@ pub enum Change {
         lines: Option<Lines>,
         /// The new lifetime in microseconds.
         ttl_us: Option<u64>,
+        /// The required version.
+        if_version: Option<i64>,
     },
     /// Counts of different SKUs. Their reason is the number of the operation.
     Count(Vec<Count>),
@@ -134,6 +136,8 @@ pub enum Change {
         id: Uuid,
         /// The lines; `None` for all.
         lines: Option<Lines>,
+        /// The required version.
+        if_version: Option<i64>,
     },
     /// A release.
     Release {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_kernel::Ids;
+use stanchion_stock::command::End;
 use stanchion_stock::{
     Adjust, Amend, Reserve, SetLowStock, Stock, StockConfig, StockError, Strategy,
 };
@@ -179,9 +180,20 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 )
                 .await
         }
-        Change::Amend { id, lines, ttl_us } => {
+        Change::Amend {
+            id,
+            lines,
+            ttl_us,
+            if_version,
+        } => {
             let ttl = ttl_us.map(Duration::from_micros);
-            stock.amend(id, Amend { lines, ttl, key }, None).await
+            let amend = Amend {
+                lines,
+                ttl,
+                if_version,
+                key,
+            };
+            stock.amend(id, amend, None).await
         }
         Change::Count(counts) => {
             let counted = stock
@@ -189,7 +201,15 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 .await;
             return counted.map_or_else(Response::Error, Response::Counts);
         }
-        Change::Commit { id, lines } => stock.commit(id, lines, key, None).await,
+        Change::Commit {
+            id,
+            lines,
+            if_version,
+        } => {
+            stock
+                .settle(id, End::Commit(lines), if_version, key, None)
+                .await
+        }
         Change::Release { id } => stock.release(id, key, None).await,
         Change::Adjust {
             sku,
@@ -209,6 +229,7 @@ async fn serve(stock: &Stock, request: Request) -> Response {
             let set = SetLowStock {
                 sku,
                 threshold,
+                if_version: None,
                 key,
             };
             return row(stock.set_low_stock(set, None).await);

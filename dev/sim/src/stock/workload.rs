@@ -152,7 +152,13 @@ impl Workload {
         let lines = self.dice.permille(750).then(|| self.lines(true));
         let ttl_us = (lines.is_none() || self.dice.permille(600)).then(|| self.ttl_us());
         let id = self.hold().0;
-        Change::Amend { id, lines, ttl_us }
+        let if_version = self.required_version(id);
+        Change::Amend {
+            id,
+            lines,
+            ttl_us,
+            if_version,
+        }
     }
 
     fn ttl_us(&self) -> u64 {
@@ -185,7 +191,20 @@ impl Workload {
             let some: Vec<Line> = held.iter().map(some).collect();
             lines(some[..1 + self.dice.index(some.len())].to_vec())
         });
-        Change::Commit { id, lines }
+        let if_version = self.required_version(id);
+        Change::Commit {
+            id,
+            lines,
+            if_version,
+        }
+    }
+
+    /// Sometimes the version of a reservation that the clients have seen last.
+    fn required_version(&self, id: Uuid) -> Option<i64> {
+        let is_conditional = self.dice.permille(250);
+        let known = lock(&self.known);
+        let seen = known.holds.iter().rfind(|hold| hold.id == id);
+        seen.filter(|_| is_conditional).map(|hold| hold.version)
     }
 
     fn release(&self) -> Change {

@@ -3,7 +3,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::{Subject, amend, is_short, key, lines, refusal, reserve_for, reserve_with};
-use crate::{Amend, Refusal, State, StockError};
+use crate::command::End;
+use crate::{Amend, Refusal, State, Stock, StockError};
 
 pub(super) async fn a_line_follows_its_record_when_the_switch_changes(subject: Subject) {
     subject.receive("A", 5).await;
@@ -99,6 +100,45 @@ pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: S
 }
 
 /// The reservations begin without a stock row that could order their changes. The audit after the case checks the movements.
+pub(super) async fn only_one_of_the_changes_that_require_a_version_succeeds(subject: Subject) {
+    subject.receive("A", 100).await;
+    let stock = &subject.stock;
+    for commit_at in 1..=4 {
+        let id = subject.hold(&[("A", 1)]).await.id;
+        // Each change is sent twice, like a retry that overtakes the first request.
+        let results = join_all([1, 2, 3, 4, 1, 2, 3, 4].map(|number: u8| async move {
+            if number == commit_at {
+                return stock
+                    .settle(id, End::Commit(None), Some(1), None, None)
+                    .await;
+            }
+            let change = Amend {
+                if_version: Some(1),
+                key: Some(Stock::implicit_key(id.to_string(), [number; 32])),
+                ..amend(&[("A", i64::from(number) + 1)])
+            };
+            stock.amend(id, change, None).await
+        }))
+        .await;
+        let present = subject.reservation(id).await.expect("a reservation");
+        assert_eq!(present.version, 2);
+        let (won, lost): (Vec<_>, Vec<_>) = results.into_iter().partition(Result::is_ok);
+        let won: Vec<_> = won.into_iter().flatten().collect();
+        assert_eq!(won, [present.clone(), present.clone()]);
+        let expected = match present.state {
+            State::Held => Refusal::ReservationChanged {
+                reservation: present,
+            },
+            _ => Refusal::Settled {
+                reservation: present,
+            },
+        };
+        for result in lost {
+            assert_eq!(refusal(result), expected);
+        }
+    }
+}
+
 pub(super) async fn concurrent_amendments_and_ends_keep_the_ledger_exact(subject: Subject) {
     for sku in ["A", "B", "~FREE"] {
         subject.receive(sku, 1_000).await;

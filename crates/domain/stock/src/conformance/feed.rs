@@ -34,6 +34,7 @@ pub(super) async fn adjustments_and_levels_are_announced_once(subject: Subject) 
     let low = SetLowStock {
         sku: "A".to_owned(),
         threshold: 4,
+        if_version: None,
         key: None,
     };
     subject.stock.set_low_stock(low, None).await.expect("set");

@@ -23,6 +23,7 @@ pub(super) async fn every_change_bumps_the_version(subject: Subject) {
     let low = SetLowStock {
         sku: "A".to_owned(),
         threshold: 3,
+        if_version: None,
         key: None,
     };
     let row = subject.stock.set_low_stock(low.clone(), None).await;

@@ -21,6 +21,7 @@ async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     let low = SetLowStock {
         sku: "A".to_owned(),
         threshold: 1,
+        if_version: None,
         key: None,
     };
     let set = faulty().stock.set_low_stock(low, None).await;

@@ -43,10 +43,14 @@ impl Decider {
         lines: Option<&Lines>,
         ttl: Option<Duration>,
         longest: Duration,
+        if_version: Option<i64>,
     ) -> Result<Outcome, Refusal> {
         let mut reservation = self.unexpired(seen.id)?;
         if reservation.state != State::Held {
             return Err(Refusal::Settled { reservation });
+        }
+        if if_version.is_some_and(|version| version != reservation.version) {
+            return Err(Refusal::ReservationChanged { reservation });
         }
         if let Some(lines) = lines {
             reservation.lines = match self.hold(seen.id, &reservation.lines, lines) {

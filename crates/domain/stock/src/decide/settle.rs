@@ -3,12 +3,17 @@
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind};
 
-use super::{Decider, RESERVATION_TOPIC};
+use super::{Decider, RESERVATION_TOPIC, is_repeatable};
 use crate::command::End;
 use crate::model::{HeldLine, Lines, MovementKind, Refusal, Reservation, Short, State};
 
 impl Decider {
-    pub(super) fn settle(&mut self, id: Uuid, end: &End) -> Result<Reservation, Refusal> {
+    pub(super) fn settle(
+        &mut self,
+        id: Uuid,
+        end: &End,
+        if_version: Option<i64>,
+    ) -> Result<Reservation, Refusal> {
         let mut reservation = match end {
             End::Expire => self.find(id)?,
             End::Commit(_) | End::Release => self.unexpired(id)?,
@@ -17,9 +22,12 @@ impl Decider {
             (State::Held, End::Expire) if self.now < reservation.expires_at => {
                 return Ok(reservation);
             }
+            (State::Held, _) if if_version.is_some_and(|it| it != reservation.version) => {
+                return Err(Refusal::ReservationChanged { reservation });
+            }
             (State::Held, _) => {}
             (_, End::Expire) => return Err(Refusal::Settled { reservation }),
-            _ => return as_before(reservation, end),
+            _ => return as_before(reservation, end, if_version),
         }
         match end {
             End::Commit(None) => {
@@ -107,7 +115,11 @@ impl Decider {
 }
 
 /// Decides a command on a settled reservation: a repeated command gets the same result, any other is refused.
-fn as_before(reservation: Reservation, end: &End) -> Result<Reservation, Refusal> {
+fn as_before(
+    reservation: Reservation,
+    end: &End,
+    if_version: Option<i64>,
+) -> Result<Reservation, Refusal> {
     let mut repeated = reservation.lines.clone();
     let same = match end {
         End::Commit(None) => {
@@ -119,10 +131,13 @@ fn as_before(reservation: Reservation, end: &End) -> Result<Reservation, Refusal
         }
         End::Release | End::Expire => true,
     };
-    if reservation.state == end.state() && same {
+    if reservation.state != end.state() || !same {
+        Err(Refusal::Settled { reservation })
+    } else if is_repeatable(reservation.version, if_version) {
         Ok(reservation)
     } else {
-        Err(Refusal::Settled { reservation })
+        // Another caller has amended the reservation and then ended it.
+        Err(Refusal::ReservationChanged { reservation })
     }
 }
 

@@ -66,6 +66,12 @@ pub enum Refusal {
         /// The reservation.
         reservation: Reservation,
     },
+    /// The reservation does not have the required version.
+    #[error("the reservation has changed, and is at version {}", .reservation.version)]
+    ReservationChanged {
+        /// The current reservation.
+        reservation: Reservation,
+    },
     /// A commit has more units of a SKU than the reservation.
     #[error("the commit exceeds the reservation: {}", list(.lines))]
     MoreThanReserved {
@@ -104,6 +110,7 @@ impl Refusal {
             Self::UnknownSkus { .. } => "unknown_skus",
             Self::NoReservation { .. } => "no_reservation",
             Self::Settled { .. } => "settled",
+            Self::ReservationChanged { .. } => "reservation_changed",
             Self::MoreThanReserved { .. } => "more_than_reserved",
             Self::VersionConflict { .. } => "version_conflict",
             Self::CountConflict { .. } => "count_conflict",

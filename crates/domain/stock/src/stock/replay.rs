@@ -23,6 +23,7 @@ impl Stock {
             action: Action::SetLowStock {
                 sku: String::new(),
                 threshold: 0,
+                if_version: None,
             },
             key: Some(key.clone()),
         });
@@ -52,6 +53,7 @@ impl Stock {
         let action = Action::Settle {
             seen: reservation.clone(),
             end: End::Expire,
+            if_version: None,
         };
         let batch = self.engine.batch([Command { action, key: None }]);
         let mut view = self.engine.backend.view(&batch).await?;
@@ -63,7 +65,7 @@ impl Stock {
             return Ok(found);
         }
         // Only a write shows whether a commit came just in time.
-        match self.settle(id, End::Expire, None, None).await {
+        match self.settle(id, End::Expire, None, None, None).await {
             Err(StockError::Refused(Refusal::Settled { reservation })) => Ok(reservation),
             ended => ended,
         }

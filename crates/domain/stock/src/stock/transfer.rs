@@ -103,7 +103,11 @@ impl Stock {
         tx: &mut dyn Transaction,
     ) -> Result<(), StockError> {
         let sku = sku.to_owned();
-        let action = Action::SetLowStock { sku, threshold };
+        let action = Action::SetLowStock {
+            sku,
+            threshold,
+            if_version: None,
+        };
         row(self.decide(action, None, Some(tx)).await?).map(drop)
     }
 }

@@ -154,6 +154,7 @@ fn expiry(due: &Reservation) -> Result<Command, StoreError> {
     let action = Action::Settle {
         seen: due.clone().checked().map_err(corrupt)?,
         end: End::Expire,
+        if_version: None,
     };
     Ok(Command { action, key: None })
 }

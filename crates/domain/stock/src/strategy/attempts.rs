@@ -53,7 +53,9 @@ impl<'a> Attempts<'a> {
     pub(crate) fn finish(&self, batch: &Batch, mut outcomes: Vec<Outcome>) -> Vec<Outcome> {
         for (command, outcome) in batch.commands.iter().zip(&mut outcomes) {
             let is_open = match (&command.action, &outcome) {
-                (Action::Reserve { .. }, Outcome::Refused(_)) => command.key.is_none(),
+                (Action::Reserve { .. } | Action::Amend { .. }, Outcome::Refused(_)) => {
+                    !command.stores_refusal()
+                }
                 (_, outcome) => matches!(outcome, Outcome::Stale),
             };
             if is_open && self.unknown.is_some() {

@@ -77,7 +77,39 @@ impl Model {
         outcome
     }
 
+    /// Returns the reservation of an action whose required version is out of date.
+    fn changed(&self, at: Timestamp, action: &Action) -> Option<Reservation> {
+        let (Action::Amend {
+            seen, if_version, ..
+        }
+        | Action::Settle {
+            seen, if_version, ..
+        }) = action
+        else {
+            return None;
+        };
+        let (now, required) = (self.reservations.get(&seen.id)?, (*if_version)?);
+        let is_changed = match (now.state, action) {
+            (State::Held, _) => at < now.expires_at && required != now.version,
+            (
+                State::Committed,
+                Action::Settle {
+                    end: End::Commit(lines),
+                    ..
+                },
+            ) => {
+                sold(now) == wanted(now, lines.as_ref())
+                    && !(now.version - 1..=now.version).contains(&required)
+            }
+            _ => false,
+        };
+        is_changed.then(|| now.clone())
+    }
+
     fn act(&mut self, at: Timestamp, action: &Action) -> Outcome {
+        if let Some(reservation) = self.changed(at, action) {
+            return Outcome::Refused(Refusal::ReservationChanged { reservation });
+        }
         let outcome = match action {
             Action::Reserve {
                 id,
@@ -92,10 +124,11 @@ impl Model {
                 lines,
                 ttl,
                 longest,
+                ..
             } => self
                 .amend(at, seen.id, lines.as_ref(), *ttl, *longest)
                 .map(Outcome::Amended),
-            Action::Settle { seen, end } => self.settle(at, seen.id, end).map(Outcome::Settled),
+            Action::Settle { seen, end, .. } => self.settle(at, seen.id, end).map(Outcome::Settled),
             Action::Count { count, reason } => self.count(at, count, reason.clone()),
             Action::Adjust {
                 sku,
@@ -106,7 +139,7 @@ impl Model {
                 let adjusted = self.adjust(at, sku, *delta, reason.clone(), *if_version);
                 adjusted.map(Outcome::Changed)
             }
-            Action::SetLowStock { sku, threshold } => self
+            Action::SetLowStock { sku, threshold, .. } => self
                 .set_low_stock(at, sku, *threshold)
                 .map(Outcome::Changed),
         };

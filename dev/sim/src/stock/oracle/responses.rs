@@ -165,18 +165,35 @@ fn is_action_of(action: &Action, request: &Request) -> bool {
         ) => lines == asked && ttl.as_micros() == u128::from(*ttl_us),
         (
             Action::Amend {
-                seen, lines, ttl, ..
+                seen,
+                lines,
+                ttl,
+                if_version,
+                ..
             },
             Change::Amend {
                 id,
                 lines: asked,
                 ttl_us,
+                if_version: version,
             },
-        ) => (seen.id, lines, *ttl) == (*id, asked, ttl_us.map(Duration::from_micros)),
-        (Action::Settle { seen, end }, Change::Commit { id, lines }) => {
-            seen.id == *id && *end == End::Commit(lines.clone())
+        ) => {
+            (seen.id, lines, if_version) == (*id, asked, version)
+                && *ttl == ttl_us.map(Duration::from_micros)
         }
-        (Action::Settle { seen, end }, Change::Release { id }) => {
+        (
+            Action::Settle {
+                seen,
+                end,
+                if_version,
+            },
+            Change::Commit {
+                id,
+                lines,
+                if_version: version,
+            },
+        ) => (seen.id, if_version) == (*id, version) && *end == End::Commit(lines.clone()),
+        (Action::Settle { seen, end, .. }, Change::Release { id }) => {
             seen.id == *id && *end == End::Release
         }
         (Action::Count { count, reason }, Change::Count(counts)) => {
@@ -201,7 +218,7 @@ fn is_action_of(action: &Action, request: &Request) -> bool {
                 && *reason == Some(request.operation.to_string())
         }
         (
-            Action::SetLowStock { sku, threshold },
+            Action::SetLowStock { sku, threshold, .. },
             Change::SetLowStock {
                 sku: asked,
                 threshold: at,

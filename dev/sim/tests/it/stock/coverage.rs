@@ -47,6 +47,7 @@ const EVENTS: &[&str] = &[
     "partial commit",
     "release after an amendment",
     "released",
+    "reservation changed",
     "several lines",
     "several short lines",
     "stale",
@@ -132,7 +133,7 @@ fn race(action: &Action, outcome: &Outcome) -> Option<&'static str> {
                 State::Expired | State::Held => "amendment after the expiry",
             }
         }
-        (Action::Settle { seen, end }, Outcome::Settled(now))
+        (Action::Settle { seen, end, .. }, Outcome::Settled(now))
             if now.version > seen.version + i64::from(now.state != State::Held) =>
         {
             match end {
@@ -180,6 +181,7 @@ fn refused(refusal: &Refusal) -> Option<&'static str> {
             "too late for its end"
         }
         Refusal::MoreThanReserved { .. } => "more than reserved",
+        Refusal::ReservationChanged { .. } => "reservation changed",
         Refusal::VersionConflict { .. } => "version conflict",
         Refusal::OutOfBounds { .. } => "out of bounds",
         Refusal::KeyReused => "key reused",

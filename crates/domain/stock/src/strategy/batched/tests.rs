@@ -25,6 +25,7 @@ fn offer(queues: &Queues) -> (Offer<Pending>, oneshot::Receiver<Response>) {
     let action = Action::SetLowStock {
         sku: "A".to_owned(),
         threshold: 1,
+        if_version: None,
     };
     let command = Command { action, key: None };
     let pending = Pending { command, response };

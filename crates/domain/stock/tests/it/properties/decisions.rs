@@ -111,7 +111,14 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
         Step::Settle(which, part, how) => {
             let seen = seen(*which, asked)?;
             let end = end(*how, *part, &seen.lines[0].sku);
-            (Action::Settle { seen, end }, None)
+            (
+                Action::Settle {
+                    seen,
+                    end,
+                    if_version: None,
+                },
+                None,
+            )
         }
         Step::Amend(which, parts) => {
             let (seen, lines, longest) = (seen(*which, asked)?, Some(lines(parts)), Duration::MAX);
@@ -120,6 +127,7 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
                 lines,
                 ttl: None,
                 longest,
+                if_version: None,
             };
             (action, None)
         }
@@ -148,7 +156,14 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
         }
         Step::LowStock(sku, threshold) => {
             let (sku, threshold) = (SKUS[*sku].to_owned(), *threshold);
-            (Action::SetLowStock { sku, threshold }, None)
+            (
+                Action::SetLowStock {
+                    sku,
+                    threshold,
+                    if_version: None,
+                },
+                None,
+            )
         }
         Step::Cut(_) => return None,
     };

@@ -1,19 +1,21 @@
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use serde::Deserialize;
+use stanchion_stock::command::End;
 use stanchion_stock::{Line, Reservation};
 use stanchion_web::auth::Caller;
-use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
 use stanchion_web::extract::{Id, Optional};
 use stanchion_web::idempotency;
 use stanchion_web::json::not_null;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::respond;
 use crate::Shop;
 use crate::problems::{SettleProblems, to_problem};
 use crate::routes::replay::once_in_stock;
@@ -32,13 +34,20 @@ pub(crate) struct CommitInput {
 /// Commit a reservation
 ///
 /// Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
-/// safe. A reservation that was settled in another way returns 409.
+/// safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is sold if the reservation has changed
+/// since you read it.
 #[utoipa::path(post, path = "/v1/reservations/{id}/commit", tag = "stock", request_body = Option<CommitInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),
         IdempotencyKey,
+        OptionalIfMatch,
     ),
-    responses((status = 200, description = "The reservation", body = Reservation), SettleProblems))]
+    responses(
+        (status = 200, description = "The reservation", body = Reservation, headers(
+            ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
+        )),
+        SettleProblems,
+    ))]
 pub(crate) async fn commit_reservation(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
@@ -51,9 +60,19 @@ pub(crate) async fn commit_reservation(
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let lines = input.value.and_then(|input| input.lines);
     let lines = lines.map(super::checked).transpose()?;
-    let change = async |key| Ok(Json(shop.sales.commit(id, lines, key).await?).into_response());
+    let if_version = required_version(&shop.host, &headers)?;
+    let change = async |key| {
+        let settled = shop
+            .sales
+            .settle(id, End::Commit(lines), if_version, key)
+            .await?;
+        Ok(respond(&shop, &settled))
+    };
     let replay = async |outcome| {
-        Ok(Json(Reservation::try_from(outcome).map_err(to_problem)?).into_response())
+        Ok(respond(
+            &shop,
+            &Reservation::try_from(outcome).map_err(to_problem)?,
+        ))
     };
     once_in_stock(&shop, key, change, replay).await
 }

@@ -1,7 +1,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
@@ -46,6 +45,7 @@ pub(crate) struct ReservationInput {
     responses(
         (status = 201, description = "The reservation", body = Reservation, headers(
             ("Location" = String, description = "URL of the new resource"),
+            ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
         )),
         ReserveProblems,
     ))]
@@ -69,14 +69,19 @@ pub(crate) async fn create_reservation(
     let change = async |key| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;
         let made = made.map_err(|error| of_reservation(error, sees_everything(&caller)))?;
-        Ok(created(&made))
+        Ok(created(&shop, &made))
     };
-    let replay = async |outcome| Ok(created(&shop.sales.replay_reservation(outcome).await?));
+    let replay = async |outcome| {
+        Ok(created(
+            &shop,
+            &shop.sales.replay_reservation(outcome).await?,
+        ))
+    };
     once_in_stock(&shop, key, change, replay).await
 }
 
-fn created(made: &Reservation) -> Response {
-    let mut response = (StatusCode::CREATED, Json(made)).into_response();
+fn created(shop: &Shop, made: &Reservation) -> Response {
+    let mut response = (StatusCode::CREATED, super::respond(shop, made)).into_response();
     if let Ok(location) = HeaderValue::from_str(&format!("/v1/reservations/{}", made.id)) {
         response.headers_mut().insert(LOCATION, location);
     }

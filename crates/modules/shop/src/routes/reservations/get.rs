@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
+use axum::response::Response;
 use stanchion_stock::Reservation;
 use stanchion_web::extract::Id;
 use stanchion_web::problem::{Problem, ProblemKind};
@@ -15,14 +15,16 @@ use crate::problems::to_problem;
 #[utoipa::path(get, path = "/v1/reservations/{id}", tag = "stock",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation")),
     responses(
-        (status = 200, description = "The reservation", body = Reservation),
+        (status = 200, description = "The reservation", body = Reservation, headers(
+            ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
+        )),
         (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
     ))]
 pub(crate) async fn get_reservation(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
-) -> Result<Json<Reservation>, Problem> {
+) -> Result<Response, Problem> {
     let found = shop
         .products
         .stock()
@@ -30,6 +32,6 @@ pub(crate) async fn get_reservation(
         .await
         .map_err(to_problem)?;
     found
-        .map(Json)
+        .map(|found| super::respond(&shop, &found))
         .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }

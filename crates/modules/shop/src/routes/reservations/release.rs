@@ -1,18 +1,20 @@
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use serde::Deserialize;
 use stanchion_stock::Reservation;
+use stanchion_stock::command::End;
 use stanchion_web::auth::Caller;
-use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
 use stanchion_web::extract::{Id, Optional};
 use stanchion_web::idempotency;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::respond;
 use crate::Shop;
 use crate::problems::{SettleProblems, to_problem};
 use crate::routes::replay::once_in_stock;
@@ -25,13 +27,20 @@ pub(crate) struct ReleaseInput {}
 
 /// Release a reservation
 ///
-/// Repeating the request is safe. A reservation that was settled in another way returns 409.
+/// Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is
+/// released if the reservation has changed since you read it.
 #[utoipa::path(post, path = "/v1/reservations/{id}/release", tag = "stock", request_body = Option<ReleaseInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),
         IdempotencyKey,
+        OptionalIfMatch,
     ),
-    responses((status = 200, description = "The reservation", body = Reservation), SettleProblems))]
+    responses(
+        (status = 200, description = "The reservation", body = Reservation, headers(
+            ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
+        )),
+        SettleProblems,
+    ))]
 pub(crate) async fn release_reservation(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
@@ -42,9 +51,16 @@ pub(crate) async fn release_reservation(
     let route = "POST /v1/reservations/{id}/release";
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
-    let change = async |key| Ok(Json(shop.sales.release(id, key).await?).into_response());
+    let if_version = required_version(&shop.host, &headers)?;
+    let change = async |key| {
+        let settled = shop.sales.settle(id, End::Release, if_version, key).await?;
+        Ok(respond(&shop, &settled))
+    };
     let replay = async |outcome| {
-        Ok(Json(Reservation::try_from(outcome).map_err(to_problem)?).into_response())
+        Ok(respond(
+            &shop,
+            &Reservation::try_from(outcome).map_err(to_problem)?,
+        ))
     };
     once_in_stock(&shop, key, change, replay).await
 }

@@ -1,20 +1,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use serde::Deserialize;
-use stanchion_stock::{Amend, Line, Reservation};
+use stanchion_stock::{Amend, Line, Reservation, Stock};
 use stanchion_web::auth::Caller;
-use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
 use stanchion_web::extract::{Id, Strict};
 use stanchion_web::idempotency;
 use stanchion_web::json::not_null;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
+use super::respond;
 use crate::Shop;
 use crate::problems::{AmendProblems, of_reservation};
 use crate::routes::replay::once_in_stock;
@@ -37,10 +38,18 @@ pub(crate) struct ReservationPatch {
 /// Update a reservation
 ///
 /// Reserves or releases only the difference to the present lines. After a 409 the reservation is unchanged. With an `Idempotency-Key`,
-/// a retry gets the first status code and the reservation in its present state.
-#[utoipa::path(patch, path = "/v1/reservations/{id}", tag = "stock", request_body = ReservationPatch,
-    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"), IdempotencyKey),
-    responses((status = 200, description = "The reservation", body = Reservation), AmendProblems))]
+/// a retry gets the first status code and the reservation in its present state. With `If-Match`, the reservation is changed only if its
+/// `ETag` matches, and the retry of a successful request succeeds even without a key.
+#[utoipa::path(patch, path = "/v1/reservations/{id}", tag = "stock",
+    request_body(content((ReservationPatch = "application/merge-patch+json"), (ReservationPatch = "application/json")),
+        description = "Fields to change"),
+    params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"), IdempotencyKey, OptionalIfMatch),
+    responses(
+        (status = 200, description = "The reservation", body = Reservation, headers(
+            ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
+        )),
+        AmendProblems,
+    ))]
 pub(crate) async fn update_reservation(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
@@ -50,14 +59,32 @@ pub(crate) async fn update_reservation(
 ) -> Result<Response, Problem> {
     let (route, target) = ("PATCH /v1/reservations/{id}", id.to_string());
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
+    let if_version = required_version(&shop.host, &headers)?;
+    // Without a key, a retry would fail its precondition because of its own first attempt.
+    let key = key.or_else(|| {
+        if_version.map(|_| {
+            let request = idempotency::fingerprint(Some(&target), &headers, &input.bytes);
+            Stock::implicit_key(caller.key(), request)
+        })
+    });
     let lines = input.value.lines.map(super::checked).transpose()?;
     let ttl = input.value.ttl_seconds.map(Duration::from_secs);
     let change = async |key| {
-        let amended = shop.sales.amend(id, Amend { lines, ttl, key }).await;
+        let amend = Amend {
+            lines,
+            ttl,
+            if_version,
+            key,
+        };
+        let amended = shop.sales.amend(id, amend).await;
         let amended = amended.map_err(|error| of_reservation(error, sees_everything(&caller)))?;
-        Ok(Json(amended).into_response())
+        Ok(respond(&shop, &amended))
     };
-    let replay =
-        async |outcome| Ok(Json(shop.sales.replay_reservation(outcome).await?).into_response());
+    let replay = async |outcome| {
+        Ok(respond(
+            &shop,
+            &shop.sales.replay_reservation(outcome).await?,
+        ))
+    };
     once_in_stock(&shop, key, change, replay).await
 }

@@ -6,13 +6,14 @@ use axum::response::Response;
 use serde::Deserialize;
 use stanchion_stock::{Adjust, StockRow};
 use stanchion_web::auth::Caller;
-use stanchion_web::describe::IdempotencyKey;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
 use stanchion_web::extract::Strict;
 use stanchion_web::idempotency;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use super::representation::{StockView, demanded_version};
+use super::representation::StockView;
 use crate::Shop;
 use crate::problems::{StockProblems, to_problem};
 use crate::routes::extract::Sku;
@@ -44,8 +45,7 @@ pub(crate) struct AdjustmentInput {
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
         IdempotencyKey,
-        ("If-Match" = Option<String>, Header, description = "`ETag` of the version to change",
-            pattern = r#"^(\*|(W/)?"[!#-~]*")$"#),
+        OptionalIfMatch,
     ),
     responses(
         (status = 200, description = "New stock level", body = StockView, headers(
@@ -68,7 +68,7 @@ pub(crate) async fn adjust_stock(
         let adjust = Adjust {
             delta: input.value.delta,
             reason: input.value.reason,
-            if_version: demanded_version(&shop, &headers)?,
+            if_version: required_version(&shop.host, &headers)?,
             key,
             sku,
         };

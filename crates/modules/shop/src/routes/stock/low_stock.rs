@@ -1,9 +1,12 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use stanchion_stock::{Refusal, SetLowStock, StockError};
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::OptionalIfMatch;
 use stanchion_web::extract::Strict;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
@@ -27,7 +30,7 @@ pub(crate) struct LowStockInput {
 ///
 /// The change feed reports when the stock level falls below the threshold or rises above it again.
 #[utoipa::path(put, path = "/v1/stock/{sku}/low-stock", tag = "stock", request_body = LowStockInput,
-    params(("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64)),
+    params(("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64), OptionalIfMatch),
     responses(
         (status = 200, description = "New stock level", body = StockView, headers(
             ("ETag" = String, description = "Current version of the stock level"),
@@ -39,11 +42,13 @@ pub(crate) struct LowStockInput {
 pub(crate) async fn update_low_stock_threshold(
     State(shop): State<Arc<Shop>>,
     Sku(sku): Sku,
+    headers: HeaderMap,
     input: Strict<LowStockInput>,
 ) -> Result<Response, Problem> {
     let set = SetLowStock {
         sku,
         threshold: input.value.threshold,
+        if_version: required_version(&shop.host, &headers)?,
         key: None,
     };
     let row = shop.sales.set_low_stock(set).await;

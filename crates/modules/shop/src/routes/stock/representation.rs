@@ -1,20 +1,14 @@
 //! The JSON form of a stock level, and its entity tag.
 
-use axum::http::HeaderMap;
-use axum::http::header::IF_MATCH;
 use axum::response::Response;
 use serde::Serialize;
 use stanchion_catalog::Product;
 use stanchion_kernel::Timestamp;
 use stanchion_stock::StockRow;
-use stanchion_web::conditional::{Tags, version, versioned};
-use stanchion_web::problem::{Problem, ProblemKind};
+use stanchion_web::conditional::versioned;
 use utoipa::ToSchema;
 
 use crate::Shop;
-
-/// A version that no row can have.
-const NO_VERSION: i64 = -1;
 
 /// The stock level of a SKU.
 #[derive(Default, Serialize, ToSchema)]
@@ -69,25 +63,5 @@ impl From<StockRow> for StockView {
             sku: row.sku,
             track_stock: None,
         }
-    }
-}
-
-/// The version that the `If-Match` header requires, if there is one.
-///
-/// # Errors
-/// `bad-request` if the header is malformed or names several versions.
-pub(super) fn demanded_version(shop: &Shop, headers: &HeaderMap) -> Result<Option<i64>, Problem> {
-    let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
-        return Ok(None);
-    };
-    let Some(tags) = tags.listed() else {
-        return Ok(None);
-    };
-    let ours: Vec<i64> = tags.filter_map(|tag| version(&shop.host, tag)).collect();
-    match ours.as_slice() {
-        [] => Ok(Some(NO_VERSION)),
-        [version] => Ok(Some(*version)),
-        _ => Err(Problem::new(ProblemKind::BAD_REQUEST)
-            .detail("`If-Match` may name only one version of the stock")),
     }
 }

@@ -1,0 +1,303 @@
+//! No route ignores a precondition, and a checkout sells only the cart that it has seen.
+
+use reqwest::{Method, RequestBuilder, Response};
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{
+    Fetch as _, FromWorld, Pending as _, World, header, id_of, merged, problem, product,
+};
+
+const WRONG_TAG: &str = "\"wrong\"";
+
+/// A server with a product that has 5 units, a reservation of one of them, and a limit. All names are `a`.
+struct Shop {
+    world: World,
+    key: String,
+    product: String,
+    cart: String,
+    /// `ETag` of the new reservation.
+    first_tag: Option<String>,
+}
+
+impl FromWorld for Shop {
+    async fn from_world(world: World) -> Self {
+        let key = world.key(&Scope::ALL).await;
+        let post = |path, body: Value| world.post_as(&key, path).json(&body).fetch();
+        let lamp = merged(
+            product("a", "active"),
+            &json!({"slug": "a", "category": "a"}),
+        );
+        let lamp: Value = post("/v1/products", lamp).await.json().await.unwrap();
+        post("/v1/stock/a/adjustments", json!({"delta": 5}))
+            .ok()
+            .await;
+        let made = post("/v1/reservations", lines(1)).await;
+        let put = world.request(Method::PUT, "/v1/limits/a").bearer_auth(&key);
+        assert_eq!(put.json(&limit()).status().await, 201);
+        let tag = made.headers().get("etag");
+        Self {
+            first_tag: tag.map(|tag| tag.to_str().unwrap().to_owned()),
+            cart: header(&made, "location"),
+            product: format!("/v1/products/{}", id_of(&lamp)),
+            world,
+            key,
+        }
+    }
+}
+
+impl Shop {
+    fn request(&self, method: &str, route: &str) -> RequestBuilder {
+        let path = route.replace("/v1/products/{id}", &self.product);
+        let mut path = path.replace("/v1/reservations/{id}", &self.cart);
+        path = path.replace("{id}", "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11");
+        for name in ["{sku}", "{slug}", "{name}", "{queue}", "{key}"] {
+            path = path.replace(name, "a");
+        }
+        let request = self.world.request(method.parse().unwrap(), &path);
+        request.bearer_auth(&self.key)
+    }
+
+    /// Lists the method, the path and the description of all operations of the OpenAPI document.
+    async fn operations(&self) -> Vec<(String, String, Value)> {
+        let document = self.world.get("/openapi.json").read_json().await;
+        let mut all = Vec::new();
+        for (path, operations) in document["paths"].as_object().unwrap() {
+            for (method, operation) in operations.as_object().unwrap() {
+                all.push((method.to_uppercase(), path.clone(), operation.clone()));
+            }
+        }
+        all
+    }
+
+    async fn tag(&self, route: &str) -> String {
+        header(&self.request("GET", route).fetch().await, "etag")
+    }
+
+    async fn amend(&self, tag: &str, body: &Value) -> Response {
+        let request = self.request("PATCH", &self.cart).header("if-match", tag);
+        request.json(body).fetch().await
+    }
+
+    async fn end(&self, action: &str, tag: &str) -> Response {
+        let request = self.request("POST", &format!("{}/{action}", self.cart));
+        request.header("if-match", tag).fetch().await
+    }
+
+    /// Returns the units on hand and the reserved ones.
+    async fn units(&self) -> Value {
+        let stock = self.request("GET", "/v1/stock/a").read_json().await;
+        json!([stock["on_hand"], stock["reserved"]])
+    }
+}
+
+fn lines(quantity: i64) -> Value {
+    json!({"lines": [{"sku": "a", "quantity": quantity}]})
+}
+
+fn limit() -> Value {
+    json!({"rate": {"tokens": 1, "period_seconds": 10}, "burst": 3})
+}
+
+on_both_databases! {
+    no_route_ignores_a_precondition
+    a_checkout_cannot_end_a_cart_that_another_tab_has_changed
+    the_retry_of_a_conditional_change_succeeds
+    a_conditional_change_is_decided_again_after_a_shortage
+}
+
+async fn no_route_ignores_a_precondition(shop: Shop) {
+    let (mut wrong, mut failed) = (Vec::new(), 0);
+    for (method, route, operation) in shop.operations().await {
+        let mut parameters = operation["parameters"].as_array().into_iter().flatten();
+        let has_if_match = parameters.any(|parameter| parameter["name"] == "If-Match");
+        let body = match (&*method, &*route) {
+            ("PUT", "/v1/products/{id}") => product("a", "active"),
+            ("PUT", "/v1/limits/{name}") => limit(),
+            (_, "/v1/stock/{sku}/adjustments") => json!({"delta": 1}),
+            (_, "/v1/stock/{sku}/low-stock") => json!({"threshold": 1}),
+            _ => json!({}),
+        };
+        let mut cases = vec![("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT", 400)];
+        if method == "GET" {
+            // A read that fails anyway keeps its error.
+            let status = shop.request(&method, &route).status().await.as_u16();
+            cases.push((
+                "If-Match",
+                WRONG_TAG,
+                if status == 200 { 412 } else { status },
+            ));
+            cases.push((
+                "If-None-Match",
+                "*",
+                if status == 200 { 304 } else { status },
+            ));
+        } else {
+            cases.push(("If-Match", WRONG_TAG, if has_if_match { 412 } else { 400 }));
+            cases.push(("If-None-Match", "*", 400));
+        }
+        if !has_if_match && matches!(&*method, "POST" | "PUT") {
+            cases.push(("If-Match", "*", 400));
+        }
+        for (name, value, expected) in cases {
+            let request = shop.request(&method, &route).header(name, value);
+            let request = if method == "GET" {
+                request
+            } else {
+                request.json(&body)
+            };
+            let response = request.fetch().await;
+            let (status, text) = (response.status(), response.text().await.unwrap());
+            let is_refusal = expected == 400 && (method != "GET" || name == "If-Unmodified-Since");
+            failed += usize::from(status == 412);
+            if status != expected || (is_refusal && !text.contains(name)) {
+                wrong.push(format!(
+                    "{method} {route} with {name}: {value} got {status}"
+                ));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failed > 30, "{failed}");
+    assert_eq!(shop.units().await, json!([5, 1]));
+}
+
+async fn a_checkout_cannot_end_a_cart_that_another_tab_has_changed(shop: Shop) {
+    let seen = shop.tag(&shop.cart).await;
+    assert_eq!(shop.first_tag.as_ref(), Some(&seen));
+    let changed = header(&shop.amend(&seen, &lines(4)).await, "etag");
+    assert_eq!(changed, shop.tag(&shop.cart).await);
+    for response in [
+        shop.end("commit", &seen).await,
+        shop.end("release", &seen).await,
+        shop.amend(&seen, &lines(2)).await,
+        shop.amend(&seen, &json!({"ttl_seconds": 900})).await,
+    ] {
+        let told = problem(response, "precondition-failed").await;
+        assert_eq!(told["current_version"], 2);
+        assert_eq!(told["reservation"]["lines"][0]["quantity"], 4);
+    }
+    assert_eq!(shop.units().await, json!([5, 4]));
+    // The other tab's sale must not look like the success of the first checkout.
+    shop.end("commit", &changed).ok().await;
+    problem(shop.end("commit", &seen).await, "precondition-failed").await;
+    problem(shop.end("release", &seen).await, "reservation-settled").await;
+    assert_eq!(shop.units().await, json!([1, 0]));
+}
+
+async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
+    const CART: &str = "/v1/reservations/{id}";
+    for (has_key, end) in [
+        (false, "commit"),
+        (true, "commit"),
+        (false, "release"),
+        (true, "release"),
+    ] {
+        let made = shop.request("POST", "/v1/reservations").json(&lines(1));
+        shop.cart = header(&made.fetch().await, "location");
+        let changes = [
+            ("PATCH", CART, "", lines(2)),
+            ("PATCH", CART, "", json!({"ttl_seconds": 600})),
+            ("PATCH", CART, "", lines(1)),
+            ("POST", CART, &format!("/{end}"), json!({})),
+            (
+                "PUT",
+                "/v1/stock/a",
+                "/low-stock",
+                json!({"threshold": end.len() + usize::from(has_key) * 10}),
+            ),
+        ];
+        for (number, (method, resource, action, body)) in changes.into_iter().enumerate() {
+            let seen = shop.tag(resource).await;
+            let mut tags = Vec::new();
+            for _ in 0..2 {
+                let mut request = shop.request(method, &format!("{resource}{action}"));
+                if has_key {
+                    request = request.header("idempotency-key", format!("{end}-{number}"));
+                }
+                let response = request.header("if-match", &seen).json(&body).fetch().await;
+                assert_eq!(response.status(), 200, "{method} {action} {body}");
+                tags.push(header(&response, "etag"));
+            }
+            assert_ne!(tags[0], seen);
+            assert_eq!(tags[0], tags[1], "{method} {action} {body}");
+        }
+    }
+    assert_eq!(shop.units().await, json!([3, 1]));
+}
+
+async fn a_conditional_change_is_decided_again_after_a_shortage(shop: Shop) {
+    let seen = shop.tag(&shop.cart).await;
+    problem(shop.amend(&seen, &lines(6)).await, "insufficient-stock").await;
+    let delivery = shop.request("POST", "/v1/stock/a/adjustments");
+    delivery.json(&json!({"delta": 1})).fetch().ok().await;
+    shop.amend(&seen, &lines(6)).ok().await;
+    assert_eq!(shop.units().await, json!([6, 6]));
+}
+
+#[tokio::test]
+async fn a_read_is_compared_with_its_etag() {
+    let shop = Shop::from_world(World::start().await).await;
+    for route in [
+        &*shop.cart,
+        &shop.product,
+        "/v1/stock/a",
+        "/v1/limits/a",
+        "/v1/groups/a",
+    ] {
+        let tag = shop.tag(route).await;
+        for (name, value, status) in [
+            ("if-match", &*tag, 200),
+            ("if-none-match", &tag, 304),
+            ("if-none-match", WRONG_TAG, 200),
+        ] {
+            let request = shop.request("GET", route).header(name, value);
+            assert_eq!(request.status().await, status, "{route} {name}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn if_match_with_a_star_never_succeeds_without_a_resource() {
+    let shop = Shop::from_world(World::start().await).await;
+    for (method, route, _) in shop.operations().await {
+        if matches!(&*method, "PATCH" | "DELETE") {
+            let parts = route.split('/').map(|part| match part {
+                "{id}" => "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11",
+                "override" => "override?key=missing",
+                _ if part.starts_with('{') => "missing",
+                _ => part,
+            });
+            let request = shop.request(&method, &parts.collect::<Vec<_>>().join("/"));
+            let status = request
+                .header("if-match", "*")
+                .json(&json!({}))
+                .status()
+                .await;
+            assert!(status == 404 || status == 412, "{method} {route}: {status}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn all_patch_routes_accept_the_same_media_types() {
+    const TYPES: [&str; 2] = ["application/json", "application/merge-patch+json"];
+    let shop = Shop::from_world(World::start().await).await;
+    let mut operations = shop.operations().await;
+    operations.retain(|(method, ..)| method == "PATCH");
+    assert!(operations.len() >= 5);
+    for (method, route, operation) in operations {
+        for media_type in [TYPES[0], TYPES[1], "application/json-patch+json"] {
+            let request = shop.request(&method, &route).header("if-match", "*");
+            let request = request.header("content-type", media_type).body("{}");
+            let is_accepted = request.status().await != 415;
+            let is_described = operation["requestBody"]["content"][media_type].is_object();
+            let expected = TYPES.contains(&media_type);
+            assert_eq!(
+                [is_accepted, is_described],
+                [expected; 2],
+                "{route} {media_type}"
+            );
+        }
+    }
+}
