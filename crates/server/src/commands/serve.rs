@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
+use super::signals::{SecondSignal, stop_during_start, stop_on_signals, survive_hangup};
 use super::{Session, check, open_files, print};
 use crate::config::Config;
 use crate::drill::Drills;
@@ -70,18 +70,27 @@ async fn serve(
     startup.draining = draining.clone();
     startup.drill = is_demo.then(|| drill.clone());
     let listening = Listening::bind(config, &draining).await?;
-    let store = database::create(session).await?;
-    database::check_access(&store).await?;
-    let role = listening.address.to_string();
-    let host = Host::open(store, config.host(role), stop.clone()).await?;
-    let modules = Modules::open(&host, config, startup).await?;
-    let keys = modules.ops.auth.keys();
-    let key = match is_demo {
-        true => Some(demo::fill::prepare(&modules.shop.products, keys).await?),
-        false => None,
+    let mut opened = None;
+    let start = async {
+        let store = database::create(session).await?;
+        database::check_access(&store).await?;
+        let role = listening.address.to_string();
+        let host = Host::open(store, config.host(role), stop.clone()).await?;
+        let modules = Modules::open(opened.insert(host.clone()), config, startup).await?;
+        let (products, keys) = (&modules.shop.products, modules.ops.auth.keys());
+        let key = match is_demo {
+            true => Some(demo::fill::prepare(products, keys).await?),
+            false => None,
+        };
+        let routers = modules.routers(telemetry.adopt_context())?;
+        modules.start().await?;
+        anyhow::Ok((host, modules, routers, key))
     };
-    let routers = modules.routers(telemetry.adopt_context())?;
-    modules.start().await?;
+    // No request has been accepted yet, so a signal ends the start without the delay for load balancers.
+    let Some(started) = draining.token().run_until_cancelled(Box::pin(start)).await else {
+        return Ok(stop_during_start(opened).await);
+    };
+    let (host, modules, routers, key) = started?;
     host.background
         .run("watch", host.store.clone(), crate::watch::run);
     listening.follow_certificate(&host.background);
@@ -93,7 +102,7 @@ async fn serve(
     let serving = listening.serve(&modules, routers, &draining);
     let (drained, ()) = tokio::join!(serving, announce_stop(&stop, &draining));
     host.background.ended().await;
-    revoke_demo_key(keys, key).await;
+    revoke_demo_key(modules.ops.auth.keys(), key).await;
     tokio::join!(modules.stop(), host.close());
     report(drained);
     Ok(ExitCode::SUCCESS)

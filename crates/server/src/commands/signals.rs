@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_web::Draining;
+use stanchion_web::{Draining, Host};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -66,6 +66,15 @@ pub(crate) async fn until_signal(
     });
     let result = stop.run_until_cancelled(command).await;
     result.unwrap_or_else(|| Ok(ExitCode::from(INTERRUPTED)))
+}
+
+/// Ends a server or a worker whose start a signal has interrupted. `host` is `None` if the start had not got that far.
+pub(super) async fn stop_during_start(host: Option<Host>) -> ExitCode {
+    if let Some(host) = host {
+        host.close().await;
+    }
+    tracing::info!("stopped during the start");
+    ExitCode::SUCCESS
 }
 
 /// Keeps SIGHUP from ending a service, because supervisors send it to request a reload.

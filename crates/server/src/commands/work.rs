@@ -14,7 +14,7 @@ use stanchion_shop::Shop;
 use stanchion_web::{Draining, Host, HttpConfig, Listener, Module as _};
 use tokio_util::sync::CancellationToken;
 
-use super::signals::{SecondSignal, stop_on_signals, survive_hangup};
+use super::signals::{SecondSignal, stop_during_start, stop_on_signals, survive_hangup};
 use super::{Session, print};
 use crate::database;
 use crate::modules::{MIGRATIONS, job_kinds};
@@ -73,14 +73,12 @@ pub(crate) async fn run(
         Some(address) => Some(Listener::bind(address, &HttpConfig::default()).await?),
         None => None,
     };
-    let store = database::open(session).await?;
-    database::check_access(&store).await?;
-    let (config, role) = (&session.config, format!("work-{}", std::process::id()));
-    let host = Host::open(store, config.host(role), stop).await?;
-    let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
-    let shop = Shop::open(&host, &jobs, config.shop())?;
-    shop.start_media().await?;
-    observe_process(&host, telemetry.metrics(), config.directories());
+    let mut opened = None;
+    let start = Box::pin(start(session, telemetry, stop.clone(), &mut opened));
+    let Some(started) = stop.run_until_cancelled(start).await else {
+        return Ok(stop_during_start(opened).await);
+    };
+    let (host, jobs, shop) = started?;
     print(greeting(&arguments, listener.as_ref())?)?;
     // Metrics stay readable until the last job has ended.
     let ended = CancellationToken::new();
@@ -101,6 +99,25 @@ pub(crate) async fn run(
     worked?;
     tracing::info!("stopped: all jobs finished or were released");
     Ok(ExitCode::SUCCESS)
+}
+
+/// Opens the database and the modules. `opened` gets the host as soon as it exists, so that it can be closed after a signal.
+async fn start(
+    session: &Session,
+    telemetry: &Telemetry,
+    stop: CancellationToken,
+    opened: &mut Option<Host>,
+) -> anyhow::Result<(Host, JobsApi, Shop)> {
+    let store = database::open(session).await?;
+    database::check_access(&store).await?;
+    let (config, role) = (&session.config, format!("work-{}", std::process::id()));
+    let host = Host::open(store, config.host(role), stop).await?;
+    *opened = Some(host.clone());
+    let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
+    let shop = Shop::open(&host, &jobs, config.shop())?;
+    shop.start_media().await?;
+    observe_process(&host, telemetry.metrics(), config.directories());
+    Ok((host, jobs, shop))
 }
 
 async fn work(

@@ -1,10 +1,11 @@
 use std::time::Duration;
 
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{Process, assert_contains};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
 
-use crate::process::{DEADLINE, assert_exit};
+use crate::process::{Arguments as _, DEADLINE, assert_exit, succeed, terminate};
 use crate::server::{Server, product};
 use crate::site::Site;
 
@@ -88,4 +89,46 @@ async fn sighup_ends_neither_a_server_nor_a_worker() {
         process.interrupt();
         assert_exit(process, 0).await;
     }
+}
+
+#[tokio::test]
+async fn a_signal_ends_a_start_that_waits_for_the_database() {
+    let site = Site::new();
+    for process in [site.serve(), site.command(&["work"])] {
+        let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let address = silent.local_addr().expect("an address");
+        let running = process
+            .on_database(format!("postgres://shop@{address}/shop"))
+            .env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "600000")
+            .start();
+        let _connection = timeout(DEADLINE, silent.accept()).await.expect("a client");
+        terminate(&running).await;
+        assert_contains(&running.stderr(), "stopped during the start");
+    }
+}
+
+/// The indexing thread never gets through its queue here. During a large build it needs many seconds.
+#[tokio::test]
+async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
+    let site = Site::new();
+    let server = Server::with_key(site.serve()).await;
+    server.product("MUG-1").await;
+    assert_eq!(server.get("/v1/search").await["total"], 1);
+    // The thread writes this file before each segment, and a pipe without a reader blocks it.
+    let list_of_files = site
+        .path()
+        .join("stanchion-data/search/index-1/.managed.new");
+    succeed(Process::new("mkfifo").arg(list_of_files)).await;
+    // The follower queues the product, and then fails to read its new category before the commit.
+    let change = "BEGIN IMMEDIATE;
+        UPDATE stanchion_catalog_products SET category = 'new';
+        INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)
+        SELECT 'product', hex(id), 2, 'updated', updated_at_us FROM stanchion_catalog_products;
+        ALTER TABLE stanchion_catalog_categories RENAME TO gone;
+        COMMIT";
+    site.connect().execute_batch(change).expect("a change");
+    server
+        .logs("cannot read the products for the search index")
+        .await;
+    server.stop().await;
 }

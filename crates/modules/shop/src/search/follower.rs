@@ -122,6 +122,22 @@ struct Follower<'a> {
     is_damaged: Arc<AtomicBool>,
     /// Monotonic time of the last commit.
     saved_at: Duration,
+    /// Dropped after `writer`, because fields are dropped in this order.
+    _last_reference: LastReference,
+}
+
+/// Drops the writer on a blocking thread, which a stopping process does not wait for.
+///
+/// When its writer is dropped, tantivy first indexes all queued documents. During a build these are up to 10,000 groups.
+struct LastReference(Option<Arc<Mutex<Writer>>>);
+
+impl Drop for LastReference {
+    fn drop(&mut self) {
+        let writer = self.0.take();
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn_blocking(move || drop(writer));
+        }
+    }
 }
 
 impl<'a> Follower<'a> {
@@ -166,9 +182,11 @@ impl<'a> Follower<'a> {
     }
 
     fn new(search: &'a Inner, writer: Writer, position: ClientPosition) -> Self {
+        let writer = Arc::new(Mutex::new(writer));
         Self {
             search,
-            writer: Arc::new(Mutex::new(writer)),
+            _last_reference: LastReference(Some(Arc::clone(&writer))),
+            writer,
             position,
             labels: Arc::default(),
             is_damaged: Arc::default(),
