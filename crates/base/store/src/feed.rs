@@ -51,10 +51,12 @@ impl Kind {
         }
     }
 
-    fn parse(text: &str) -> Option<Self> {
-        [Self::Created, Self::Updated, Self::Deleted]
+    /// Reads an unknown name as an update. Other applications write to the feed too, and a typo must not stop its consumers.
+    fn parse(text: &str) -> Self {
+        [Self::Created, Self::Deleted]
             .into_iter()
             .find(|kind| kind.as_str() == text)
+            .unwrap_or(Self::Updated)
     }
 }
 

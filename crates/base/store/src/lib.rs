@@ -27,7 +27,7 @@ pub use error::StoreError;
 pub use feed::Listener;
 pub use instance::Instance;
 pub use migrate::{MIGRATIONS, Migration, Migrations};
-pub use postgres::{Connection, Pool, Postgres};
+pub use postgres::{Connection, Pool, Postgres, StoredTime};
 pub use reserved::Reserved;
 pub use sqlite::{Sqlite, SqliteTx, restore_mark};
 pub use statement::{Rendered, Statement};

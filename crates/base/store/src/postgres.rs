@@ -4,6 +4,7 @@ mod connection;
 mod hosts;
 mod pool;
 mod reachability;
+mod time;
 mod timeouts;
 mod url;
 
@@ -25,6 +26,7 @@ use hosts::Hosts;
 use reachability::Reachability;
 use timeouts::Timeouts;
 
+pub use self::time::StoredTime;
 pub use connection::Connection;
 pub use pool::Pool;
 

@@ -13,6 +13,7 @@ use super::{Schema, blocking};
 const SNAPSHOT: &str = include_str!("snapshot_postgres.sql");
 const READ: &str = include_str!("read_postgres.sql");
 const FETCH: &str = include_str!("fetch_postgres.sql");
+const MICROSECONDS: &str = include_str!("microseconds_postgres.sql");
 const CLOSE: &str = "CLOSE archived";
 const WRITE: &str = include_str!("write_sqlite.sql");
 const DELETE: &str = include_str!("delete.sql");
@@ -119,7 +120,7 @@ fn expression(column: &PairedColumn) -> String {
     let name = quoted(&column.postgres);
     match column.kind.as_str() {
         "uuid" => format!("uuid_send({name})"),
-        "timestamp with time zone" => format!("(extract(epoch FROM {name}) * 1000000)::bigint"),
+        "timestamp with time zone" => MICROSECONDS.replace("{column}", &name),
         "boolean" => format!("{name}::int::bigint"),
         "smallint" | "integer" => format!("{name}::bigint"),
         "text[]" => format!("array_to_string({name}, ' ')"),

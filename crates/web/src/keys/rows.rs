@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension as _, Row};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Backend, Reserved, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
 
@@ -230,7 +230,8 @@ fn from_sqlite(row: &Row<'_>) -> rusqlite::Result<KeyRecord> {
     let at = |micros: Option<i64>| micros.map(Timestamp::from_micros);
     Ok(KeyRecord {
         id: Uuid::from_bytes(row.get("id")?),
-        name: row.get("name")?,
+        // SQLite accepts text that is not UTF-8, and one such name must not fail the list of all keys.
+        name: String::from_utf8_lossy(row.get_ref("name")?.as_bytes()?).into_owned(),
         hash: row.get("hash")?,
         scopes: scopes.split_whitespace().map(str::to_owned).collect(),
         created_at: Timestamp::from_micros(row.get("created_at_us")?),
@@ -246,10 +247,9 @@ fn from_sqlite(row: &Row<'_>) -> rusqlite::Result<KeyRecord> {
 
 fn from_postgres(row: &PgRow) -> Result<KeyRecord, StoreError> {
     let hash: Vec<u8> = row.try_get("hash")?;
+    let scopes: Vec<Option<String>> = row.try_get("scopes")?;
     let at = |column: &str| -> Result<Option<Timestamp>, sqlx::Error> {
-        Ok(row
-            .try_get::<Option<_>, _>(column)?
-            .map(Timestamp::from_datetime))
+        Ok(row.try_get::<Option<_>, _>(column)?.map(StoredTime::get))
     };
     Ok(KeyRecord {
         id: row.try_get("id")?,
@@ -257,8 +257,8 @@ fn from_postgres(row: &PgRow) -> Result<KeyRecord, StoreError> {
         hash: hash
             .try_into()
             .map_err(|_| StoreError::Corrupt("invalid hash of an API key".to_owned()))?,
-        scopes: row.try_get("scopes")?,
-        created_at: Timestamp::from_datetime(row.try_get("created_at")?),
+        scopes: scopes.into_iter().flatten().collect(),
+        created_at: StoredTime::get(row.try_get("created_at")?),
         expires_at: at("expires_at")?,
         revoked_at: at("revoked_at")?,
         created_by: creator(row.try_get("creator_key")?, row.try_get("creator_subject")?),

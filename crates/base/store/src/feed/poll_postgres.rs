@@ -231,8 +231,7 @@ fn entry(row: &PgRow) -> Result<Option<Entry>, StoreError> {
             key: row.try_get("key")?,
             version: row.try_get("version")?,
             state: row.try_get::<Option<String>, _>("state")?.map(Into::into),
-            kind: Kind::parse(&kind)
-                .ok_or_else(|| StoreError::Corrupt(format!("unknown kind in the feed: {kind}")))?,
+            kind: Kind::parse(&kind),
         },
     }))
 }

@@ -107,7 +107,7 @@ fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
             key: row.get("key")?,
             version: row.get("version")?,
             state: row.get::<_, Option<String>>("state")?.map(Into::into),
-            kind: Kind::parse(&kind).ok_or(rusqlite::Error::InvalidQuery)?,
+            kind: Kind::parse(&kind),
         },
     })
 }

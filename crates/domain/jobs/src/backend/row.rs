@@ -6,7 +6,7 @@ use rusqlite::types::FromSql;
 use sqlx::postgres::PgRow;
 use sqlx::{Decode, Postgres, Row as _, Type};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::StoreError;
+use stanchion_store::{StoreError, StoredTime};
 
 use super::ending::Ending;
 use super::jitter;
@@ -67,7 +67,7 @@ impl Row for PgRow {
 
     fn time(&self, at: usize) -> Result<Option<Timestamp>, StoreError> {
         let time: Option<_> = self.try_get(at)?;
-        Ok(time.map(Timestamp::from_datetime))
+        Ok(time.map(StoredTime::get))
     }
 }
 

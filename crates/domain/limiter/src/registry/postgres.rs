@@ -3,9 +3,8 @@
 use sqlx::postgres::PgRow;
 use sqlx::query::Query;
 use sqlx::{PgConnection, Row as _};
-use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{Kind, append_postgres};
-use stanchion_store::{Postgres, StoreError};
+use stanchion_store::{Postgres, StoreError, StoredTime};
 
 use super::change::{change, may_delete, may_put};
 use super::overrides::OverrideChange;
@@ -105,7 +104,7 @@ pub(super) async fn overrides(postgres: &Postgres) -> Result<Vec<Override>, Stor
     let list = sqlx::query_as(OVERRIDES).fetch_all(postgres.pool());
     let rows = postgres.timed("limit_overrides", list).await?;
     let read = |(name, key, tokens, period_us, burst, at): (String, _, _, _, _, _)| {
-        let at = Timestamp::from_datetime(at);
+        let at = StoredTime::get(at);
         Override::read(&name, key, [tokens, period_us, burst], at)
     };
     skip_invalid(rows.into_iter().map(read))
@@ -188,6 +187,6 @@ fn stored(row: &PgRow) -> Result<Stored, StoreError> {
     Ok(Stored {
         limit: limit.limit()?,
         version: row.try_get("version")?,
-        updated_at: Timestamp::from_datetime(row.try_get("updated_at")?),
+        updated_at: StoredTime::get(row.try_get("updated_at")?),
     })
 }

@@ -86,11 +86,7 @@ impl Row<'_> {
     }
 
     async fn create_at(&self, cursor: Cursor) -> Result<State, StoreError> {
-        let state = State {
-            cursor,
-            connection: ConnectionState::Unknown,
-            last_error: None,
-        };
+        let state = State::at(cursor);
         let change = Change {
             state: Some(&state),
             ..Change::default()
@@ -190,8 +186,31 @@ impl Row<'_> {
                     .await?
             }
         };
-        row.map(|(fence, state)| Ok((fence, serde_json::from_str(&state).map_err(corrupt)?)))
-            .transpose()
+        match row {
+            Some((fence, state)) => Ok(Some((fence, self.parse(&state).await?))),
+            None => Ok(None),
+        }
+    }
+
+    /// Parses a stored state. An unreadable one has lost its cursor, so the subscription continues after a gap.
+    async fn parse(&self, state: &str) -> Result<State, StoreError> {
+        match serde_json::from_str(state) {
+            Ok(state) => Ok(state),
+            Err(error) => {
+                tracing::warn!(subscription = self.name, %error, "the state of a subscription is unreadable; it continues with `feed.gap`");
+                Ok(State::at(Cursor::after_gap(self.store).await?))
+            }
+        }
+    }
+}
+
+impl State {
+    fn at(cursor: Cursor) -> Self {
+        Self {
+            cursor,
+            connection: ConnectionState::Unknown,
+            last_error: None,
+        }
     }
 }
 

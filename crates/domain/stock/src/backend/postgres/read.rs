@@ -2,7 +2,7 @@ use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::{Statement, StoreError, StoredTime};
 
 use crate::backend::stored::Stored;
 use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
@@ -165,7 +165,7 @@ pub(super) async fn scan(
         .fetch_all(connection)
         .await?
         .iter()
-        .map(reservation)
+        .map(listed)
         .collect()
 }
 
@@ -185,7 +185,7 @@ pub(super) async fn movements(
             reserved_delta: row.try_get(3)?,
             reservation_id: row.try_get(4)?,
             reason: row.try_get(5)?,
-            at: Timestamp::from_datetime(row.try_get(6)?),
+            at: StoredTime::get(row.try_get(6)?),
         })
     };
     rows.iter().map(entry).collect()
@@ -202,11 +202,7 @@ pub(super) async fn due(
         .bind(expired_at.to_datetime())
         .bind(id);
     let rows = query.fetch_all(connection).await?;
-    let due = rows.iter().map(|row| {
-        let lines: &str = row.try_get(3)?;
-        with_lines(row, serde_json::from_str(lines).unwrap_or_default())
-    });
-    due.collect()
+    rows.iter().map(listed).collect()
 }
 
 pub(super) async fn held_until(
@@ -215,7 +211,7 @@ pub(super) async fn held_until(
 ) -> Result<Option<Timestamp>, StoreError> {
     let last = sqlx::query_scalar(HELD_UNTIL).bind(sku);
     let last: Option<_> = last.fetch_one(connection).await?;
-    Ok(last.map(Timestamp::from_datetime))
+    Ok(last.map(StoredTime::get))
 }
 
 /// Reads the stored outcomes of the batch's keys.
@@ -273,13 +269,19 @@ fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
         reserved: row.try_get(3)?,
         version: row.try_get(4)?,
         low_stock: row.try_get(5)?,
-        updated_at: Timestamp::from_datetime(row.try_get(6)?),
+        updated_at: StoredTime::get(row.try_get(6)?),
     }))
 }
 
 fn reservation(row: &PgRow) -> Result<Reservation, StoreError> {
     let lines: &str = row.try_get(3)?;
     with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
+}
+
+/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the others.
+fn listed(row: &PgRow) -> Result<Reservation, StoreError> {
+    let lines: &str = row.try_get(3)?;
+    with_lines(row, serde_json::from_str(lines).unwrap_or_default())
 }
 
 fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
@@ -291,8 +293,8 @@ fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreErr
         version: row.try_get(7)?,
         reference: row.try_get(8)?,
         lines,
-        created_at: Timestamp::from_datetime(row.try_get(4)?),
-        expires_at: Timestamp::from_datetime(row.try_get(5)?),
-        settled_at: settled_at.map(Timestamp::from_datetime),
+        created_at: StoredTime::get(row.try_get(4)?),
+        expires_at: StoredTime::get(row.try_get(5)?),
+        settled_at: settled_at.map(StoredTime::get),
     })
 }

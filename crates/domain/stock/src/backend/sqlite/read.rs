@@ -99,7 +99,7 @@ pub(super) fn scan(
 ) -> Result<Vec<Reservation>, StoreError> {
     let range = |sql, values: &[&dyn ToSql]| {
         let mut statement = connection.prepare_cached(sql)?;
-        let found = statement.query_and_then(values, read_reservation)?;
+        let found = statement.query_and_then(values, listed)?;
         found.collect()
     };
     match scan {
@@ -154,11 +154,7 @@ pub(super) fn due(
     let mut rows = statement.query((now.as_micros(), search.limit, after.0, after.1))?;
     let mut due = Vec::new();
     while let Some(row) = rows.next()? {
-        let lines = row.get_ref(2)?.as_str().map_err(corrupt)?;
-        due.push(with_lines(
-            row,
-            serde_json::from_str(lines).unwrap_or_default(),
-        )?);
+        due.push(listed(row)?);
     }
     Ok(due)
 }
@@ -198,6 +194,12 @@ fn known(
 fn read_reservation(row: &Row<'_>) -> Result<Reservation, StoreError> {
     let lines = row.get_ref(2)?.as_str().map_err(corrupt)?;
     with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
+}
+
+/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the others.
+fn listed(row: &Row<'_>) -> Result<Reservation, StoreError> {
+    let lines = row.get_ref(2)?.as_bytes().map_err(corrupt)?;
+    with_lines(row, serde_json::from_slice(lines).unwrap_or_default())
 }
 
 fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
