@@ -78,6 +78,14 @@ groups:
           summary: "{{ $labels.instance }} returned outdated products: {{ $value | printf \"%.0f\" }} samples differ from the database within 15 minutes"
           runbook_url: https://stanchion.example/handbook/operations.html#cached-products-are-outdated
 
+      - alert: ProductsUnreadable
+        # Each server counts the products that it has met, up to 1,000.
+        expr: max(stanchion_catalog_unreadable_products) > 0
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: "Shoppers cannot see {{ $value }} products, because their rows are unreadable"
+          runbook_url: https://stanchion.example/handbook/operations.html#a-product-is-unreadable
+
       - alert: DiskAlmostFull
         expr: min by (instance, directory) (stanchion_disk_available_bytes / stanchion_disk_size_bytes) < 0.1
         for: 5m

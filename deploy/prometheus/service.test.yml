@@ -183,6 +183,22 @@ tests:
               summary: "a returned outdated products: 1 samples differ from the database within 15 minutes"
               runbook_url: https://stanchion.example/handbook/operations.html#cached-products-are-outdated
 
+  - name: unreadable products raise one alert until they are repaired
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_catalog_unreadable_products{instance="a"}', values: '0x10 2x10 0x10'}
+      - {series: 'stanchion_catalog_unreadable_products{instance="b"}', values: '0x10 1x10 0x10'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: ProductsUnreadable}
+      - eval_time: 15m
+        alertname: ProductsUnreadable
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend}
+            exp_annotations:
+              summary: Shoppers cannot see 2 products, because their rows are unreadable
+              runbook_url: https://stanchion.example/handbook/operations.html#a-product-is-unreadable
+      - {eval_time: 25m, alertname: ProductsUnreadable}
+
   - name: a disk raises an alert before it is full, and again for the first write that fails
     interval: 1m
     input_series:

@@ -8,10 +8,12 @@ pub(crate) mod sqlite;
 use std::fmt;
 
 use async_trait::async_trait;
+use serde_json::value::RawValue;
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{StoreError, Tx};
 
+pub use self::sqlite::unreadable_in_file;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
     AddedImage, Category, CategoryEdit, Image, ImageEdit, ImageList, ImageState, NewImage,
@@ -20,7 +22,7 @@ use crate::model::{
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
 pub use crate::row::Prepared;
-use crate::{CatalogError, GroupSummary};
+use crate::{CatalogError, GroupSummary, Unreadable};
 
 /// Query for the SKUs of products that do not track their stock, as a subquery on SQLite.
 pub const UNTRACKED_SQLITE: &str = include_str!("backend/sqlite/untracked.sql");
@@ -119,6 +121,8 @@ pub trait OnCreate: Sync {
 /// its product and appends to the change feed in the same transaction. A rejected write changes nothing and leaves the
 /// given transaction usable.
 ///
+/// Reads also return products with [unreadable fields](Product::unreadable), so that one row fails no query for others.
+///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
 pub trait CatalogStore:
@@ -159,6 +163,9 @@ pub trait CatalogStore:
         limit: u32,
     ) -> Result<Vec<Product>, CatalogError>;
 
+    /// Reads all products, and lists the first `limit` of those that are unreadable.
+    async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError>;
+
     /// Creates a product.
     ///
     /// # Errors
@@ -170,6 +177,7 @@ pub trait CatalogStore:
     /// # Errors
     /// [`CatalogError::NotFound`], [`CatalogError::RevisionConflict`], [`CatalogError::SkuTaken`],
     /// a [group conflict](CatalogError::is_group_conflict), [`CatalogError::InvalidPatch`] or [`CatalogError::Invalid`].
+    /// [`CatalogError::Unreadable`] unless the edit overwrites all unreadable fields.
     async fn update(
         &self,
         tx: Option<&mut Tx>,
@@ -404,11 +412,12 @@ pub(crate) fn edited(
     edit: &Edit,
 ) -> Result<Option<Prepared>, CatalogError> {
     precondition.check(current)?;
+    current.check_repaired_by(edit)?;
     let product = match edit {
         Edit::Replace(new) => (**new).clone(),
         Edit::Patch(patch) => crate::patch::apply(Some(current), patch)?,
     };
-    let has_effect = *product != current.to_input()?;
+    let has_effect = !current.unreadable.is_empty() || *product != current.to_input()?;
     Ok(has_effect.then(|| Prepared::next(current, product)))
 }
 
@@ -483,6 +492,33 @@ fn change(topic: &'static str, key: impl fmt::Display, version: i64, kind: Kind)
 
 fn to_json(items: &(impl serde::Serialize + ?Sized)) -> Result<String, CatalogError> {
     serde_json::to_string(items).map_err(|error| crate::error::corrupt(&error))
+}
+
+/// Parses the result of `image_lists.sql`. An unreadable list counts as one without any images, so that the next import replaces it and
+/// nothing is removed until then.
+fn read_image_lists(json: &str) -> Result<Vec<ImageList>, CatalogError> {
+    #[derive(serde::Deserialize)]
+    struct Owner {
+        product: Uuid,
+        sku: String,
+    }
+    let read = |list: &RawValue| {
+        serde_json::from_str(list.get()).or_else(|_| {
+            let Owner { product, sku } = serde_json::from_str(list.get())?;
+            tracing::warn!(
+                sku,
+                "the image list of a product is unreadable; the next import replaces it"
+            );
+            Ok(ImageList {
+                product,
+                sku,
+                ..ImageList::default()
+            })
+        })
+    };
+    let lists = serde_json::from_str::<Vec<&RawValue>>(json);
+    let lists: serde_json::Result<_> = lists.and_then(|all| all.into_iter().map(read).collect());
+    lists.map_err(|error| crate::error::corrupt(&error))
 }
 
 fn foreign_transaction() -> CatalogError {

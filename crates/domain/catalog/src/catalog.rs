@@ -16,6 +16,7 @@ use crate::popularity::{ViewBatcher, view_batcher};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
 use crate::row::Prepared;
+use crate::unreadable::Known;
 
 /// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
@@ -36,6 +37,7 @@ pub struct Catalog {
     pub(crate) public_url: Arc<str>,
     /// Permits for upserts. All imports share them, so that other writes do not queue behind a batch of each import.
     pub(crate) upserts: Arc<Semaphore>,
+    pub(crate) unreadable: Arc<Known>,
 }
 
 impl Deref for Catalog {
@@ -77,6 +79,7 @@ impl Catalog {
             backend,
             ids,
             public_url: Arc::default(),
+            unreadable: Arc::default(),
             cursors: Cursors::new(cursor_key),
             import_skus: Arc::new(Semaphore::new(MAX_SKUS)),
         }
@@ -91,13 +94,17 @@ impl Catalog {
     /// Reads a product; `None` if it does not exist or is deleted. Concurrent calls share a query.
     ///
     /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
+    /// [`CatalogError::Unreadable`], or [`CatalogError::Store`] if the database fails.
     pub async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
-        Ok(self.reads.product(id).await?.map(|it| self.published(it)))
+        let Some(product) = self.reads.product(id).await? else {
+            return Ok(None);
+        };
+        self.check_readable(&product)?;
+        Ok(Some(self.published(product)))
     }
 
-    /// Reads the products of a page in the order of `ids`; `None` for one that does not exist. Like a list, it ends early after
-    /// [`MAX_PAGE_BYTES`].
+    /// Reads the products of a page in the order of `ids`; `None` for one that does not exist or is unreadable. Like a list, it ends
+    /// early after [`MAX_PAGE_BYTES`].
     ///
     /// # Errors
     /// [`CatalogError::Store`] if the database fails.
@@ -112,7 +119,8 @@ impl Catalog {
             .collect())
     }
 
-    /// Lists a page of products. It ends early after [`MAX_PAGE_BYTES`].
+    /// Lists a page of products. It ends early after [`MAX_PAGE_BYTES`]. Unreadable products are left out, so that even an empty page can
+    /// have a successor.
     ///
     /// All pages together contain each product exactly once, also if other products are written at the same time.
     ///
@@ -139,10 +147,7 @@ impl Catalog {
         let last = found.last().filter(|_| more);
         Ok(Page {
             next_cursor: last.map(|last| self.cursors.write(&fingerprint, &last.position)),
-            items: found
-                .into_iter()
-                .map(|listed| self.published(listed.product))
-                .collect(),
+            items: self.all_published(found.into_iter().map(|it| it.product).collect()),
         })
     }
 

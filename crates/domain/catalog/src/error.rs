@@ -2,6 +2,7 @@ use stanchion_kernel::Uuid;
 use stanchion_kernel::json::JsonError;
 use stanchion_store::StoreError;
 
+use crate::Unreadable;
 use crate::model::{FieldError, Product};
 
 /// Errors of the catalog. A write that fails changes nothing.
@@ -43,6 +44,9 @@ pub enum CatalogError {
         crate::MAX_CATEGORIES
     )]
     TooManyCategories,
+    /// The row of the product contains values that cannot be read.
+    #[error(transparent)]
+    Unreadable(#[from] Unreadable),
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]
     Invalid(Vec<FieldError>),

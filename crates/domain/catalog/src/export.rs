@@ -32,7 +32,7 @@ impl Catalog {
     /// Exports all products with the given statuses as NDJSON, by SKU, in chunks of whole lines.
     ///
     /// A line has the fields of a product that can be imported, except for its private attributes. Each chunk shows one state of the
-    /// database. Changes during the export may be missing.
+    /// database. Changes during the export may be missing. An unreadable product ends it with [`CatalogError::Unreadable`].
     pub fn export(
         &self,
         statuses: &[Status],
@@ -49,14 +49,15 @@ impl Catalog {
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
         let (catalog, statuses) = (self.clone(), statuses.to_vec());
         try_unfold((None, PAGE), move |(after, limit)| {
-            let (backend, statuses) = (catalog.backend(), statuses.clone());
+            let (catalog, statuses) = (catalog.clone(), statuses.clone());
             async move {
-                let products = backend.export(after, &statuses, limit).await?;
+                let products = catalog.backend().export(after, &statuses, limit).await?;
                 let Some(last) = products.last() else {
                     return Ok(None);
                 };
                 let mut lines = BytesMut::new();
                 for product in &products {
+                    catalog.check_readable(product)?;
                     lines.put_slice(&options.line(product).unwrap_or_default());
                     lines.put_u8(b'\n');
                 }

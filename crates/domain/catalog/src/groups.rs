@@ -37,11 +37,12 @@ pub struct GroupSummary {
     pub updated_at: Timestamp,
 }
 
-/// Returns a string that changes whenever one of the variants changes, or one is added or removed.
+/// Returns a string that changes whenever one of the variants changes, or one is added or removed. Unreadable variants do not count,
+/// because readers do not get them.
 #[must_use]
 pub fn group_revision(variants: &[Product]) -> String {
     let mut hasher = blake3::Hasher::new();
-    for variant in variants {
+    for variant in variants.iter().filter(|it| it.unreadable.is_empty()) {
         hasher.update(variant.id.as_bytes());
         hasher.update(&variant.version.to_le_bytes());
         hasher.update(&variant.updated_at.as_micros().to_le_bytes());
@@ -73,7 +74,7 @@ impl Catalog {
         Ok(GroupPage { items, next_cursor })
     }
 
-    /// Reads all products of any status in chunks that contain only whole groups, in the order of
+    /// Reads all readable products of any status in chunks that contain only whole groups, in the order of
     /// [`variants`](crate::backend::GroupStore::variants). A chunk has at most 1,000 products plus one group.
     ///
     /// A product that changes during the scan can be missing or occur twice. Follow the change feed from before the scan to correct this.

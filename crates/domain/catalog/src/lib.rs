@@ -19,6 +19,7 @@ mod read_batcher;
 mod row;
 pub mod shop_file;
 mod tree;
+mod unreadable;
 mod upsert;
 
 pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
@@ -40,3 +41,4 @@ pub use model::{
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH};
+pub use unreadable::Unreadable;

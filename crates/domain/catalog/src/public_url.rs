@@ -26,11 +26,13 @@ impl Catalog {
         product
     }
 
-    pub(crate) fn all_published(&self, products: Vec<Product>) -> Vec<Product> {
+    /// Prepares products for readers: with public URLs, and without those that are unreadable.
+    pub(crate) fn all_published(&self, mut products: Vec<Product>) -> Vec<Product> {
+        products.retain(|product| self.check_readable(product).is_ok());
         products.into_iter().map(|it| self.published(it)).collect()
     }
 
-    /// Reads products by id, in any order, without those that are missing or deleted.
+    /// Reads products by id, in any order, without those that are missing, deleted or unreadable.
     ///
     /// # Errors
     /// [`CatalogError::Store`] if the database fails.
@@ -38,7 +40,7 @@ impl Catalog {
         Ok(self.all_published((**self).products(ids).await?))
     }
 
-    /// Reads the variants of slugs like [`GroupStore::variants`](crate::backend::GroupStore::variants).
+    /// Reads the variants of slugs like [`GroupStore::variants`](crate::backend::GroupStore::variants), without those that are unreadable.
     ///
     /// # Errors
     /// [`CatalogError::Store`] if the database fails.

@@ -3,15 +3,19 @@
 //! Both databases use the same column names. Their SQL files contain placeholders for the list, so that a new field
 //! needs a migration and an entry in this file, but no change of a statement.
 
+use std::borrow::Cow;
+
 use rusqlite::types::FromSql;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use sqlx::{Decode, Postgres, Type};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::CatalogError;
 use crate::error::corrupt;
-use crate::model::{AttributesJson, Category, NewProduct, Price, PrivateAttributes, Product};
+use crate::model::{
+    AttributesJson, Category, Image, NewProduct, Price, PrivateAttributes, Product,
+};
 use crate::query::sort_key;
 
 /// A product that is ready to be written. Everything that needs no database has been computed.
@@ -75,63 +79,140 @@ pub(crate) trait ProductRow {
     fn value<T>(&self, column: &str) -> Result<T, CatalogError>
     where
         T: FromSql + Type<Postgres> + for<'r> Decode<'r, Postgres>;
+    /// The bytes of a text; `None` for NULL.
+    fn bytes(&self, column: &str) -> Result<Option<&[u8]>, CatalogError>;
     fn id(&self) -> Result<Uuid, CatalogError>;
     fn time(&self, column: &str) -> Result<Timestamp, CatalogError>;
 }
 
-/// Reads a product from a row of either database.
+/// Reads a product from a row of either database. A value that cannot be read gets a placeholder and an entry in
+/// [`Product::unreadable`].
 pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogError> {
     let status: String = row.value("status")?;
-    let attributes = |text| AttributesJson::stored(text).map_err(|error| corrupt(&error));
-    let private: Option<String> = row.value("private_attributes")?;
+    let unreadable = Vec::new();
+    let mut fields = Fields { row, unreadable };
+    let attributes = fields.attributes("attributes")?;
     Ok(Product {
         id: row.id()?,
-        sku: row.value("sku")?,
-        name: row.value("name")?,
-        description: row.value("description")?,
-        category: row.value("category")?,
+        sku: fields.text("sku")?.unwrap_or_default(),
+        name: fields.text("name")?.unwrap_or_default(),
+        description: fields.text("description")?.unwrap_or_default(),
+        category: fields.text("category")?.unwrap_or_default(),
         price: Price {
             amount: row.value("price_amount")?,
-            currency: row.value("price_currency")?,
+            currency: fields.text("price_currency")?.unwrap_or_default(),
         },
-        attributes: attributes(row.value("attributes")?)?,
+        attributes: attributes.unwrap_or_else(AttributesJson::empty),
         status: status.parse().map_err(|()| corrupt(&status))?,
         track_stock: row.value("track_stock")?,
-        barcode: row.value("barcode")?,
+        barcode: fields.text("barcode")?,
         weight_grams: row.value("weight_grams")?,
-        slug: row.value("slug")?,
-        options: list(row, "options")?,
+        slug: fields.text("slug")?,
+        options: fields.names("options")?,
         position: row.value("position")?,
         compare_at_amount: row.value("compare_at_amount")?,
-        collections: list(row, "collections")?,
-        private_attributes: PrivateAttributes(private.map(attributes).transpose()?),
-        images: list(row, "images")?,
+        collections: fields.names("collections")?,
+        private_attributes: PrivateAttributes(fields.attributes("private_attributes")?),
+        images: fields.images()?,
         popularity: row.value("popularity")?,
         version: row.value("version")?,
         created_at: row.time("created_at")?,
         updated_at: row.time("updated_at")?,
+        unreadable: fields.unreadable,
     })
 }
 
-/// Reads a category from a row of either database.
+/// Reads a category from a row of either database. Bytes that are not UTF-8 are replaced, because products and the search need the whole
+/// tree.
 pub(crate) fn read_category(row: &impl ProductRow) -> Result<Category, CatalogError> {
-    Ok(Category {
-        name: row.value("name")?,
-        label: row.value("label")?,
-        slug: row.value("slug")?,
-        parent: row.value("parent")?,
+    let unreadable = Vec::new();
+    let mut fields = Fields { row, unreadable };
+    let category = Category {
+        name: fields.text("name")?.unwrap_or_default(),
+        label: fields.text("label")?.unwrap_or_default(),
+        slug: fields.text("slug")?.unwrap_or_default(),
+        parent: fields.text("parent")?,
         position: row.value("position")?,
-        description: row.value("description")?,
+        description: fields.text("description")?.unwrap_or_default(),
         created_at: row.time("created_at")?,
-    })
+    };
+    for field in fields.unreadable {
+        tracing::warn!(
+            category = category.name,
+            field,
+            "a category has text that is not UTF-8; replace it"
+        );
+    }
+    Ok(category)
 }
 
-/// Reads a JSON array, or NULL as an empty list.
-fn list<T: DeserializeOwned>(row: &impl ProductRow, column: &str) -> Result<Vec<T>, CatalogError> {
-    let text: Option<String> = row.value(column)?;
-    text.map_or(Ok(Vec::new()), |text| {
-        serde_json::from_str(&text).map_err(|error| corrupt(&error))
-    })
+/// Reader for the columns whose constraints allow more than the catalog can read. Each method returns `None` or an empty list for NULL.
+struct Fields<'a, R> {
+    row: &'a R,
+    unreadable: Vec<String>,
+}
+
+impl<R: ProductRow> Fields<'_, R> {
+    /// Reads a text. SQLite accepts any bytes, and those that are not UTF-8 are replaced.
+    fn text(&mut self, column: &str) -> Result<Option<String>, CatalogError> {
+        let text = self.row.bytes(column)?.map(String::from_utf8_lossy);
+        if matches!(text, Some(Cow::Owned(_))) {
+            self.unreadable.push(column.to_owned());
+        }
+        Ok(text.map(Cow::into_owned))
+    }
+
+    fn json<T>(
+        &mut self,
+        column: &str,
+        parse: impl FnOnce(&str) -> Option<T>,
+    ) -> Result<Option<T>, CatalogError> {
+        let Some(bytes) = self.row.bytes(column)? else {
+            return Ok(None);
+        };
+        let parsed = str::from_utf8(bytes).ok().and_then(parse);
+        if parsed.is_none() {
+            self.unreadable.push(column.to_owned());
+        }
+        Ok(parsed)
+    }
+
+    fn attributes(&mut self, column: &str) -> Result<Option<AttributesJson>, CatalogError> {
+        self.json(column, |text| AttributesJson::stored(text.to_owned()))
+    }
+
+    fn names(&mut self, column: &str) -> Result<Vec<String>, CatalogError> {
+        let names = self.json(column, |text| serde_json::from_str(text).ok())?;
+        Ok(names.unwrap_or_default())
+    }
+
+    /// Reads the images. An unreadable one keeps its id, so that it can be deleted.
+    fn images(&mut self) -> Result<Vec<Image>, CatalogError> {
+        #[derive(Deserialize)]
+        struct Placed {
+            id: Uuid,
+            position: i64,
+        }
+        let Some(bytes) = self.row.bytes("images")? else {
+            return Ok(Vec::new());
+        };
+        if let Ok(images) = serde_json::from_slice(bytes) {
+            return Ok(images);
+        }
+        let text = String::from_utf8_lossy(bytes);
+        // The database has written the array, the ids and the positions.
+        let all: Vec<&RawValue> = serde_json::from_str(&text).map_err(|error| corrupt(&error))?;
+        let mut images = Vec::new();
+        for image in all.into_iter().map(RawValue::get) {
+            let Placed { id, position } =
+                serde_json::from_str(image).map_err(|error| corrupt(&error))?;
+            images.push(serde_json::from_str(image).unwrap_or_else(|_| {
+                self.unreadable.push(format!("images/{id}"));
+                Image::placeholder(id, position)
+            }));
+        }
+        Ok(images)
+    }
 }
 
 fn json(value: &(impl Serialize + ?Sized)) -> String {

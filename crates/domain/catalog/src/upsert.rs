@@ -90,7 +90,9 @@ fn is_rejection(error: &CatalogError) -> bool {
     error.is_group_conflict()
         || matches!(
             error,
-            CatalogError::TooManyCategories | CatalogError::Invalid(_)
+            CatalogError::TooManyCategories
+                | CatalogError::Invalid(_)
+                | CatalogError::Unreadable(_)
         )
 }
 

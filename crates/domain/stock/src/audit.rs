@@ -9,7 +9,7 @@ use serde::Serialize;
 pub struct Finding {
     /// The invariant.
     pub breach: Breach,
-    /// The SKU, or the id of the reservation.
+    /// The SKU, or the id of the reservation or the product.
     pub subject: String,
     /// The stored and the expected values.
     pub detail: String,
@@ -39,6 +39,8 @@ pub enum Breach {
     LateCommit,
     /// Units on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
     MissingProduct,
+    /// Every product can be read. The owner of the catalog checks this too.
+    UnreadableProduct,
 }
 
 impl Breach {
@@ -56,6 +58,7 @@ impl Breach {
             Self::OverdueReservation => "overdue_reservation",
             Self::LateCommit => "late_commit",
             Self::MissingProduct => "missing_product",
+            Self::UnreadableProduct => "unreadable_product",
         }
     }
 

@@ -6,7 +6,7 @@ use crate::ShopError;
 /// Number of SKUs that are compared with the catalog at once.
 const PAGE: u32 = 100;
 
-/// Audits the ledger, and finds units without a product. Returns up to `limit` findings.
+/// Audits the ledger, and finds units without a product and unreadable products. Returns up to `limit` findings.
 ///
 /// # Errors
 /// Errors of the catalog and of the stock.
@@ -35,6 +35,14 @@ pub async fn audit(
                 });
             }
         }
+    }
+    let room = (limit as usize).saturating_sub(findings.len());
+    for product in catalog.find_unreadable(room).await? {
+        findings.push(Finding {
+            breach: Breach::UnreadableProduct,
+            subject: product.id.to_string(),
+            detail: product.to_string(),
+        });
     }
     findings.truncate(limit as usize);
     Ok(findings)

@@ -23,6 +23,8 @@ problem_kinds! {
     OPTIONS_TAKEN = "options-taken", CONFLICT, "Option values already in use";
     /// The slug has the maximum number of variants.
     TOO_MANY_VARIANTS = "too-many-variants", CONFLICT, "Too many variants";
+    /// The stored product `id` has values that cannot be read; `fields` lists them.
+    PRODUCT_UNREADABLE = "product-unreadable", CONFLICT, "Stored product is unreadable";
     /// Lines of a reservation cannot be served; `lines` lists all of them, each with its `reason`.
     INSUFFICIENT_STOCK = "insufficient-stock", CONFLICT, "Insufficient stock";
     /// The reservation is already committed, released or expired.
@@ -67,15 +69,17 @@ problem_sets! {
     ChangeProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::STOCK_RESERVED,
         ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
+        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS, ShopProblem::PRODUCT_UNREADABLE,
     ];
+    /// Problems of getting or exporting products.
+    ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
     /// Problems of getting a group.
     GroupProblems = [ProblemKind::NOT_FOUND];
     /// Problems of updating a group.
     GroupChangeProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
         ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-        ProblemKind::PRECONDITION_REQUIRED,
+        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
     ];
     /// Problems of deleting a product.
     DeleteProblems = [
@@ -109,7 +113,7 @@ problem_sets! {
     /// Problems of uploading an image.
     ImageProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ShopProblem::BAD_IMAGE, ProblemKind::VALIDATION, ProblemKind::INVALID_JSON,
+        ShopProblem::BAD_IMAGE, ProblemKind::VALIDATION, ProblemKind::INVALID_JSON, ShopProblem::PRODUCT_UNREADABLE,
     ];
     /// Problems of changing an image or a category.
     EditProblems = [
@@ -235,6 +239,10 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::TooManyVariants => {
             Problem::new(ShopProblem::TOO_MANY_VARIANTS).detail(error.to_string())
         }
+        CatalogError::Unreadable(product) => Problem::new(ShopProblem::PRODUCT_UNREADABLE)
+            .detail(error.to_string())
+            .with("id", product.id.to_string())
+            .with("fields", product.fields.clone()),
         CatalogError::Invalid(errors) => {
             let named = |error: &FieldError| (error.pointer.clone(), error.message.clone());
             Problem::new(ProblemKind::VALIDATION).errors(errors.iter().map(named))

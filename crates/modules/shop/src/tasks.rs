@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 mod popularity;
 mod stock;
+mod unreadable;
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -22,6 +23,7 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
     let (host, stock) = (products.host(), products.stock());
     let background = &host.background;
     let catalog = (host.store.clone(), products.catalog().clone());
+    background.run("unreadable-products", catalog.clone(), unreadable::watch);
     background.run("popularity", catalog, popularity::maintain);
     let interval = Duration::from_millis(settings.stock.sweep_ms);
     background.run("stock-sweep", stock.clone(), move |stock| {

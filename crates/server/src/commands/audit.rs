@@ -7,10 +7,10 @@ use stanchion_stock::Stock;
 use super::{Session, print, print_json};
 use crate::database;
 
-/// Check the stock ledger for inconsistencies
+/// Check the stock ledger and the products for inconsistencies
 ///
 /// Recalculates all stock levels from the movements and all reservations from their lines, in one snapshot and with
-/// bounded memory. Also finds overdue reservations, late commits and stock without a product.
+/// bounded memory. Also finds overdue reservations, late commits, stock without a product, and unreadable products.
 /// Prints each inconsistency; the exit code is then 1.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion audit --json")]

@@ -3,18 +3,24 @@ use std::process::ExitCode;
 use anyhow::ensure;
 use clap::Args;
 use serde_json::json;
+use stanchion_catalog::Unreadable;
 use stanchion_kernel::settings::variables;
+use stanchion_store::Store;
 
 use super::progress::Progress;
 use super::{Session, print, print_json, printable};
 use crate::backup::{Archive, Event, Manifest, NewArchive, SCHEMA, last};
 use crate::database;
+use crate::modules::MIGRATIONS;
+
+/// Largest number of unreadable products that a backup or a restore prints.
+pub(super) const MAX_UNREADABLE: usize = 100;
 
 /// Back up the database and the images, while servers are running
 ///
 /// The backup works with either database: `stanchion restore` can also move a shop from SQLite to PostgreSQL or back. Images that are
 /// missing or damaged in `media.store` are printed; the exit code is then 1. The schema can be that of another release, and is
-/// never migrated.
+/// never migrated. Unreadable products are printed and kept in the backup.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion backup /backups/monday")]
 pub(crate) struct Arguments {
@@ -52,7 +58,22 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             "note: the alert does not know of this backup ({error}); run `stanchion backup --record LOCATION` on the primary database"
         );
     }
+    match find_unreadable(session, &store).await {
+        Ok(products) => report.show_unreadable(&products),
+        Err(error) => {
+            eprintln!("note: the backup is complete, but its products were not checked: {error}")
+        }
+    }
     report.finish(&manifest, "backed up")
+}
+
+/// Checks the products, unless the database has the schema of an older release.
+async fn find_unreadable(session: &Session, store: &Store) -> anyhow::Result<Vec<Unreadable>> {
+    store.check_schema(&MIGRATIONS).await?;
+    Ok(session
+        .catalog(store)
+        .find_unreadable(MAX_UNREADABLE)
+        .await?)
 }
 
 /// Prints the progress and the result of a backup or a restore.
@@ -84,6 +105,16 @@ impl Report {
                 let remark = " is not restored; use the release that added it to keep its data";
                 self.print("unknown", &column, remark);
             }
+        }
+    }
+
+    pub(super) fn show_unreadable(&self, products: &[Unreadable]) {
+        for product in products {
+            self.print(
+                "unreadable",
+                &product.id.to_string(),
+                &format!(": {product}"),
+            );
         }
     }
 

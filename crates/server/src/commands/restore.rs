@@ -2,11 +2,13 @@ mod revived;
 
 use std::process::ExitCode;
 
+use anyhow::Context as _;
 use clap::{Args, ValueEnum as _};
 use rusqlite::Connection;
+use stanchion_catalog::backend::unreadable_in_file;
 use stanchion_store::objects::{IfAlive, ObjectsError};
 
-use super::backup::Report;
+use super::backup::{MAX_UNREADABLE, Report};
 use super::{Session, print, print_json, printable};
 use crate::backup::{Archive, SCHEMA, Target};
 use crate::database::{self, IfMissing};
@@ -16,8 +18,8 @@ use revived::{End, Revived};
 /// Restore a backup to the configured database and `media.store`
 ///
 /// The database must be new: an SQLite file that does not exist, or a PostgreSQL database that no server has used. It can be of another
-/// kind than the original. Missing and damaged images are printed; the exit code is then 1. Sources and subscriptions
-/// stay paused until `stanchion events resume`.
+/// kind than the original. Missing and damaged images and unreadable products are printed; the exit code is then 1. Sources and
+/// subscriptions stay paused until `stanchion events resume`.
 ///
 /// Keys and other state that become valid again are listed, also by `--check`, because they may have ended after the backup.
 #[derive(Debug, Args)]
@@ -50,7 +52,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             Some(Target::open(config, sources, objects).await?)
         }
     };
+    let mut unreadable = Ok(Vec::new());
     let prepare = |file: &Connection| {
+        unreadable = unreadable_in_file(file, MAX_UNREADABLE);
         let (id, now) = (session.ids.next(), session.clock.now());
         revived = revived::list_and_end(file, &arguments.end, id, now)?;
         secret::check_backup(file, configured.as_deref())?;
@@ -62,9 +66,27 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let manifest = restored.await?;
     // The summary reports a closed output.
     let _closed = print_revived(&revived, &arguments);
-    if arguments.check {
-        return report.finish(&manifest, "checked");
+    if !arguments.check {
+        note_pause(session);
+        claim_images(session).await?;
     }
+    let unreadable = unreadable.context("cannot check the products of the backup")?;
+    report.show_unreadable(&unreadable);
+    let code = report.finish(
+        &manifest,
+        if arguments.check {
+            "checked"
+        } else {
+            "restored"
+        },
+    )?;
+    Ok(match unreadable.is_empty() {
+        true => code,
+        false => ExitCode::FAILURE,
+    })
+}
+
+fn note_pause(session: &Session) {
     let config = session
         .config_file
         .as_ref()
@@ -74,8 +96,6 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
          replaces the original, run: stanchion events resume{}",
         config.unwrap_or_default()
     );
-    claim_images(session).await?;
-    report.finish(&manifest, "restored")
 }
 
 fn print_revived(revived: &[Revived], arguments: &Arguments) -> anyhow::Result<()> {

@@ -44,5 +44,6 @@ mod stopping;
 mod telemetry;
 mod tls;
 mod tools;
+mod unreadable;
 mod views;
 mod work;

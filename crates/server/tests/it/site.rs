@@ -49,6 +49,26 @@ impl Site {
         Connection::open(self.path().join("shop.db")).expect("a database")
     }
 
+    /// Runs statements like another application. They name tables as in PostgreSQL, such as `stanchion_catalog.products`.
+    pub(crate) async fn execute(&self, sql: &str) {
+        if let Some(database) = &self.postgres {
+            database.psql(sql).await;
+            return;
+        }
+        let words = sql
+            .split(' ')
+            .map(|word| match word.starts_with("stanchion_") {
+                true => word.replace('.', "_"),
+                false => word.to_owned(),
+            });
+        let sql = words.collect::<Vec<_>>().join(" ");
+        self.connect().execute_batch(&sql).expect(&sql);
+    }
+
+    pub(crate) fn is_sqlite(&self) -> bool {
+        self.postgres.is_none()
+    }
+
     pub(crate) fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
         std::fs::write(self.path().join(name), contents).expect(name);
     }

@@ -13,7 +13,7 @@ use rusqlite::types::FromSql;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::{Decode, PgConnection, Row as _, Type};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Postgres, Statement, Store, StoreError, Tx, TxKind};
+use stanchion_store::{Postgres, Statement, Store, StoreError, StoredTime, Tx, TxKind};
 
 use crate::CatalogError;
 use crate::model::Product;
@@ -173,11 +173,15 @@ impl ProductRow for PgRow {
         Ok(self.try_get(column)?)
     }
 
+    fn bytes(&self, column: &str) -> Result<Option<&[u8]>, CatalogError> {
+        Ok(self.try_get_unchecked(column)?)
+    }
+
     fn id(&self) -> Result<Uuid, CatalogError> {
         Ok(self.try_get("id")?)
     }
 
     fn time(&self, column: &str) -> Result<Timestamp, CatalogError> {
-        Ok(Timestamp::from_datetime(self.try_get(column)?))
+        Ok(StoredTime::get(self.try_get(column)?))
     }
 }

@@ -12,7 +12,10 @@ use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Sqlite, Statement, Store, Tx, TxKind};
 
 use crate::CatalogError;
+use crate::error::corrupt;
 use crate::row::{Column, ProductRow};
+
+pub use products::unreadable_in_file;
 
 /// The catalog in a SQLite file.
 #[derive(Debug)]
@@ -98,6 +101,11 @@ impl ProductRow for Row<'_> {
         T: FromSql + Type<sqlx::Postgres> + for<'r> Decode<'r, sqlx::Postgres>,
     {
         Ok(self.get(column)?)
+    }
+
+    fn bytes(&self, column: &str) -> Result<Option<&[u8]>, CatalogError> {
+        let bytes = self.get_ref(column)?.as_bytes_or_null();
+        bytes.map_err(|error| corrupt(&error))
     }
 
     fn id(&self) -> Result<Uuid, CatalogError> {

@@ -78,6 +78,7 @@ impl From<CatalogError> for Reason {
         match error {
             CatalogError::OptionsTaken { .. } => invalid("/options"),
             CatalogError::TooManyVariants => invalid("/slug"),
+            CatalogError::Unreadable(_) => invalid("/sku"),
             CatalogError::Invalid(errors) => Self::Invalid(errors),
             CatalogError::InvalidPatch(why) => Self::NotAProduct(why),
             other => Self::NotAProduct(other.to_string()),

@@ -115,7 +115,8 @@ async fn stored_groups(
         }
     }
     let slugs: Vec<&str> = listed.keys().copied().collect();
-    let products = catalog.variants(&slugs).await?;
+    // The backend includes unreadable variants, which would otherwise be created a second time.
+    let products = catalog.backend().variants(&slugs).await?;
     let groups = products.chunk_by(|a, b| a.slug == b.slug);
     let group = |it: &[Product]| Some((it.to_vec(), listed.remove(it[0].slug.as_deref()?)?));
     Ok(groups.filter_map(group).collect())

@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 #[schema(value_type = BTreeMap<String, Value>, example = json!({"color": "moss", "weight_g": 420}))]
 pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 
-/// Attributes of a stored product as JSON text. Responses contain this text, so that most reads do not parse it.
+/// Attributes of a stored product as JSON text. Responses contain this text, so that they need not write it again.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct AttributesJson(Box<RawValue>);
@@ -90,9 +90,15 @@ impl Attributes {
 }
 
 impl AttributesJson {
-    /// Accepts the text of a database, and checks that it is valid JSON.
-    pub(crate) fn stored(text: String) -> serde_json::Result<Self> {
-        RawValue::from_string(text).map(Self)
+    /// Accepts the text of a database; `None` if it has other values than attributes can have.
+    pub(crate) fn stored(text: String) -> Option<Self> {
+        let stored = Self(RawValue::from_string(text).ok()?);
+        stored.parse().is_ok().then_some(stored)
+    }
+
+    /// No attributes.
+    pub(crate) fn empty() -> Self {
+        Self(RawValue::from_string("{}".to_owned()).expect("this is valid JSON"))
     }
 
     /// Length of the text in bytes.

@@ -63,6 +63,23 @@ pub enum ImageState {
     Failed,
 }
 
+impl Image {
+    /// Stands in for an image whose row cannot be read.
+    pub(crate) fn placeholder(id: Uuid, position: i64) -> Self {
+        Self {
+            id,
+            state: ImageState::Failed,
+            position,
+            alt: None,
+            media_type: String::new(),
+            width: 0,
+            height: 0,
+            renditions: Vec::new(),
+            failure: None,
+        }
+    }
+}
+
 impl ImageState {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {

@@ -66,6 +66,10 @@ pub struct Product {
     /// a new version.
     #[serde(skip)]
     pub popularity: i64,
+    /// Fields whose stored values cannot be read. They contain placeholders, so check this in products that come from a
+    /// [backend](crate::backend) before you show them.
+    #[serde(skip)]
+    pub unreadable: Vec<String>,
     /// Version; 1 for a new product, increased by each change.
     pub version: i64,
     /// Time of creation.

@@ -13,7 +13,7 @@ use stanchion_catalog::conformance::{self, Subject};
 use stanchion_catalog::{
     AddedImage, Catalog, CatalogError, Category, CategoryEdit, Edit, GroupSummary, Image,
     ImageEdit, ImageList, ImageState, ImportOptions, NewImage, Precondition, Product, Rendition,
-    Revision, RowState, SavedCategory, Status,
+    Revision, RowState, SavedCategory, Status, Unreadable,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{StoreError, Tx};
@@ -154,6 +154,10 @@ impl CatalogStore for Faulty {
             page.remove(0);
         }
         Ok(page)
+    }
+
+    async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError> {
+        self.inner.find_unreadable(limit).await
     }
 
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {

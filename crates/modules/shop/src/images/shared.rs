@@ -83,7 +83,8 @@ impl Images {
         // The backend returns the stored URLs of the renditions, without `media.public_url`.
         let product = (*self.catalog).product_of_image(id).await?.into_iter();
         let found = product.flat_map(|it| it.images).find(|it| it.id == id);
-        let shared = found.map(|it| Shared {
+        // The placeholder for an unreadable image has no renditions to share.
+        let shared = found.filter(|it| it.state == Ready).map(|it| Shared {
             image: NewImage {
                 content_hash,
                 media_type: it.media_type,

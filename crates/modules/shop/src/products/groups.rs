@@ -25,13 +25,13 @@ impl Products {
         let update = async {
             check_shared(patch)?;
             for _ in 0..ATTEMPTS {
-                let variants = self.catalog().variants(&[slug]).await?;
+                // The patch must reach unreadable variants too, because it changes all or none.
+                let variants = self.catalog().backend().variants(&[slug]).await?;
                 if variants.is_empty() {
                     return Err(CatalogError::NotFound.into());
                 }
-                if revisions
-                    .is_some_and(|revisions| !revisions.contains(&group_revision(&variants)))
-                {
+                let revision = group_revision(&variants);
+                if revisions.is_some_and(|revisions| !revisions.contains(&revision)) {
                     break;
                 }
                 match self.update_all(variants, patch).await {

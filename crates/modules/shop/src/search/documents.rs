@@ -91,7 +91,6 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
         attributes: product.attributes.clone(),
         image: image(product).or(shared_image).cloned(),
     };
-    // Attributes that were damaged by hand must not stop the index.
     let attributes = product.attributes.parse().unwrap_or_default();
     let attributes = attributes.iter().flat_map(|(name, value)| {
         value.scalars().iter().map(move |scalar| Attribute {

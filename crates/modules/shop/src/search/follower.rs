@@ -147,13 +147,18 @@ impl<'a> Follower<'a> {
         let opened = blocking(move || Writer::open(&location, analyzer)).await?;
         let store = &search.products.host().store;
         let usable = opened.and_then(|(writer, note)| {
-            Some((
-                writer,
-                store.read_change_cursor(note.strip_prefix(&search.format)?)?,
-            ))
+            let mut words = note.strip_prefix(&search.format)?.split(' ');
+            let position = store.read_change_cursor(words.next()?)?;
+            let unreadable: Vec<Uuid> = words.filter_map(|id| id.parse().ok()).collect();
+            Some((writer, position, unreadable))
         });
-        let (writer, position) = usable.ok_or(Failure::Outdated("missing"))?;
-        let mut follower = Self::new(search, writer, position);
+        let (writer, position, unreadable) = usable.ok_or(Failure::Outdated("missing"))?;
+        let mut follower = Self::new(search, writer, position.clone());
+        // They are either reported again, or were repaired by hand while this server was not running.
+        if !unreadable.is_empty() {
+            follower.replace(&unreadable).await?;
+            follower.commit(&position).await?;
+        }
         follower.load_side_data().await?;
         Ok(follower)
     }
@@ -379,9 +384,12 @@ impl<'a> Follower<'a> {
         .await
     }
 
+    /// Saves the index with its position in the feed, and with the ids of the unreadable products that it lacks.
     async fn commit(&mut self, position: &ClientPosition) -> Result<(), Failure> {
         let cursor = self.search.products.host().store.change_cursor(position);
-        let note = [self.search.format.clone(), cursor].concat();
+        let unreadable = self.search.products.catalog().known_unreadable();
+        let words = std::iter::once(cursor).chain(unreadable.iter().map(Uuid::to_string));
+        let note = self.search.format.clone() + &Vec::from_iter(words).join(" ");
         self.saved_at = self.now();
         self.write(move |writer| writer.commit(&note)).await
     }

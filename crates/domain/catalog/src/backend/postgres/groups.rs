@@ -3,8 +3,8 @@ use std::sync::LazyLock;
 use async_trait::async_trait;
 use sqlx::postgres::PgRow;
 use sqlx::{PgConnection, Row as _};
-use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::Statement;
+use stanchion_kernel::Uuid;
+use stanchion_store::{Statement, StoredTime};
 
 use super::{PostgresCatalog, statement};
 use crate::backend::GroupStore;
@@ -54,7 +54,7 @@ impl GroupStore for PostgresCatalog {
             Ok(GroupSummary {
                 slug: row.try_get(0)?,
                 variant_count: row.try_get(1)?,
-                updated_at: Timestamp::from_datetime(row.try_get(2)?),
+                updated_at: StoredTime::get(row.try_get(2)?),
             })
         };
         rows.iter().map(group).collect()

@@ -8,9 +8,9 @@ use super::PostgresCatalog;
 use super::products::{lock_product, product};
 use crate::CatalogError;
 use crate::backend::{
-    CatalogStore as _, ImageChange, ImageRecords, Original, image_of, image_written, to_json,
+    CatalogStore as _, ImageChange, ImageRecords, Original, image_of, image_written,
+    read_image_lists, to_json,
 };
-use crate::error::corrupt;
 use crate::model::{
     AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
 };
@@ -203,7 +203,7 @@ impl ImageRecords for PostgresCatalog {
             let read = sqlx::query_scalar::<_, String>(LISTS).bind(skus);
             Box::pin(async move { Ok(read.fetch_one(connection).await?) })
         });
-        serde_json::from_str(&read.await?).map_err(|error| corrupt(&error))
+        read_image_lists(&read.await?)
     }
 
     async fn put_image_lists(&self, tx: &mut Tx, lists: &[ImageList]) -> Result<(), CatalogError> {

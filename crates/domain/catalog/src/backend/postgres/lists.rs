@@ -141,6 +141,11 @@ mod tests {
             (&*untracked, "'{S-1,S-2}'", "products_by_sku"),
             (lock, "'{S-1}'", "products_by_sku"),
             (
+                super::super::products::BY_ID.postgres(&[]).sql,
+                "'00000000-0000-0000-0000-000000000000'",
+                "products_pkey",
+            ),
+            (
                 groups::VARIANTS.postgres(&[]).sql,
                 "'{thing-7}'",
                 "products_by_options",

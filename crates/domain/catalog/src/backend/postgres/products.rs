@@ -4,13 +4,12 @@ use std::sync::LazyLock;
 use async_trait::async_trait;
 use sqlx::postgres::PgRow;
 use sqlx::{Connection as _, PgConnection, Row as _};
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, append_postgres};
-use stanchion_store::{Reserved, Statement, StoreError, Tx};
+use stanchion_store::{Reserved, Statement, StoreError, StoredTime, Tx};
 
 use super::categories::add_categories;
 use super::{PostgresCatalog, groups, images, statement};
-use crate::CatalogError;
 use crate::backend::{
     CatalogStore, Edit, Listed, OnCreate, Precondition, RowState, commit_upsert, deleted, edited,
     written,
@@ -20,6 +19,7 @@ use crate::error::corrupt;
 use crate::model::{Product, Revision, Status};
 use crate::query::CheckedQuery;
 use crate::row::{COLUMNS, Column, Prepared, read_product};
+use crate::{CatalogError, Unreadable};
 
 static PRODUCTS: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("products.sql")));
@@ -29,6 +29,8 @@ static WRITE: LazyLock<Statement> =
     LazyLock::new(|| statement("product_write", include_str!("write.sql")));
 static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
+pub(super) static BY_ID: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_check", include_str!("by_id.sql")));
 const STATUSES: &str = include_str!("statuses.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
 const BY_OPTIONS: &str = include_str!("by_options.sql");
@@ -82,7 +84,7 @@ impl CatalogStore for PostgresCatalog {
         };
         let revision = Revision {
             version: row.try_get(0)?,
-            updated_at: Timestamp::from_datetime(row.try_get(1)?),
+            updated_at: StoredTime::get(row.try_get(1)?),
         };
         let deleted = row.try_get(2)?;
         Ok(Some(RowState { revision, deleted }))
@@ -111,6 +113,20 @@ impl CatalogStore for PostgresCatalog {
         }
         self.page(statement.name, query.bind(i64::from(limit)))
             .await
+    }
+
+    async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError> {
+        let (mut found, mut after) = (Vec::new(), Uuid::nil());
+        while found.len() < limit {
+            let statement = BY_ID.postgres(&[]);
+            let page = self.page(statement.name, sqlx::query(statement.sql).bind(after));
+            let page = page.await?;
+            let Some(last) = page.last() else { break };
+            after = last.id;
+            found.extend(page.iter().filter_map(|it| it.check_readable().err()));
+        }
+        found.truncate(limit);
+        Ok(found)
     }
 
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
@@ -205,7 +221,7 @@ impl CatalogStore for PostgresCatalog {
                 let row = row.fetch_one(&mut *connection).await?;
                 let revision = Revision {
                     version: row.try_get(0)?,
-                    updated_at: Timestamp::from_datetime(row.try_get(1)?),
+                    updated_at: StoredTime::get(row.try_get(1)?),
                 };
                 images::orphan(connection, *id).await?;
                 append_postgres(connection, &deleted(&current, revision.version)).await?;

@@ -47,14 +47,19 @@ impl GroupStore for SqliteCatalog {
         let after = after.to_owned();
         let read = move |connection: &Connection| {
             let mut statement = connection.prepare_cached(GROUPS)?;
-            let groups = statement.query_and_then((after, any_status, limit), |row| {
-                Ok(GroupSummary {
-                    slug: row.get(0)?,
+            let groups = statement.query_and_then((after, any_status), |row| {
+                // No client can request a slug that is not UTF-8, and all its variants are unreadable.
+                let Ok(slug) = row.get_ref(0)?.as_str() else {
+                    return Ok(None);
+                };
+                Ok(Some(GroupSummary {
+                    slug: slug.to_owned(),
                     variant_count: row.get(1)?,
                     updated_at: Timestamp::from_micros(row.get(2)?),
-                })
+                }))
             })?;
-            groups.collect()
+            let groups = groups.filter_map(Result::transpose);
+            groups.take(limit as usize).collect()
         };
         self.sqlite.read("group_list", read).await
     }

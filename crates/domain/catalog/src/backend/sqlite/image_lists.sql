@@ -1,7 +1,8 @@
 SELECT json_group_array(json_object(
     'product', lower(hex(p.id)), 'sku', p.sku,
-    'listed', json(coalesce((SELECT list FROM stanchion_catalog_image_lists WHERE product_id = p.id), '[]')),
-    'downloaded', json(coalesce((SELECT downloaded FROM stanchion_catalog_image_lists WHERE product_id = p.id), '{}')),
+    'listed', json(coalesce((SELECT iif(json_valid(list), list, 'null') FROM stanchion_catalog_image_lists WHERE product_id = p.id), '[]')),
+    'downloaded', json(coalesce((
+        SELECT iif(json_valid(downloaded), downloaded, 'null') FROM stanchion_catalog_image_lists WHERE product_id = p.id), '{}')),
     'images', (
         SELECT json_group_object(lower(hex(id)), json(iif(is_listed, 'true', 'false')))
         FROM stanchion_catalog_images WHERE product = p.number)))

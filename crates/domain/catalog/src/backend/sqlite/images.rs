@@ -7,8 +7,9 @@ use stanchion_store::feed::append_sqlite;
 use super::products::{existing, product};
 use super::{SqliteCatalog, one};
 use crate::CatalogError;
-use crate::backend::{ImageChange, ImageRecords, Original, image_of, image_written, to_json};
-use crate::error::corrupt;
+use crate::backend::{
+    ImageChange, ImageRecords, Original, image_of, image_written, read_image_lists, to_json,
+};
 use crate::model::{
     AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
 };
@@ -185,12 +186,12 @@ impl ImageRecords for SqliteCatalog {
         skus: &[&str],
     ) -> Result<Vec<ImageList>, CatalogError> {
         let skus = to_json(skus)?;
-        let read = move |it: &Connection| one(it, LISTS, [skus], |row| row.get::<_, String>(0));
+        let read = move |it: &Connection| one(it, LISTS, [skus], lossy_text);
         let json = match tx {
             None => self.sqlite.read("image_lists", read).await?,
             tx => self.write(tx, "image_lists", |it, _| read(it)).await?,
         };
-        serde_json::from_str(&json.unwrap_or_default()).map_err(|error| corrupt(&error))
+        read_image_lists(&json.unwrap_or_default())
     }
 
     async fn put_image_lists(&self, tx: &mut Tx, lists: &[ImageList]) -> Result<(), CatalogError> {
@@ -221,6 +222,10 @@ fn owner(connection: &Connection, image: Uuid) -> Result<Option<Uuid>, CatalogEr
     one(connection, PRODUCT_OF, [image.as_bytes()], |row| {
         row.get(0).map(Uuid::from_bytes)
     })
+}
+
+fn lossy_text(row: &rusqlite::Row<'_>) -> rusqlite::Result<String> {
+    Ok(String::from_utf8_lossy(row.get_ref(0)?.as_bytes()?).into_owned())
 }
 
 fn ids(

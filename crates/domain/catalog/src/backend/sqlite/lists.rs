@@ -76,7 +76,15 @@ fn list_status(
     let mut prepared = connection.prepare_cached(statement_of(query).sqlite(&features).sql)?;
     let rows = prepared.query_and_then(parameters.as_slice(), |row| {
         let number = RowKey::Number(row.get("number")?);
-        Ok(listed(query, read_product(row)?, number))
+        let mut listed = listed(query, read_product(row)?, number);
+        // The placeholder for an unreadable name has another place in the order.
+        if let SortKey::Name(key) = &mut listed.position.key
+            && !listed.product.unreadable.is_empty()
+            && let Ok(stored) = row.get("name_key")
+        {
+            *key = stored;
+        }
+        Ok(listed)
     })?;
     SizeLimit::new(MAX_PAGE_BYTES).collect(rows, |listed| Some(&listed.product))
 }
@@ -155,6 +163,13 @@ mod tests {
         ] {
             let plan = file.plan(sql);
             assert!(plan.contains("products_by_options (slug"), "{plan}");
+        }
+        // These have no `LIMIT`, so a sort would read all rows for each page.
+        let export = statement("product_export", include_str!("export.sql"));
+        for sql in [groups::GROUPS, export.sqlite(&["after"]).sql] {
+            let plan = file.plan(sql);
+            let sorts = ["FOR GROUP BY", "FOR ORDER BY\n"];
+            assert!(!sorts.iter().any(|sort| plan.contains(sort)), "{plan}");
         }
         let plan = file.plan(groups::UNGROUPED.sqlite(&[]).sql);
         assert!(plan.contains("products_ungrouped (id>"), "{plan}");

@@ -19,7 +19,7 @@ use crate::error::corrupt;
 use crate::model::{Product, Revision, Status};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::{COLUMNS, Column, Prepared, read_product};
-use crate::{CatalogError, MAX_VARIANTS};
+use crate::{CatalogError, MAX_VARIANTS, Unreadable};
 
 static PRODUCT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("product.sql")));
@@ -29,6 +29,8 @@ static KNOWN: LazyLock<Statement> =
     LazyLock::new(|| statement("product_known", include_str!("known.sql")));
 static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
+static ALL: LazyLock<Statement> =
+    LazyLock::new(|| statement("product_check", include_str!("all.sql")));
 const STATUS: &str = include_str!("status.sql");
 const ROW_STATE: &str = include_str!("row_state.sql");
 const BY_SKU: &str = include_str!("by_sku.sql");
@@ -123,14 +125,22 @@ impl CatalogStore for SqliteCatalog {
                 (":draft", draft),
                 (":active", active),
                 (":archived", archived),
-                (":limit", &limit),
             ];
             parameters.extend(after.as_ref().map(|after| (":after", after as &dyn ToSql)));
             let products =
                 statement.query_and_then(parameters.as_slice(), |row| read_product(row))?;
+            // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
+            let is_repeated = |it: &Product| Some(&it.sku) == after.as_ref();
+            let products = products.filter(|it| !it.as_ref().is_ok_and(is_repeated));
+            let products = products.take(limit as usize);
             SizeLimit::new(MAX_PAGE_BYTES).collect(products, |product| Some(product))
         };
         self.sqlite.read("product_export", read).await
+    }
+
+    async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError> {
+        let find = move |connection: &Connection| Ok(unreadable_in_file(connection, limit));
+        self.sqlite.survey("product_check", find).await?
     }
 
     async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
@@ -284,6 +294,20 @@ impl SqliteCatalog {
         commit_upsert(tx, &batch[done..], &versions, on_create).await?;
         Ok(versions)
     }
+}
+
+/// Like [`CatalogStore::find_unreadable`], for a SQLite file with the schema of this release that is not open as a store.
+///
+/// # Errors
+/// [`CatalogError::Store`] if the file cannot be read.
+pub fn unreadable_in_file(
+    file: &Connection,
+    limit: usize,
+) -> Result<Vec<Unreadable>, CatalogError> {
+    let mut statement = file.prepare(ALL.sqlite(&[]).sql)?;
+    let check = |row: &rusqlite::Row<'_>| read_product(row).map(|it| it.check_readable().err());
+    let found = statement.query_and_then([], check)?;
+    found.filter_map(Result::transpose).take(limit).collect()
 }
 
 fn revision(row: &rusqlite::Row<'_>) -> rusqlite::Result<Revision> {

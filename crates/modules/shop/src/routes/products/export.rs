@@ -13,19 +13,20 @@ use stanchion_web::problem::Problem;
 
 use super::import::JsonLines;
 use crate::Shop;
-use crate::problems::to_problem;
+use crate::problems::{ReadProblems, to_problem};
 use crate::routes::visibility::sees_everything;
 
 /// Export all products
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
-/// database fails during the export, the connection is closed, so that the client can detect an incomplete export. Only callers with
-/// `catalog:write` get `private_attributes`.
+/// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
+/// export. Only callers with `catalog:write` get `private_attributes`.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
         `GET /v1/products/{id}`. An import ignores the additional fields")),
     responses(
         (status = 200, description = "One `ProductInput` or `Product` per line", body = JsonLines, content_type = "application/x-ndjson"),
+        ReadProblems,
     ))]
 pub(crate) async fn export_products(
     State(shop): State<Arc<Shop>>,

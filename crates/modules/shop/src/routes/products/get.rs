@@ -10,7 +10,7 @@ use stanchion_web::extract::Id;
 use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::representation::{etag, for_writer, may_be_newer};
-use crate::problems::to_problem;
+use crate::problems::{ReadProblems, ShopProblem, to_problem};
 use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::visibility::{sees, sees_everything};
 use crate::{Cached, CachedProduct, Freshness, Shop, Source};
@@ -36,6 +36,7 @@ use crate::{Cached, CachedProduct, Freshness, Shop, Source};
         (status = 304, description = "The cached version is current"),
         (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
+        ReadProblems,
     ))]
 pub(crate) async fn get_product(
     State(shop): State<Arc<Shop>>,
@@ -45,7 +46,7 @@ pub(crate) async fn get_product(
 ) -> Result<Response, Problem> {
     let freshness = request.freshness.unwrap_or(Freshness::Known);
     // Boxed, so that a hit does not copy the state of a load.
-    let load = |freshness| Box::pin(shop.products.cache().product(id, freshness, Some(&caller)));
+    let load = |freshness| Box::pin(load(&shop, &caller, id, freshness));
     let mut found = match shop.products.cache().try_product(id, freshness) {
         Some(found) => found,
         None => load(freshness).await?,
@@ -69,6 +70,27 @@ pub(crate) async fn get_product(
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
     let response = request.respond(&shop, etag(&shop, &product), product.json.clone());
     Ok(with_status(response, found.source))
+}
+
+/// Reads a product through the cache. An unreadable one does not exist for a caller who may not see it.
+async fn load(
+    shop: &Shop,
+    caller: &Caller,
+    id: Uuid,
+    freshness: Freshness,
+) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
+    let (cache, backend) = (shop.products.cache(), shop.products.catalog().backend());
+    match cache.product(id, freshness, Some(caller)).await {
+        Err(problem) if problem.kind() == ShopProblem::PRODUCT_UNREADABLE => {
+            let read = async move { backend.products(&[id]).await.map_err(to_problem) };
+            let found = cache.admitted(Class::Reads, Some(caller), read).await?;
+            match found.iter().any(|product| sees(caller, product.status)) {
+                true => Err(problem),
+                false => Err(ProblemKind::NOT_FOUND.into()),
+            }
+        }
+        found => found,
+    }
 }
 
 /// Reads a product from the database, because no cache contains private attributes.

@@ -1,0 +1,419 @@
+//! Rows that a manual change has made unreadable. They stop nothing else, are reported, and can be repaired.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_testkit::{assert_contains, assert_lacks, eventually};
+
+use crate::process::{DEADLINE, assert_exit, import};
+use crate::server::{Fetch as _, Server, id_of, product};
+use crate::site::Site;
+
+/// Defines a test for each database.
+macro_rules! on_both {
+    ($($case:ident)+) => {
+        mod on_sqlite {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            async fn $case() {
+                super::$case(super::Site::new().migrated().await).await;
+            })+
+        }
+        mod on_postgres {
+            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[ignore = "needs PostgreSQL"]
+            async fn $case() {
+                super::$case(super::Site::on_postgres().await.migrated().await).await;
+            })+
+        }
+    };
+}
+
+on_both! {
+    unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted
+    an_unreadable_product_leaves_the_index_and_returns_after_its_repair
+    only_an_edit_that_overwrites_the_unreadable_fields_repairs_a_product
+    imports_continue_after_unreadable_rows
+    commands_name_an_unreadable_product_and_a_backup_keeps_it
+    odd_rows_of_other_tables_stop_no_start_list_or_follower
+}
+
+const COLLECTIONS: &str = "collections = '[2026]'";
+/// Changes that both databases accept.
+const DAMAGE: [&str; 6] = [
+    COLLECTIONS,
+    "options = '[{}]'",
+    r#"attributes = '{"size": {"eu": 42}}'"#,
+    r#"attributes = '{"size": 1, "size": 2}'"#,
+    r#"attributes = '{"size": "\ud800"}'"#,
+    r#"private_attributes = '{"cost": null}'"#,
+];
+/// SQLite also accepts JSON5, and text that is not UTF-8.
+const SQLITE_DAMAGE: [&str; 7] = [
+    "attributes = '{size: 42}'",
+    "sku = sku || CAST(x'fc' AS TEXT)",
+    "name = CAST(x'fc' AS TEXT)",
+    "description = CAST(x'fc' AS TEXT)",
+    "category = CAST(x'fc' AS TEXT)",
+    "slug = CAST(x'fc' AS TEXT)",
+    "price_currency = CAST(x'5555fc' AS TEXT)",
+];
+
+/// A variant of the slug `mug`.
+fn mug(sku: &str) -> Value {
+    let mut mug = product(sku);
+    mug["slug"] = "mug".into();
+    mug
+}
+
+async fn import_all(site: &Site, products: impl IntoIterator<Item = Value>) {
+    let lines = products.into_iter().map(|it| it.to_string() + "\n");
+    import(site.command(&[]), lines.collect::<String>().as_bytes()).await;
+}
+
+async fn change(site: &Site, sku: &str, change: &str) {
+    let sql = format!("UPDATE stanchion_catalog.products SET {change} WHERE sku = '{sku}'");
+    site.execute(&sql).await;
+}
+
+/// Gives a product an image with unreadable renditions, and returns its id.
+async fn add_bad_image(site: &Site, sku: &str) -> &'static str {
+    let (id, product, rest) = match site.is_sqlite() {
+        true => ("unhex(printf('%032d', 7))", "number", "zeroblob(32), 0"),
+        false => ("lpad('7', 32, '0')::uuid", "id", "sha256(''), now()"),
+    };
+    let (owner, time) = match site.is_sqlite() {
+        true => ("product", "created_at_us"),
+        false => ("product_id", "created_at"),
+    };
+    site.execute(&format!(
+        "INSERT INTO stanchion_catalog.images (id, {owner}, position, state, media_type, bytes, width, height, renditions, content_hash, {time})
+        SELECT {id}, {product}, 0, 'ready', 'image/png', 1, 1, 1, '[1]', {rest} FROM stanchion_catalog.products WHERE sku = '{sku}'"
+    ))
+    .await;
+    "00000000-0000-0000-0000-000000000007"
+}
+
+async fn ready(site: &Site) -> Server {
+    let server = Server::with_key(site.serve()).await;
+    server.wait_for_status("/readyz", 200).await;
+    server
+}
+
+/// Follows the cursors of a list, and returns one field of its items, sorted.
+async fn all(server: &Server, path: &str, field: &str) -> Vec<String> {
+    let (mut found, mut page) = (Vec::new(), server.get(path).await);
+    for _ in 0..100 {
+        let items = page["items"].as_array().expect("items").iter();
+        found.extend(items.map(|it| it[field].as_str().expect("a text").to_owned()));
+        let Some(cursor) = page["next_cursor"].as_str() else {
+            found.sort();
+            return found;
+        };
+        let cursor: String = cursor.bytes().map(|byte| format!("%{byte:02x}")).collect();
+        page = server.get(&format!("{path}&cursor={cursor}")).await;
+    }
+    panic!("{path} does not end");
+}
+
+async fn wait_for_search(server: &Server, total: u32, unreadable: u32) {
+    server.until("/v1/search", |it| it["total"] == total).await;
+    let count = format!("\nstanchion_catalog_unreadable_products {unreadable}\n");
+    server.wait_for_metric(&count).await;
+}
+
+/// Runs a command, expects this exit code, and returns both of its outputs.
+async fn output(site: &Site, arguments: &[&str], code: i32) -> String {
+    let running = site.command(arguments).start();
+    assert_exit(&running, code).await;
+    running.stdout() + &running.stderr()
+}
+
+async fn assert_can_be_sold(server: &Server) {
+    server.adjust("BAD-0", 1).await;
+    let line = |sku| json!({"sku": sku, "quantity": 1});
+    let cart = json!({"lines": [line("BAD-0"), line("UNKNOWN")]});
+    let (status, refusal) = server.call(Method::POST, "/v1/reservations", &cart).await;
+    assert_eq!(
+        (status, &refusal["lines"][0]["sku"]),
+        (409, &json!("UNKNOWN"))
+    );
+    let held = server
+        .post("/v1/reservations", json!({"lines": [line("BAD-0")]}))
+        .await;
+    server
+        .post(
+            &format!("/v1/reservations/{}/commit", id_of(&held)),
+            json!({}),
+        )
+        .await;
+}
+
+async fn unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted(site: Site) {
+    let more = SQLITE_DAMAGE.into_iter().filter(|_| site.is_sqlite());
+    let damage: Vec<&str> = DAMAGE.into_iter().chain(more).collect();
+    let bad = (0..damage.len()).map(|n| mug(&format!("BAD-{n}")));
+    let others = [product("BAD-IMAGE"), product("Z")];
+    import_all(&site, [mug("A")].into_iter().chain(bad).chain(others)).await;
+    for (n, damage) in damage.iter().enumerate() {
+        change(&site, &format!("BAD-{n}"), damage).await;
+    }
+    add_bad_image(&site, "BAD-IMAGE").await;
+
+    let server = ready(&site).await;
+    assert_eq!(all(&server, "/v1/search?limit=1", "sku").await, ["A", "Z"]);
+    for query in [
+        "sort=name",
+        "sort=-name",
+        "sort=-price",
+        "category=tests",
+        "q=product",
+    ] {
+        let path = format!("/v1/products?limit=1&{query}");
+        assert_eq!(all(&server, &path, "sku").await, ["A", "Z"], "{query}");
+    }
+    assert_eq!(all(&server, "/v1/groups?limit=1", "slug").await, ["mug"]);
+    let group = server.json("/v1/groups/mug").await;
+    assert_eq!(group["variants"].as_array().expect("variants").len(), 1);
+    assert_eq!(
+        all(&server, "/v1/availability?sku=BAD-0&sku=A", "sku").await,
+        ["A"]
+    );
+    assert_eq!(
+        all(&server, "/v1/stock?limit=1", "sku").await.len(),
+        damage.len() + 3
+    );
+
+    assert_can_be_sold(&server).await;
+
+    let found = output(&site, &["audit", "--json"], 1).await;
+    let found = found
+        .lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let found: Vec<Value> = found
+        .filter(|it| it["breach"] == "unreadable_product")
+        .collect();
+    assert_eq!(found.len(), damage.len() + 1);
+    for finding in found {
+        let id = finding["subject"].as_str().expect("an id");
+        server.logs(id).await;
+        server.delete(&format!("/v1/products/{id}")).await;
+    }
+    wait_for_search(&server, 2, 0).await;
+    site.succeed(&["audit"]).await;
+}
+
+async fn an_unreadable_product_leaves_the_index_and_returns_after_its_repair(site: Site) {
+    let server = ready(&site).await;
+    let (bad, other) = (server.product("BAD").await, server.product("A").await);
+    wait_for_search(&server, 2, 0).await;
+    change(&site, "BAD", COLLECTIONS).await;
+    assert_eq!(all(&server, "/v1/products?limit=9", "sku").await, ["A"]);
+    wait_for_search(&server, 1, 1).await;
+    let line = server.logs("a product is unreadable").await;
+    for part in [&*bad, "BAD", "collections"] {
+        assert_contains(&line, part);
+    }
+    let archive = json!({"status": "archived"});
+    server
+        .ok(Method::PATCH, &format!("/v1/products/{other}"), archive)
+        .await;
+    wait_for_search(&server, 0, 1).await;
+    assert_eq!(
+        server
+            .running
+            .stderr()
+            .matches("a product is unreadable")
+            .count(),
+        1
+    );
+    server.stop().await;
+
+    // Neither a list nor a build meets the product in this server.
+    let process = site.serve().env("STANCHION_CACHE__WARM_PRODUCTS", "0");
+    let server = Server::with_key(process).await;
+    wait_for_search(&server, 0, 1).await;
+    change(&site, "BAD", "collections = NULL").await;
+    wait_for_search(&server, 1, 0).await;
+}
+
+async fn only_an_edit_that_overwrites_the_unreadable_fields_repairs_a_product(site: Site) {
+    let server = ready(&site).await;
+    server.post("/v1/products", mug("A")).await;
+    let path = format!(
+        "/v1/products/{}",
+        id_of(&server.post("/v1/products", mug("BAD")).await)
+    );
+    let assert_rejected = async |method, path: &str, body, fields: Value| {
+        let (status, problem) = server.call(method, path, &body).await;
+        assert_eq!((status, &problem["fields"]), (409, &fields), "{problem}");
+    };
+    change(&site, "BAD", COLLECTIONS).await;
+    for path in [&*path, "/v1/groups/mug"] {
+        assert_rejected(
+            Method::PATCH,
+            path,
+            json!({"name": "Cup"}),
+            json!(["collections"]),
+        )
+        .await;
+    }
+    assert_rejected(
+        Method::GET,
+        "/v1/products/export",
+        Value::Null,
+        json!(["collections"]),
+    )
+    .await;
+    server.wait_for_status(&path, 409).await;
+    let group = server.get("/v1/groups/mug").await;
+    assert_eq!(group["variants"][0]["product"]["name"], "Product A");
+    let patch = server
+        .request(Method::PATCH, "/v1/groups/mug")
+        .json(&json!({"collections": null}));
+    let patch = patch.header("if-match", group["revision"].to_string());
+    assert_eq!(
+        patch.read_json().await["variants"][1]["product"]["version"],
+        2
+    );
+
+    change(
+        &site,
+        "BAD",
+        r#"status = 'draft', attributes = '{"a": 1, "b": null}'"#,
+    )
+    .await;
+    site.succeed(&["cache", "purge", "--all"]).await;
+    server.wait_for_status(&path, 404).await;
+    assert_rejected(Method::GET, &path, Value::Null, json!(["attributes"])).await;
+    let merge = json!({"attributes": {"b": 2}});
+    assert_rejected(Method::PATCH, &path, merge, json!(["attributes"])).await;
+    let put = server.request(Method::PUT, &path).header("if-match", "*");
+    assert_eq!(put.json(&mug("BAD")).read_json().await["version"], 3);
+
+    let image = add_bad_image(&site, "BAD").await;
+    let fields = json!([format!("images/{image}")]);
+    assert_rejected(Method::PATCH, &path, json!({"images": null}), fields).await;
+    server.delete(&format!("/v1/images/{image}")).await;
+    assert_eq!(server.get(&path).await["images"], json!([]));
+}
+
+async fn imports_continue_after_unreadable_rows(site: Site) {
+    let file = |sku: &str, price: u32| {
+        let header = "Handle,Title,Option1 Name,Option1 Value,Variant SKU,Variant Price,Image Src";
+        let mug = format!("mug,Mug,Title,Default Title,{sku},{price},https://example.com/mug.png");
+        site.write("shop.csv", format!("{header}\n{mug}\ncup,Cup,Title,Default Title,CUP,{price},https://example.com/cup.png\n"));
+        ["import", "shop.csv", "--currency", "EUR", "--json"]
+    };
+    site.succeed(&file("MUG", 5)).await;
+    change(&site, "MUG", r#"private_attributes = '{"cost": null}'"#).await;
+    let list = if site.is_sqlite() { "'['" } else { "'[1]'" };
+    site.execute(&format!(
+        "UPDATE stanchion_catalog.image_lists SET list = {list}"
+    ))
+    .await;
+    for (sku, price) in [("MUG", 6), ("MUG-2", 7)] {
+        let report = output(&site, &file(sku, price), 1).await;
+        for part in [
+            "unreadable values in private_attributes",
+            r#""created":0"#,
+            r#""updated":1"#,
+        ] {
+            assert_contains(&report, part);
+        }
+    }
+    site.write("all.ndjson", mug("MUG").to_string());
+    site.succeed(&["import", "--replace", "all.ndjson"]).await;
+    assert_eq!(site.succeed(&["export"]).await.lines().count(), 2);
+}
+
+async fn commands_name_an_unreadable_product_and_a_backup_keeps_it(site: Site) {
+    import_all(&site, [product("A"), product("BAD")]).await;
+    change(&site, "BAD", COLLECTIONS).await;
+    let exported = site.fail(&["export", "--output", "all.ndjson"]).await;
+    assert!(!site.has("all.ndjson"));
+    let backed_up = output(&site, &["backup", "monday"], 0).await;
+    let checked = output(&site, &["restore", "--check", "monday"], 1).await;
+    let copy = match site.is_sqlite() {
+        true => Site::new(),
+        false => Site::on_postgres().await,
+    };
+    let backup = site.path().join("monday").display().to_string();
+    let restored = output(&copy, &["restore", &backup], 1).await;
+    let audited = output(&copy, &["audit"], 1).await;
+    for output in [exported, backed_up, checked, restored, audited] {
+        assert_contains(&output, r#"the product "BAD""#);
+        assert_contains(&output, "unreadable values in collections");
+        assert_lacks(&output, r#""A""#);
+    }
+}
+
+const ODD_SQLITE: &str = "
+    UPDATE stanchion_catalog.categories SET label = CAST(x'436166e9' AS TEXT);
+    UPDATE stanchion_stock.reservations SET lines = '[{}]';
+    UPDATE stanchion_web.keys SET name = CAST(x'e9' AS TEXT);
+    UPDATE stanchion_events.subscriptions SET state = '{';";
+const ODD_POSTGRES: &str = "
+    UPDATE stanchion_catalog.categories SET created_at = 'infinity';
+    UPDATE stanchion_catalog.products SET created_at = '-infinity', updated_at = 'infinity';
+    UPDATE stanchion_web.keys SET expires_at = 'infinity', scopes = array_append(scopes, NULL);
+    UPDATE stanchion_stock.stock SET updated_at = 'infinity';
+    UPDATE stanchion_stock.reservations SET expires_at = 'infinity', lines = '[{}]';
+    UPDATE stanchion_jobs.jobs SET run_at = 'infinity';
+    UPDATE stanchion_guard.entries SET ends_at = 'infinity';
+    INSERT INTO stanchion_limiter.overrides VALUES ('anonymous', 'till', 1, 1000000, 1, 'infinity');
+    UPDATE stanchion_events.subscriptions SET state = '{';";
+
+async fn odd_rows_of_other_tables_stop_no_start_list_or_follower(site: Site) {
+    let secret = format!("whsec_{}", "A".repeat(44));
+    let hook =
+        format!("subscriptions.hook = {{ url = 'http://127.0.0.1:9/', secrets = ['{secret}'] }}");
+    site.write("hook.toml", hook);
+    let serve = || site.serve().args(["--config", "hook.toml"]);
+    let first = Server::with_key(serve()).await;
+    first.post("/v1/products", mug("A")).await;
+    first.adjust("A", 2).await;
+    let cart = json!({"lines": [{"sku": "A", "quantity": 1}]});
+    let held = first.post("/v1/reservations", cart.clone()).await;
+    first
+        .post("/v1/jobs", json!({"kind": "greet", "queue": "mail"}))
+        .await;
+    first.set_switch("read-only", false).await;
+    first.stop().await;
+    site.execute(if site.is_sqlite() {
+        ODD_SQLITE
+    } else {
+        ODD_POSTGRES
+    })
+    .await;
+
+    let mut server = Server::start(serve()).await;
+    server.key.clone_from(&first.key);
+    server.wait_for_status("/readyz", 200).await;
+    for list in [
+        "products",
+        "groups",
+        "categories",
+        "stock",
+        "reservations",
+        "keys",
+        "jobs",
+        "subscriptions",
+    ] {
+        let page = server.get(&format!("/v1/{list}")).await;
+        assert_eq!(page["items"].as_array().map(Vec::len), Some(1), "{list}");
+    }
+    server.post("/v1/reservations", cart).await;
+    let (column, now) = match site.is_sqlite() {
+        true => ("at_us", "unixepoch() * 1000000"),
+        false => ("at", "now()"),
+    };
+    let typo = format!(
+        "INSERT INTO stanchion_store.feed (topic, key, version, kind, {column}) VALUES ('stock', 'A', 9, 'update', {now})"
+    );
+    site.execute(&typo).await;
+    server.product("B").await;
+    let is_found = async || server.json("/v1/search").await["total"] == 2;
+    eventually("the index follows the feed", DEADLINE, is_found).await;
+    assert_contains(&output(&site, &["audit"], 1).await, id_of(&held));
+    site.succeed(&["backup", "monday"]).await;
+    site.succeed(&["restore", "--check", "monday"]).await;
+}
