@@ -8,7 +8,8 @@ pub(crate) mod sqlite;
 use std::fmt;
 
 use async_trait::async_trait;
-use serde_json::value::RawValue;
+use serde::Deserialize as _;
+use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{StoreError, Tx};
@@ -67,7 +68,7 @@ pub enum Edit {
     /// Replaces all fields that clients set.
     Replace(Box<NewProduct>),
     /// Applies a JSON Merge Patch (RFC 7396).
-    Patch(serde_json::Value),
+    Patch(Value),
 }
 
 /// Result of an upsert.
@@ -494,31 +495,25 @@ fn to_json(items: &(impl serde::Serialize + ?Sized)) -> Result<String, CatalogEr
     serde_json::to_string(items).map_err(|error| crate::error::corrupt(&error))
 }
 
-/// Parses the result of `image_lists.sql`. An unreadable list counts as one without any images, so that the next import replaces it and
-/// nothing is removed until then.
+/// Parses the result of `image_lists.sql`. An unreadable list counts as one without downloads, so that no image is removed and the next
+/// import replaces it.
 fn read_image_lists(json: &str) -> Result<Vec<ImageList>, CatalogError> {
-    #[derive(serde::Deserialize)]
-    struct Owner {
-        product: Uuid,
-        sku: String,
-    }
-    let read = |list: &RawValue| {
-        serde_json::from_str(list.get()).or_else(|_| {
-            let Owner { product, sku } = serde_json::from_str(list.get())?;
-            tracing::warn!(
-                sku,
-                "the image list of a product is unreadable; the next import replaces it"
-            );
-            Ok(ImageList {
-                product,
-                sku,
-                ..ImageList::default()
+    let read = |mut list: Value| {
+        ImageList::deserialize(&list).or_else(|_| {
+            let sku = list["sku"].as_str();
+            tracing::warn!(sku, "the image list of a product is unreadable");
+            list["downloaded"] = json!({});
+            ImageList::deserialize(&list).or_else(|_| {
+                list["listed"] = json!([]);
+                ImageList::deserialize(&list)
             })
         })
     };
-    let lists = serde_json::from_str::<Vec<&RawValue>>(json);
-    let lists: serde_json::Result<_> = lists.and_then(|all| all.into_iter().map(read).collect());
-    lists.map_err(|error| crate::error::corrupt(&error))
+    let lists = serde_json::from_str(json).or_else(|_| {
+        let lists: Vec<Value> = serde_json::from_str(json)?;
+        lists.into_iter().map(read).collect()
+    });
+    lists.map_err(|error: serde_json::Error| crate::error::corrupt(&error))
 }
 
 fn foreign_transaction() -> CatalogError {
