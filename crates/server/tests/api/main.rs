@@ -40,6 +40,7 @@ mod http2;
 mod jobs;
 mod json_types;
 mod keys;
+mod later_imports;
 mod limits;
 mod listener;
 mod media;
