@@ -3,8 +3,11 @@
 mod batch;
 mod line;
 mod lines;
+mod matching;
 mod rematch;
 mod seen;
+mod stored;
+pub(crate) mod surprises;
 mod unique;
 mod variants;
 mod writer;
@@ -27,7 +30,7 @@ use variants::FileImport;
 pub use variants::ImportTarget;
 use writer::{Content, Writer};
 
-use crate::shop_file::{Reader, Report, ShopFileError};
+use crate::shop_file::{Reader, Report, ShopFileError, Warning, Warnings};
 use crate::{Catalog, CatalogError, ImportedImages};
 
 /// Number of parsed batches that wait for the database.
@@ -46,6 +49,8 @@ pub struct ImportOptions {
     pub allow_duplicates: bool,
     /// Whether the quantities of a shop file also apply to products that exist already.
     pub set_stock: bool,
+    /// Whether a shop file may give a stored product another currency. Otherwise its row is rejected.
+    pub change_currency: bool,
     /// Whether the import only reports, and writes nothing.
     pub dry_run: bool,
 }
@@ -94,6 +99,9 @@ pub struct ImportedStock {
 pub struct ImportReport {
     /// Counts.
     pub summary: ImportSummary,
+    /// Findings from the comparison with the stored products, such as a change of status.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
     /// Findings about a shop file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<Report>,
@@ -153,7 +161,7 @@ impl Catalog {
         input: impl AsyncRead + Unpin + Send + 'static,
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
-    ) -> Result<ImportSummary, ImportError> {
+    ) -> Result<ImportReport, ImportError> {
         let (sender, parsed) = mpsc::channel(QUEUE);
         let seen = !options.allow_duplicates;
         let seen = seen.then(|| SeenSkus::new(self.import_skus()));
@@ -168,7 +176,8 @@ impl Catalog {
 
     /// Imports the export of a shop system like [`Catalog::import`], and passes its stock and images to `target`.
     ///
-    /// A stored variant whose SKU the file no longer has gets the SKU of the variant with its slug and option values.
+    /// Each row is compared with the stored products. A SKU stays with its owner, a missing column changes nothing, and a row that could
+    /// be several variants is rejected.
     ///
     /// # Errors
     /// [`ImportError`] if the file, the database or `target` fails.
@@ -182,15 +191,15 @@ impl Catalog {
         let (sender, parsed) = mpsc::channel(QUEUE);
         let content = Content::Variants(Arc::new(FileImport {
             target: Arc::clone(&target),
-            has_sku: Box::new(reader.sku_filter()),
+            claims: reader.claims(),
         }));
         let parser = tokio::task::spawn_blocking(move || parse_file(reader, &*target, &sender));
-        let summary = self.write_import(parsed, content, options, events).await?;
+        let report = self.write_import(parsed, content, options, events).await?;
         let file = parser.await.map_err(|error| ImportError {
-            committed: summary,
+            committed: report.summary,
             cause: io::Error::other(error).into(),
         })?;
-        Ok(ImportReport { summary, file })
+        Ok(ImportReport { file, ..report })
     }
 
     async fn write_import(
@@ -199,7 +208,7 @@ impl Catalog {
         content: Content,
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
-    ) -> Result<ImportSummary, ImportError> {
+    ) -> Result<ImportReport, ImportError> {
         let mut summary = ImportSummary {
             stock: matches!(content, Content::Variants(_)).then(ImportedStock::default),
             ..ImportSummary::default()
@@ -213,9 +222,14 @@ impl Catalog {
                 tracing::warn!(%error, "cannot update the statistics of the query planner; lists can be slow");
             }
         }
-        result.map(|()| summary).map_err(|cause| ImportError {
+        let warnings = result.map_err(|cause| ImportError {
             committed: summary,
             cause,
+        })?;
+        Ok(ImportReport {
+            summary,
+            warnings: warnings.to_vec(),
+            file: None,
         })
     }
 }
@@ -223,7 +237,7 @@ impl Catalog {
 async fn write_parsed(
     parsed: &mut mpsc::Receiver<Parsed>,
     mut writer: Writer<'_>,
-) -> Result<(), ImportFailure> {
+) -> Result<Warnings, ImportFailure> {
     let mut result = Ok(());
     while let (Ok(()), Some(parsed)) = (&result, parsed.recv().await) {
         match parsed {
@@ -287,11 +301,8 @@ fn parse_file(
             send(Parsed::Bad(bad))?;
         }
         for variant in product.variants {
-            let slug = batch
-                .variants
-                .last()
-                .and_then(|last| last.patch.get("slug"));
-            if batch.is_full() && slug.is_none_or(|slug| *slug != variant.patch["slug"]) {
+            let slug = batch.variants.last().map(|last| &last.identity.slug.text);
+            if batch.is_full() && slug != Some(&variant.identity.slug.text) {
                 send(Parsed::Batch(std::mem::take(&mut batch)))?;
             }
             batch.add_variant(variant);

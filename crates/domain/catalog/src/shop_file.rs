@@ -1,6 +1,8 @@
 //! Product exports of Shopify and WooCommerce, as merge patches of products.
 
 mod columns;
+mod edit;
+mod identity;
 mod index;
 mod product;
 mod table;
@@ -15,9 +17,14 @@ use serde_json::json;
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
+pub(crate) use self::edit::ORIGINAL_SKU;
+use self::edit::{Cells, Match};
+use self::identity::Identity;
+pub(crate) use self::identity::{Claim, OptionValues, Role, have_same_values};
+pub(crate) use self::index::Claims;
 use self::index::{Entry, Index};
+pub(crate) use self::product::SHOP_ID;
 use self::product::{Mapper, Product};
-pub(crate) use self::product::{SHOP_ID, second_slug};
 use self::table::{Row, Table};
 use crate::BadLine;
 use crate::model::currency;
@@ -28,6 +35,11 @@ pub const DETECT_BYTES: usize = 64 * 1024;
 const MAX_PART: usize = 128;
 /// Largest number of images of a product that are read: the limit of Shopify.
 const MAX_GALLERY: usize = 250;
+/// Lines `kind: message` for the warnings about a file, and for those that depend on the stored products.
+const MESSAGES: [&str; 2] = [
+    include_str!("shop_file/warnings.txt"),
+    include_str!("import/warnings.txt"),
+];
 
 /// Shop system that wrote a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -65,29 +77,48 @@ pub struct Options {
 }
 
 /// A product of the shop. One with more than 128 variants comes in several consecutive parts.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ShopProduct {
-    /// At most 128 variants. No SKU occurs twice in a file.
+    /// At most 128 variants.
     pub variants: Vec<Variant>,
     /// Rows that cannot be imported.
     pub bad_rows: Vec<BadLine>,
 }
 
-/// A variant, which becomes a product of the catalog.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// A variant, which becomes a product of the catalog through [`Variant::edit`].
+#[derive(Clone, Debug, PartialEq)]
 pub struct Variant {
     /// Row as a spreadsheet numbers it: the header is row 1.
     pub line: u64,
-    /// Valid and normalized SKU.
+    /// Valid and normalized SKU. Several rows can have the same one, until an import has compared them with the stored products.
     pub sku: String,
-    /// JSON Merge Patch of the product, with its `sku`.
-    pub patch: serde_json::Value,
-    /// Fields that the file lacks, such as a category. If no product has the SKU, `patch` applies to this object instead of `{}`.
-    pub defaults: serde_json::Value,
     /// Units in stock, never negative; `None` if the file does not say.
     pub on_hand: Option<i64>,
     /// Images in their order, each URL once.
     pub images: Vec<ImageLink>,
+    /// The parts of `images` that the file can state.
+    pub image_columns: ImageColumns,
+    /// JSON Merge Patch of the fields that do not depend on the stored product.
+    pub(crate) patch: serde_json::Value,
+    /// Values for a new product if `patch` lacks them.
+    defaults: serde_json::Value,
+    cells: Cells,
+    pub(crate) identity: Identity,
+    pub(crate) matched: Match,
+}
+
+/// The columns that make up the images of a variant. Those that a file lacks must not change the stored images.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
+pub struct ImageColumns {
+    /// Whether the file has the images of the product.
+    pub has_gallery: bool,
+    /// Whether it has the image of the variant, which comes first.
+    pub has_own: bool,
+    /// Whether it gives the order of the gallery.
+    pub has_order: bool,
+    /// Whether it has alternative texts.
+    pub has_alt: bool,
 }
 
 /// An image on the server of the shop.
@@ -144,22 +175,48 @@ pub fn detect(start: &[u8]) -> Result<Option<Format>, ShopFileError> {
 
 /// Warnings by kind.
 #[derive(Default)]
-struct Warnings(BTreeMap<&'static str, Warning>);
+pub(crate) struct Warnings(BTreeMap<&'static str, Warning>);
 
 impl Warnings {
     fn add(&mut self, row: &Row, kind: &'static str, example: &str) {
+        self.add_line(row.place.0.into(), kind, values::clip(example, 80));
+    }
+
+    pub(crate) fn add_line(&mut self, line: u64, kind: &'static str, example: &str) {
         let warning = self.0.entry(kind).or_insert_with(|| {
-            let mut messages = include_str!("shop_file/warnings.txt").lines();
+            let mut messages = MESSAGES.into_iter().flat_map(str::lines);
             let message = messages.find_map(|line| line.strip_prefix(kind)?.strip_prefix(": "));
             Warning {
                 kind: kind.to_owned(),
                 message: message.unwrap_or(kind).to_owned(),
                 count: 0,
-                line: row.place.0.into(),
-                example: values::one_line(values::clip(example, 80)),
+                line,
+                example: values::one_line(example),
             }
         });
         warning.count += 1;
+    }
+
+    pub(crate) fn add_all(&mut self, line: u64, found: Vec<(&'static str, String)>) {
+        for (kind, example) in found {
+            self.add_line(line, kind, &example);
+        }
+    }
+
+    /// Adds the warnings of other rows. The example is the earlier one, because batches end in any order.
+    pub(crate) fn merge(&mut self, other: Self) {
+        for (kind, mut warning) in other.0 {
+            if let Some(known) = self.0.remove(kind) {
+                let count = known.count + warning.count;
+                warning = std::cmp::min_by_key(known, warning, |it| it.line);
+                warning.count = count;
+            }
+            self.0.insert(kind, warning);
+        }
+    }
+
+    pub(crate) fn to_vec(&self) -> Vec<Warning> {
+        self.0.values().cloned().collect()
     }
 }
 
@@ -228,18 +285,16 @@ impl<R: Read + Seek> Reader<R> {
         self.mapper.index.rows
     }
 
-    /// Returns a function that tells whether a single row of the file has a SKU. Call it before the first product is read.
-    pub(crate) fn sku_filter(&self) -> impl Fn(&str) -> bool + use<R> {
-        let skus = self.mapper.index.skus.clone();
-        move |sku| skus.get(&index::hash(sku)) == Some(&false)
+    /// Returns the SKUs that can move to another slug. Call it before the first product is read.
+    pub(crate) fn claims(&self) -> Claims {
+        self.mapper.index.claims(self.report.format)
     }
 
     /// Reports on the products that were read so far.
     #[must_use]
     pub fn report(&self) -> Report {
-        let warnings = self.mapper.warnings.0.values().cloned().collect();
         Report {
-            warnings,
+            warnings: self.mapper.warnings.to_vec(),
             ..self.report.clone()
         }
     }
@@ -253,8 +308,11 @@ impl<R: Read + Seek> Reader<R> {
             .partition_point(|it| it.group == first.group);
         let mut variants: VecDeque<Entry> = mapper.index.entries.drain(..length).collect();
         let found = variants.iter().find(|entry| entry.is_head).copied();
-        let (is_orphan, entry) = (found.is_none(), found.unwrap_or(first));
+        let entry = found.unwrap_or(first);
         let head = self.table.row_at(entry.place)?;
+        let has_variants = variants.iter().any(|entry| entry.is_variant);
+        let role = product::role(&head, entry.is_head, has_variants);
+        let is_orphan = role == Role::Orphan;
         let mut gallery = Vec::new();
         if head.is_shopify() {
             let mut images = Vec::new();
@@ -281,16 +339,16 @@ impl<R: Read + Seek> Reader<R> {
         let is_shared = sharers > 0 && head.is("variable");
         let shared_stock = is_shared.then(|| mapper.quantity(&head)).flatten();
         let slug = mapper.slug(&head);
-        let patch = if is_orphan {
-            json!({})
-        } else {
-            mapper.shared(&head, &slug)
-        };
+        let (mut patch, mut cells) = (json!({}), Cells::default());
+        if !is_orphan {
+            mapper.shared(&head, &mut patch, &mut cells);
+        }
         Ok(Product {
             head,
-            is_orphan,
+            role,
             slug,
             patch,
+            cells,
             gallery,
             variants,
             count: 0,

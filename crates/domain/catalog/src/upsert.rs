@@ -10,12 +10,13 @@ use stanchion_kernel::json::REQUIRED;
 use stanchion_store::StoreError::{Busy, Conflict, StatementTimeout};
 
 use crate::backend::{Edit, OnCreate, Precondition, Upserted, edited};
+use crate::import::surprises::{self, Surprise};
 use crate::model::{NewProduct, Product};
 use crate::row::Prepared;
 use crate::{Catalog, CatalogError, patch};
 
 /// Largest size of the stored products that are read and written at once, in bytes.
-const MAX_BYTES: usize = 1024 * 1024;
+pub(crate) const MAX_BYTES: usize = 1024 * 1024;
 /// Largest number of attempts in a row that finish no product. A busy database needs no pause, because each waits for a timeout.
 const MAX_FAILURES: u32 = 30;
 /// Number of products after which other tasks can run.
@@ -30,9 +31,9 @@ impl Catalog {
         let skus: Vec<&str> = batch.iter().map(|new| new.sku.as_str()).collect();
         let replace =
             |at: usize, _: Option<&Product>| Ok(Edit::Replace(Box::new(batch[at].clone())));
-        let Edited { outcomes, result } = self.edit_by_sku(&skus, replace, Mode::Write(None)).await;
-        result?;
-        outcomes.into_iter().flatten().collect()
+        let edited = self.edit_by_sku(&skus, replace, Mode::Write(None)).await;
+        edited.result?;
+        edited.outcomes.into_iter().flatten().collect()
     }
 
     /// Edits the product with each SKU, or creates it if it is missing. No SKU may occur twice.
@@ -50,10 +51,20 @@ impl Catalog {
             most: skus.len(),
             failures: 0,
             outcomes: skus.iter().map(|_| None).collect(),
+            surprises: vec![Vec::new(); skus.len()],
         };
         let result = edits.write_all(self).await;
-        let outcomes = edits.outcomes;
-        Edited { outcomes, result }
+        let (outcomes, mut surprises) = (edits.outcomes, edits.surprises);
+        for (outcome, found) in outcomes.iter().zip(&mut surprises) {
+            if !matches!(outcome, Some(Ok(Upserted::Created | Upserted::Updated))) {
+                found.clear();
+            }
+        }
+        Edited {
+            outcomes,
+            surprises,
+            result,
+        }
     }
 
     /// Edits a product under its lock, which succeeds even if it changes all the time. Returns the new version, or `None` if the
@@ -120,6 +131,8 @@ pub(crate) enum Mode<'a> {
 pub(crate) struct Edited {
     /// Outcome or error of each edit; `None` if it was not committed because of `result`.
     pub(crate) outcomes: Vec<Option<Outcome>>,
+    /// Surprising effects of each edit that was written.
+    pub(crate) surprises: Vec<Vec<Surprise>>,
     /// [`CatalogError::Store`] if the database failed.
     pub(crate) result: Result<(), CatalogError>,
 }
@@ -137,6 +150,8 @@ struct Edits<'a, F> {
     failures: u32,
     /// Outcomes of finished edits.
     outcomes: Vec<Option<Outcome>>,
+    /// Surprising effects of the last attempt of each edit.
+    surprises: Vec<Vec<Surprise>>,
 }
 
 impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync> Edits<'_, F> {
@@ -177,6 +192,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
             let edit = (self.edit)(at, current.as_ref());
             match edit.and_then(|edit| catalog.prepare_edit(current.as_ref(), edit)) {
                 Ok(Some(new)) => {
+                    self.surprises[at] = surprises::find(current.as_ref(), &new.product);
                     written.push(at);
                     batch.push(new);
                 }
@@ -220,9 +236,13 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
                 None => self.open.push(at),
             }
         }
+        self.finish(finished);
+        Ok(())
+    }
+
+    fn finish(&mut self, finished: Vec<(usize, Outcome)>) {
         for (at, outcome) in finished {
             self.outcomes[at] = Some(outcome);
         }
-        Ok(())
     }
 }

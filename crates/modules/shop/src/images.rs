@@ -39,6 +39,7 @@ use lists::DownloadImage;
 use memory::MemoryBudget;
 
 pub use import::{IMPORT_QUEUE, ImportArgs, ImportFile, ImportImage};
+pub(crate) use lists::source_of;
 pub use lists::{ImageUrl, ProductImages, StatedImages};
 pub use render::{QUEUE, RenderArgs, RenderImage};
 pub use settings::ImageSettings;

@@ -42,6 +42,9 @@ pub(crate) struct Arguments {
     /// CSV: also apply the quantities to SKUs that exist already; an old file then undoes sales
     #[arg(long)]
     set_stock: bool,
+    /// CSV: let products that exist already get another currency; otherwise their rows are rejected
+    #[arg(long)]
+    change_currency: bool,
     /// NDJSON: treat each line as the complete product, as in an export; missing fields get their default values
     #[arg(long)]
     replace: bool,
@@ -74,6 +77,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             replace: arguments.replace,
             allow_duplicates: arguments.allow_duplicates,
             set_stock: arguments.set_stock,
+            change_currency: arguments.change_currency,
             dry_run: arguments.dry_run,
         },
     };
@@ -137,8 +141,27 @@ async fn show(
     Ok(())
 }
 
+fn describe_warning(warning: &Warning, unit: &str) -> [String; 2] {
+    let Warning {
+        message,
+        count,
+        line,
+        example,
+        ..
+    } = warning;
+    let colon = if example.is_empty() { "" } else { ": " };
+    [
+        format!("warning   {message}"),
+        format!("          {count} ×, for example in {unit} {line}{colon}{example}"),
+    ]
+}
+
 fn print_report(
-    ImportReport { summary, file }: &ImportReport,
+    ImportReport {
+        summary,
+        warnings,
+        file,
+    }: &ImportReport,
     dry_run: bool,
 ) -> std::io::Result<()> {
     let counts = format!(
@@ -159,29 +182,14 @@ fn print_report(
             format!("stock     {applied} counts applied, {skipped} skipped{existing}"),
         ]);
         lines.extend(summary.images.into_iter().flat_map(describe_images));
-        for Warning {
-            message,
-            count,
-            line,
-            example,
-            ..
-        } in &file.warnings
-        {
-            lines.push(format!("warning   {message}"));
-            let example = if example.is_empty() {
-                String::new()
-            } else {
-                format!(": {example}")
-            };
-            lines.push(format!(
-                "          {count} ×, for example in row {line}{example}"
-            ));
-        }
+        let warnings = file.warnings.iter().chain(warnings);
+        lines.extend(warnings.flat_map(|it| describe_warning(it, "row")));
         if !file.ignored_columns.is_empty() {
             lines.push(format!("ignored   {}", file.ignored_columns.join(", ")));
         }
     } else {
         lines.push(format!("{} lines: {counts}", summary.lines));
+        lines.extend(warnings.iter().flat_map(|it| describe_warning(it, "line")));
     }
     lines.extend(dry_run.then(|| "This was a dry run: nothing was written.".to_owned()));
     lines

@@ -108,7 +108,7 @@ async fn partial_exports_of_woocommerce_mix_up_neither_products_nor_prices() {
     let [a, b]: [Value; 2] = Vec::from_iter(products).try_into().unwrap();
     assert_eq!(a["slug"], "ring", "{a}");
     assert!(
-        a["price"]["amount"] == 1200 && a["compare_at_amount"].is_null(),
+        a["price"]["amount"] == 800 && a["compare_at_amount"] == 1200,
         "{a}"
     );
     assert_ne!(b["slug"], "ring");

@@ -36,7 +36,7 @@ async fn import_with(
     };
     let import = subject.catalog.import(input, options, events);
     let (summary, bad) = tokio::join!(import, collect);
-    (summary.expect("imported"), bad)
+    (summary.expect("imported").summary, bad)
 }
 
 fn replacing(replace: bool) -> ImportOptions {

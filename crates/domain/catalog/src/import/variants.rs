@@ -5,13 +5,15 @@ use std::io;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use serde_json::Value;
 use stanchion_store::Tx;
 
+use super::stored::Stored;
 use super::writer::Written;
-use super::{BadLine, ImportOptions, rematch};
+use super::{BadLine, ImportOptions, matching, rematch};
 use crate::backend::{Edit, OnCreate, Upserted};
-use crate::shop_file::Variant;
-use crate::upsert::{Edited, Mode, Outcome};
+use crate::shop_file::{Claims, Variant, Warnings};
+use crate::upsert::{Mode, Outcome};
 use crate::{Catalog, CatalogError, Product};
 
 /// Stock and images of the variants in a shop file, which other crates own. In a dry run, no method may write.
@@ -23,8 +25,13 @@ pub trait ImportTarget: Send + Sync {
     /// The reason to stop.
     fn check(&self) -> io::Result<()>;
 
-    /// Applies the patch of a variant to a product with another SKU, and moves its stock along.
-    async fn rename(&self, product: &Product, variant: &Variant) -> Result<(), CatalogError>;
+    /// Applies a patch with another SKU to a product, and moves its stock along. `on_hand` is the quantity of its row.
+    async fn rename(
+        &self,
+        product: &Product,
+        patch: Value,
+        on_hand: Option<i64>,
+    ) -> Result<(), CatalogError>;
 
     /// Sets the stock of variants to their `on_hand`, in `tx` if it is given. Returns a result for each variant.
     async fn count(
@@ -40,8 +47,14 @@ pub trait ImportTarget: Send + Sync {
 /// State that the batches of a shop file share.
 pub(super) struct FileImport {
     pub target: Arc<dyn ImportTarget>,
-    /// Tells whether a single row of the file has a SKU.
-    pub has_sku: Box<dyn Fn(&str) -> bool + Send + Sync>,
+    pub claims: Claims,
+}
+
+impl FileImport {
+    /// Whether a row in any batch describes this product by its SKU.
+    pub(super) fn claims(&self, stored: &Stored) -> bool {
+        self.claims.contains(&stored.sku, &stored.name)
+    }
 }
 
 /// The counts of a batch. That of a new product commits with it, because a later import would skip it.
@@ -68,11 +81,23 @@ pub(super) async fn write(
     options: ImportOptions,
 ) -> Written {
     let mut outcomes: Vec<Option<Outcome>> = variants.iter().map(|_| None).collect();
-    let mut is_set = false;
+    let (mut is_set, mut warnings) = (false, Warnings::default());
     let write = async {
         let target = &*file.target;
-        rematch::apply(&catalog, &file, &mut variants, &mut outcomes, options).await?;
-        write_products(&catalog, target, &variants, &mut outcomes, options).await?;
+        let warnings = &mut warnings;
+        let groups =
+            matching::apply(&catalog, &file, &mut variants, &mut outcomes, warnings).await?;
+        let matched = (&variants[..], groups);
+        rematch::apply(&catalog, &file, matched, &mut outcomes, options, warnings).await?;
+        write_products(
+            &catalog,
+            target,
+            &variants,
+            &mut outcomes,
+            options,
+            warnings,
+        )
+        .await?;
         let imported = variants.iter().zip(&outcomes);
         let imported = imported.filter(|(_, outcome)| matches!(outcome, Some(Ok(_))));
         let imported: Vec<&Variant> = imported.map(|(variant, _)| variant).collect();
@@ -82,7 +107,8 @@ pub(super) async fn write(
         }
         target.link_images(&imported).await
     };
-    let mut written = Written::new(Vec::new(), write.await);
+    let result = write.await;
+    let mut written = Written::new(Vec::new(), warnings, result);
     for (Variant { line, on_hand, .. }, outcome) in variants.into_iter().zip(outcomes) {
         let Some(outcome) = outcome else { continue };
         let is_applied = matches!(outcome, Ok(how) if is_set || how == Upserted::Created);
@@ -103,6 +129,7 @@ async fn write_products(
     variants: &[Variant],
     outcomes: &mut [Option<Outcome>],
     options: ImportOptions,
+    warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
     let open = variants.iter().zip(outcomes).filter(|it| it.1.is_none());
     let (open, slots): (Vec<&Variant>, Vec<_>) = open.unzip();
@@ -116,27 +143,18 @@ async fn write_products(
     };
     let skus: Vec<&str> = open.iter().map(|variant| variant.sku.as_str()).collect();
     let edit = |at: usize, current: Option<&Product>| {
-        let Variant {
-            patch, defaults, ..
-        } = open[at];
-        if let Some(current) = current {
-            let mut patch = patch.clone();
-            // A price list must not leave a crossed-out price at or below the new price.
-            let is_overtaken = current.compare_at_amount <= patch["price"]["amount"].as_i64();
-            if is_overtaken && patch.get("compare_at_amount").is_none() {
-                patch["compare_at_amount"] = serde_json::Value::Null;
-            }
-            return Ok(Edit::Patch(patch));
-        }
-        let mut new = defaults.clone();
-        json_patch::merge(&mut new, patch);
-        Ok(Edit::Patch(new))
+        matching::check_owner(open[at], current)?;
+        let patch = open[at].edit(current, options.change_currency)?;
+        Ok(Edit::Patch(patch))
     };
-    let Edited { outcomes, result } = catalog.edit_by_sku(&skus, edit, mode).await;
-    for (slot, outcome) in slots.into_iter().zip(outcomes) {
+    let edited = catalog.edit_by_sku(&skus, edit, mode).await;
+    for (slot, outcome) in slots.into_iter().zip(edited.outcomes) {
         *slot = outcome;
     }
-    result
+    for (variant, found) in open.iter().zip(edited.surprises) {
+        warnings.add_all(variant.line, found);
+    }
+    edited.result
 }
 
 /// Applies the counts of products that existed before. A refused count becomes the outcome of its variant.

@@ -10,6 +10,7 @@ use super::seen::SeenSkus;
 use super::variants::FileImport;
 use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, variants};
 use crate::backend::Upserted;
+use crate::shop_file::Warnings;
 use crate::upsert::{Edited, Mode};
 use crate::{Catalog, CatalogError, Product};
 
@@ -19,18 +20,21 @@ pub(super) struct Written {
     pub outcomes: Vec<Result<Upserted, BadLine>>,
     pub counts_applied: u64,
     pub counts_skipped: u64,
+    pub warnings: Warnings,
     pub result: Result<(), CatalogError>,
 }
 
 impl Written {
     pub(super) fn new(
         outcomes: Vec<Result<Upserted, BadLine>>,
+        warnings: Warnings,
         result: Result<(), CatalogError>,
     ) -> Self {
         Self {
             outcomes,
             counts_applied: 0,
             counts_skipped: 0,
+            warnings,
             result,
         }
     }
@@ -50,6 +54,7 @@ pub(super) struct Writer<'a> {
     content: Content,
     events: &'a mpsc::Sender<ImportEvent>,
     summary: &'a mut ImportSummary,
+    warnings: Warnings,
     tasks: JoinSet<Written>,
     /// Batches that are being written, by task. They contain only the SKUs.
     running: HashMap<Id, Batch>,
@@ -69,6 +74,7 @@ impl<'a> Writer<'a> {
             content,
             events,
             summary,
+            warnings: Warnings::default(),
             tasks: JoinSet::new(),
             running: HashMap::new(),
         }
@@ -107,12 +113,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Waits for all batches, also after an error.
-    pub(super) async fn finish(mut self) -> Result<(), ImportFailure> {
+    pub(super) async fn finish(mut self) -> Result<Warnings, ImportFailure> {
         let mut result = Ok(());
         while !self.running.is_empty() {
             result = result.and(self.finish_one().await);
         }
-        result
+        result.map(|()| self.warnings)
     }
 
     async fn finish_one(&mut self) -> Result<(), ImportFailure> {
@@ -121,6 +127,7 @@ impl<'a> Writer<'a> {
         };
         let (id, written) = joined.unwrap_or_else(|error| (error.id(), aborted(&error)));
         self.running.remove(&id);
+        self.warnings.merge(written.warnings);
         if let Some(stock) = &mut self.summary.stock {
             stock.applied += written.counts_applied;
             stock.skipped += written.counts_skipped;
@@ -157,9 +164,16 @@ async fn write_batch(
     options: ImportOptions,
     seen: Option<SeenSkus>,
 ) -> Written {
-    let mut written = Vec::new();
+    let (mut written, mut warnings) = (Vec::new(), Warnings::default());
     loop {
-        let Edited { outcomes, result } = write(&catalog, &lines, options).await;
+        let Edited {
+            outcomes,
+            surprises,
+            result,
+        } = write(&catalog, &lines, options).await;
+        for (found, line) in surprises.into_iter().zip(&lines) {
+            warnings.add_all(line.number, found);
+        }
         for (outcome, line) in outcomes.into_iter().zip(&lines) {
             let Some(outcome) = outcome else {
                 continue;
@@ -171,7 +185,7 @@ async fn write_batch(
         }
         let is_finished = result.is_err() || repeated.is_empty();
         let Some(seen) = seen.as_ref().filter(|_| !is_finished) else {
-            return Written::new(written, result);
+            return Written::new(written, warnings, result);
         };
         lines.clear();
         let (mut skus, mut later) = (HashSet::new(), Vec::new());
@@ -206,5 +220,5 @@ async fn write(catalog: &Catalog, lines: &[SkuLine], options: ImportOptions) -> 
 fn aborted(error: &JoinError) -> Written {
     let reason = format!("the task of an import batch failed: {error}");
     let error = stanchion_store::StoreError::CommitUnknown(reason);
-    Written::new(Vec::new(), Err(error.into()))
+    Written::new(Vec::new(), Warnings::default(), Err(error.into()))
 }

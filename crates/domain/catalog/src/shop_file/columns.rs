@@ -13,6 +13,10 @@ const LAST: &str = "backorders - weight - - - - - sale_price price categories ta
 /// Fields of each numbered option or attribute.
 pub(super) const OPTION: [&str; 3] = ["option_name", "option_value", "option_visible"];
 
+/// Fields that the variants of a product share, besides the name and the metafields.
+const PRODUCT: &str =
+    "summary description brand categories type tags published status gift_card images";
+
 /// Meanings by section and normalized text.
 static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
     let mut table = HashMap::new();
@@ -63,16 +67,22 @@ impl Columns {
         let shopify = Self::named(Format::Shopify, headers);
         let mut woo = Self::named(Format::WooCommerce, headers);
         woo.fill_by_position();
-        let has_product =
-            shopify.has(&["handle"]) || headers.iter().any(|it| it == "Variant Price");
+        let has_handle = shopify.has(&["handle"]);
+        let has_product = has_handle || headers.iter().any(|it| it.starts_with("Variant "));
+        let is_list = woo.has(&["id", "sku"])
+            && woo.fields.len() + woo.custom.len() > 1
+            && shopify.fields.values().all(|at| woo.is_used(*at));
         let is_woo = woo.has(&["price", "parent", "in_stock", "visibility"])
-            || (woo.has(&["sku"]) && woo.has(&["quantity", "summary"]));
+            || (woo.has(&["sku"]) && woo.has(&["quantity", "summary"]))
+            || is_list;
         if is_woo && woo.has(&["id", "sku", "name"]) && !(has_product && shopify.has(&["price"])) {
-            return Ok(woo.with_weight_unit());
+            return Ok(woo.with_weight_unit().with_sale_dates());
         }
         let reason = if has_product && shopify.has(&["inventory"]) && !shopify.has(&["price"]) {
             "the file is an inventory export of Shopify, which has no prices: use Export on the page Products".to_owned()
-        } else if has_product && shopify.has(&["price", "sku"]) {
+        } else if has_product && !shopify.has(&["handle", "name"]) && shopify.has_product_fields() {
+            "the file has fields of whole products, but does not say which rows belong together: add the column `Handle`".to_owned()
+        } else if has_handle || (has_product && shopify.has(&["price", "sku"])) {
             return Ok(shopify);
         } else {
             let found: String = headers.join(", ").chars().take(100).collect();
@@ -82,6 +92,18 @@ impl Columns {
             )
         };
         Err(ShopFileError::Invalid(reason))
+    }
+
+    /// Lists the columns with fields that the variants of a product share, besides the name.
+    pub(super) fn product_fields(&self) -> impl Iterator<Item = usize> {
+        let named = PRODUCT
+            .split(' ')
+            .filter_map(|it| self.fields.get(&(it, 0)));
+        named.copied().chain(self.custom.iter().map(|it| it.0))
+    }
+
+    pub(super) fn has_product_fields(&self) -> bool {
+        self.product_fields().next().is_some()
     }
 
     /// Whether the file has one of these fields.
@@ -160,6 +182,14 @@ impl Columns {
                 self.guessed.get_or_insert(at);
             }
         }
+    }
+
+    /// Ignores the dates of a sale whose price is missing.
+    fn with_sale_dates(mut self) -> Self {
+        if !self.has(&["sale_price"]) {
+            self.fields.retain(|key, _| !key.0.starts_with("sale_"));
+        }
+        self
     }
 
     /// Ignores a weight whose unit is unknown.

@@ -4,8 +4,9 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{Read, Seek};
 
 use super::table::{Place, Row, Table};
-use super::values::{last_mark, one_line};
-use super::{ShopFileError, Warnings};
+use super::values::{clip, last_mark, one_line};
+use super::{Format, ShopFileError, Warnings};
+use crate::model::input::MAX_NAME;
 use crate::tree::slugify;
 use crate::{BadLine, Reason, normalize_sku};
 
@@ -18,6 +19,9 @@ pub(super) struct Entry {
     /// Number of a row that stands for the product; 0 until the product with `key` is found.
     pub group: u32,
     key: u64,
+    /// Hashes of the SKU and of the title, which is 0 unless it is Shopify's.
+    sku: u64,
+    title: u64,
     position: i32,
     /// Whether the row has the fields of the product.
     pub is_head: bool,
@@ -33,8 +37,8 @@ pub(super) struct Index {
     pub damaged: VecDeque<(u32, &'static str)>,
     /// Hashes of handles and parents, with their groups.
     pub groups: HashMap<u64, u32>,
-    /// Hashes of SKUs, and whether several rows have them.
-    pub skus: HashMap<u64, bool>,
+    /// Hashes of SKUs, each with its first row and whether further rows have it.
+    pub skus: HashMap<u64, (u32, bool)>,
     /// Hashes of the variants of Shopify, without their images.
     variants: HashSet<u64>,
     /// Decimal marks that the prices of the file use.
@@ -42,6 +46,24 @@ pub(super) struct Index {
     /// Columns that have a value.
     pub filled: Vec<bool>,
     pub rows: u64,
+}
+
+/// The SKUs that only one row of a file has. In Shopify each is combined with its title, because another title means another product.
+pub(crate) struct Claims {
+    format: Format,
+    hashes: HashSet<u64>,
+}
+
+impl Claims {
+    /// Whether the file has a row for the stored product with this SKU and name, under whichever slug.
+    pub(crate) fn contains(&self, sku: &str, name: &str) -> bool {
+        let title = (self.format == Format::Shopify).then(|| hash(name));
+        self.hashes.contains(&claim(hash(sku), title.unwrap_or(0)))
+    }
+}
+
+fn claim(sku: u64, title: u64) -> u64 {
+    sku ^ title.rotate_left(1)
 }
 
 pub(super) fn hash(text: impl AsRef<[u8]>) -> u64 {
@@ -59,6 +81,18 @@ pub(super) fn handle(row: &Row) -> String {
         "" => slugify(&html_escape::decode_html_entities(row.text("name"))),
         handle => handle.to_owned(),
     }
+}
+
+/// Whether a file of Shopify says which rows belong together. Otherwise each row stands alone.
+fn has_groups(row: &Row) -> bool {
+    row.columns.has(&["handle", "name"])
+}
+
+/// Whether a row of Shopify has a cell that only the first row of a product has.
+fn is_first_row(row: &Row) -> bool {
+    let images = row.columns.fields.get(&("images", 0));
+    let mut columns = row.columns.product_fields().filter(|at| Some(at) != images);
+    columns.any(|at| !row.cell(at).is_empty()) || row.options().any(|[name, ..]| !name.is_empty())
 }
 
 /// Explains why the cells of a row cannot be assigned to the columns.
@@ -95,6 +129,8 @@ impl Index {
             ..Self::default()
         };
         let mut seen = HashSet::new();
+        // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
+        let (mut fewest_cells, mut short_row) = (index.filled.len(), None);
         while let Some(row) = table.next_row()? {
             index.rows += 1;
             if table.row > MAX_ROWS {
@@ -104,13 +140,14 @@ impl Index {
             if row.cells.as_slice().trim().is_empty() {
                 continue;
             }
+            short_row = None;
             if let Some(reason) = damage(&row, table.delimiter) {
                 index.damaged.push_back((table.row, reason));
                 continue;
             }
             let cells = Vec::from_iter(row.cells.iter().take(index.filled.len())).join("\0");
             // A row without a handle and a name continues the product above it, so it can equal a row of another product.
-            let continues = row.is_shopify() && handle(&row).is_empty();
+            let continues = row.is_shopify() && has_groups(&row) && handle(&row).is_empty();
             if !continues && !seen.insert(hash(cells)) {
                 warnings.add(&row, "repeated_row", row.text("name"));
                 continue;
@@ -118,10 +155,13 @@ impl Index {
             if !row.is_utf8 {
                 warnings.add(&row, "encoding", row.text("name"));
             }
-            if row.cells.len() < index.filled.len() {
-                warnings.add(&row, "short_row", row.text("name"));
-            }
             index.add(&row);
+            if row.cells.len() < fewest_cells {
+                (fewest_cells, short_row) = (row.cells.len(), Some(row));
+            }
+        }
+        if let Some(row) = short_row {
+            warnings.add(&row, "short_row", row.text("name"));
         }
         for entry in index.entries.iter_mut().filter(|entry| entry.group == 0) {
             entry.group = *index.groups.entry(entry.key).or_insert(entry.place.0);
@@ -129,6 +169,48 @@ impl Index {
         let entries = index.entries.make_contiguous();
         entries.sort_unstable_by_key(|entry| (entry.group, entry.position, entry.place.0));
         Ok(index)
+    }
+
+    pub(super) fn claims(&self, format: Format) -> Claims {
+        let (mut hashes, (entries, _)) = (HashSet::new(), self.entries.as_slices());
+        for product in entries.chunk_by(|a, b| a.group == b.group) {
+            let head = product.iter().find(|entry| entry.is_head);
+            let is_sole = |entry: &&Entry| entry.is_variant && !self.skus[&entry.sku].1;
+            let skus = product.iter().filter(is_sole).map(|entry| entry.sku);
+            hashes.extend(skus.map(|sku| claim(sku, head.map_or(0, |head| head.title))));
+        }
+        Claims { format, hashes }
+    }
+
+    /// Assigns a row of Shopify to its product.
+    fn place_in_shopify(&mut self, row: &Row, sku: &str, entry: &mut Entry) {
+        let handle = handle(row);
+        let above = self
+            .entries
+            .back()
+            .filter(|_| handle.is_empty() && row.text("name").is_empty());
+        entry.key = above.map_or(hash(&handle), |above| above.key);
+        entry.group = 0;
+        let others = ["quantity", "compare_at", "cost", "barcode", "weight"];
+        // A variant has a price, if the file has that column.
+        let is_filled = |field| !row.text(field).is_empty();
+        entry.is_variant = !sku.is_empty()
+            || row.options().any(|[_, value, _]| !value.is_empty())
+            || match row.get("price") {
+                Some(price) => !price.is_empty(),
+                None => others.into_iter().any(is_filled),
+            };
+        // Some tools repeat the whole variant in the row of each further image.
+        let mut cells = vec![sku, row.text("price"), row.text("quantity")];
+        cells.extend(row.options().map(|[_, value, _]| value));
+        let identity = entry.key ^ hash(cells.join("\0"));
+        entry.is_variant = entry.is_variant && self.variants.insert(identity);
+        entry.is_head = match row.get("name") {
+            Some(name) => !name.is_empty(),
+            None => is_first_row(row),
+        };
+        let title = one_line(&html_escape::decode_html_entities(row.text("name")));
+        entry.title = hash(clip(&title, MAX_NAME));
     }
 
     fn add(&mut self, row: &Row) {
@@ -145,6 +227,8 @@ impl Index {
             place: row.place,
             group: row.place.0,
             key: 0,
+            sku: hash(&sku),
+            title: 0,
             position: 0,
             is_head: true,
             is_variant: true,
@@ -153,22 +237,9 @@ impl Index {
         // The prefix keeps these keys apart from slugs.
         let key = |name: &str| hash(format!("/{}", normalize_sku(one_line(name))));
         if row.is_shopify() {
-            let handle = handle(row);
-            let above = self
-                .entries
-                .back()
-                .filter(|_| handle.is_empty() && row.text("name").is_empty());
-            entry.key = above.map_or(hash(&handle), |above| above.key);
-            entry.group = 0;
-            entry.is_variant = !sku.is_empty()
-                || !row.text("price").is_empty()
-                || row.options().any(|[_, value, _]| !value.is_empty());
-            // Some tools repeat the whole variant in the row of each further image.
-            let mut cells = vec![&sku, row.text("price"), row.text("quantity")];
-            cells.extend(row.options().map(|[_, value, _]| value));
-            let identity = entry.key ^ hash(cells.join("\0"));
-            entry.is_variant = entry.is_variant && self.variants.insert(identity);
-            entry.is_head = row.get("name") != Some("");
+            if has_groups(row) {
+                self.place_in_shopify(row, &sku, &mut entry);
+            }
         } else if row.is("variation") || (row.text("type").is_empty() && !parent.is_empty()) {
             (entry.key, entry.is_head) = (key(parent), false);
             entry.position = row.text("position").parse().unwrap_or(0);
@@ -181,8 +252,9 @@ impl Index {
             self.groups.extend(keys.map(|key| (key, entry.group)));
         }
         if entry.is_variant {
-            let known = self.skus.entry(hash(sku));
-            known.and_modify(|is_shared| *is_shared = true).or_default();
+            let known = self.skus.entry(entry.sku);
+            let known = known.and_modify(|(_, is_shared)| *is_shared = true);
+            known.or_insert((row.place.0, false));
         }
         self.entries.push_back(entry);
     }

@@ -4,6 +4,8 @@ use std::collections::{HashSet, VecDeque};
 
 use serde_json::{Map, Value, json};
 
+use super::edit::{Cells, join_description};
+use super::identity::{Role, Slug};
 use super::index::{Entry, Index, handle, hash, sku};
 use super::table::Row;
 use super::values::{clip, list, one_line, plain_text};
@@ -27,11 +29,12 @@ pub(super) const UNCATEGORIZED: &str = "Uncategorized";
 
 /// A product whose variants are being read.
 pub(super) struct Product {
+    /// The row of the product, or the first variant of an orphan.
     pub head: Row,
-    /// Whether the file lacks the row of the product, so that `head` is only its first variant.
-    pub is_orphan: bool,
-    pub slug: String,
+    pub role: Role,
+    pub slug: Slug,
     pub patch: Value,
+    pub cells: Cells,
     pub gallery: Vec<ImageLink>,
     /// Variants that were not read yet.
     pub variants: VecDeque<Entry>,
@@ -54,8 +57,20 @@ pub(super) struct Mapper {
     pub slugs: HashSet<u64>,
 }
 
+/// Tells what the rows of a product are. Its `first` row `is_head` if it has the fields of the product.
+pub(super) fn role(first: &Row, is_head: bool, has_variants: bool) -> Role {
+    match (first.is_shopify(), is_head, has_variants) {
+        (true, true, _) => Role::Variant,
+        (true, false, _) if first.get("name").is_none() => Role::Unknown,
+        (true, false, false) | (false, true, false) => Role::Parent,
+        (_, false, _) => Role::Orphan,
+        (false, true, true) if first.text("type").is_empty() => Role::Unknown,
+        (false, true, true) => Role::Variant,
+    }
+}
+
 /// Returns the slug of the product `id` if another one has `slug`.
-pub(crate) fn second_slug(slug: &str, id: &str) -> String {
+fn second_slug(slug: &str, id: &str) -> String {
     format!("{}-{:06x}", clip(slug, 180), hash(id) >> 40)
 }
 
@@ -90,17 +105,29 @@ impl Mapper {
         }
     }
 
-    pub(super) fn description(&mut self, head: &Row, variation: &str) -> String {
-        let parts = [head.text("summary"), head.text("description"), variation];
-        let mut parts = Vec::from(parts.map(|html| {
+    /// Sets the description, if the file has a column for it. `variation` is the own text of a variation.
+    pub(super) fn description(
+        &mut self,
+        head: &Row,
+        variation: Option<&str>,
+        patch: &mut Value,
+        cells: &mut Cells,
+    ) {
+        if !head.columns.has(&["summary", "description"]) {
+            return;
+        }
+        let summary = head.get("summary").or(head.is_shopify().then_some(""));
+        let columns = [summary, head.get("description"), variation];
+        let parts = columns.map(Option::unwrap_or_default).map(|html| {
             if head.is_shopify() {
                 return plain_text(html, false);
             }
             let parts = html.split("\\\\n").map(|part| part.replace("\\n", "\n"));
             plain_text(&parts.collect::<Vec<_>>().join("\\n"), true)
-        }));
-        self.limit(head, &mut parts, 3);
-        self.shorten(head, &parts.join("\n\n"), MAX_DESCRIPTION)
+        });
+        let (text, has_parts) = join_description(parts.each_ref().map(String::as_str));
+        patch["description"] = self.shorten(head, &text, MAX_DESCRIPTION).into();
+        cells.description = std::array::from_fn(|at| columns[at].map(|_| has_parts[at]));
     }
 
     pub(super) fn image(&mut self, row: &Row, url: &str, alt: &str) -> Option<ImageLink> {
@@ -132,50 +159,63 @@ impl Mapper {
     }
 
     /// Makes a slug that no other product of the file has.
-    pub(super) fn slug(&mut self, head: &Row) -> String {
+    pub(super) fn slug(&mut self, head: &Row) -> Slug {
         let handle = handle(head);
-        if head.is_shopify() && is_slug(&handle) && self.slugs.insert(hash(&handle)) {
-            return handle;
-        }
         let stem = slugify(&handle);
         let stem = Some(clip(&stem, 180))
             .filter(|it| is_slug(it))
             .unwrap_or("product");
         let mut id = match head.text("id") {
+            "" if head.is_shopify() => handle.clone(),
             "" => format!("{handle}//{}", sku(head)),
             id => id.to_owned(),
         };
-        let mut slug = stem.to_owned();
-        while self.index.groups.contains_key(&hash(&slug)) || !self.slugs.insert(hash(&slug)) {
-            slug = second_slug(stem, &id);
+        let is_named = !head.is_shopify() && !handle.is_empty();
+        let has_key = !head.text("id").is_empty() || !sku(head).is_empty();
+        let source = if head.is_shopify() { "handle" } else { "type" };
+        let mut slug = Slug {
+            text: handle.clone(),
+            is_stated: !handle.is_empty() && !head.text(source).is_empty(),
+            plain: is_named.then(|| stem.to_owned()),
+            second: (is_named && has_key).then(|| second_slug(stem, &id)),
+        };
+        if head.is_shopify() && is_slug(&handle) && self.slugs.insert(hash(&handle)) {
+            return slug;
+        }
+        // `cap™` must not become `cap`, which another file can have.
+        let has_lost_symbols = handle.to_lowercase().replace(' ', "-") != stem;
+        slug.text = match head.is_shopify() && has_lost_symbols {
+            true => second_slug(stem, &id),
+            false => stem.to_owned(),
+        };
+        while self.index.groups.contains_key(&hash(&slug.text))
+            || !self.slugs.insert(hash(&slug.text))
+        {
+            slug.text = second_slug(stem, &id);
             id = hash(format!("{id}/{}", head.place.0)).to_string();
         }
-        if slug != handle && head.columns.has(&["name", "handle"]) {
-            self.warnings.add(head, "changed_slug", &slug);
+        if slug.text != handle && head.columns.has(&["name", "handle"]) {
+            self.warnings.add(head, "changed_slug", &slug.text);
         }
         slug
     }
 
     /// Maps the row of a product.
-    pub(super) fn shared(&mut self, head: &Row, slug: &str) -> Value {
-        let mut patch = json!({"attributes": {}, "private_attributes": {}});
-        if let Some(name) = head.get("name") {
-            let mut name = self.line(head, name, MAX_NAME);
-            if name.is_empty() {
-                self.warnings.add(head, "no_name", slug);
-                name = slug.to_owned();
-            }
+    pub(super) fn shared(&mut self, head: &Row, patch: &mut Value, cells: &mut Cells) {
+        *patch = json!({"attributes": {}, "private_attributes": {}});
+        let name = self.line(head, head.text("name"), MAX_NAME);
+        if !name.is_empty() {
             patch["name"] = name.into();
         }
-        if head.columns.has(&["summary", "description"]) {
-            patch["description"] = self.description(head, "").into();
-        }
+        self.description(head, Some(""), patch, cells);
         if !head.text("id").is_empty() {
             let id = self.value(head, head.text("id"), false);
             patch["private_attributes"][SHOP_ID] = id;
         }
-        self.categories(head, &mut patch);
-        self.status(head, &mut patch);
+        self.categories(head, patch);
+        cells.lacks_type = head.is_shopify() && head.get("categories").is_some();
+        cells.lacks_type &= head.get("type").is_none();
+        self.status(head, cells);
         for (field, is_list) in [("brand", !head.is_shopify()), ("tags", true)] {
             if let Some(text) = head.get(field) {
                 let mut value = self.value(head, text, is_list);
@@ -193,10 +233,12 @@ impl Mapper {
         }
         for [name, values, visible] in head.options().filter(|_| !head.is_shopify()) {
             let value = self.value(head, values, true);
-            self.put(head, &mut patch, name, value, visible != "0");
+            self.put(head, patch, name, value, visible != "0");
+            if visible.is_empty() && patch["attributes"].get(attribute_name(name)).is_some() {
+                cells.unplaced.push(attribute_name(name));
+            }
         }
-        self.metafields(head, &mut patch);
-        patch
+        self.metafields(head, patch);
     }
 
     fn categories(&mut self, head: &Row, patch: &mut Value) {
@@ -211,6 +253,7 @@ impl Mapper {
             let levels: Vec<_> = levels.filter(|level| !level.is_empty()).collect();
             *path = self.line(head, &levels.join("/"), MAX_CATEGORY);
         }
+        let is_stated = paths.iter().any(|path| !path.is_empty());
         paths.retain(|path| path != UNCATEGORIZED);
         self.limit(head, &mut paths, MAX_COLLECTIONS + 1);
         if paths.is_empty() {
@@ -233,26 +276,36 @@ impl Mapper {
             patch["category"] = paths.remove(main).into();
             patch["collections"] = paths.into();
         }
+        if !is_stated && let Value::Object(fields) = patch {
+            fields.remove("category");
+        }
     }
 
-    pub(super) fn status(&mut self, row: &Row, patch: &mut Value) {
+    /// Adds the columns that can hide a product. A variation is hidden by its own row and by that of its parent.
+    pub(super) fn status(&mut self, row: &Row, cells: &mut Cells) {
         let status = row.text("status").to_lowercase();
-        let is_hidden = row.flag("published") == Some(false) || row.text("visibility") == "hidden";
-        patch["status"] = Value::from(if status == "draft" || status == "archived" {
-            &*status
-        } else if row.is("grouped") || row.is("external") {
+        let is_unpublished = row.flag("published") == Some(false);
+        let is_invisible = row.text("visibility") == "hidden";
+        let is_unsellable = row.is("grouped") || row.is("external");
+        for (column, hides) in [
+            ("status", status != "active"),
+            ("published", is_unpublished),
+            ("visibility", is_invisible),
+            ("type", is_unsellable),
+        ] {
+            // The type of Shopify is a category.
+            if !(row.text(column).is_empty() || (column == "type" && row.is_shopify())) {
+                *cells.hidden.entry(column).or_default() |= hides;
+            }
+        }
+        cells.is_archived = status == "archived";
+        let is_meant = status == "draft" || cells.is_archived || row.text("published") == "-1";
+        let is_hidden = is_unpublished || is_invisible || !matches!(&*status, "" | "active");
+        if is_unsellable {
             self.warnings.add(row, "not_sellable", row.text("name"));
-            "draft"
-        } else if row.text("published") == "-1" {
-            "draft"
-        } else if is_hidden || !matches!(&*status, "" | "active") {
+        } else if is_hidden && !is_meant {
             self.warnings.add(row, "hidden", row.text("name"));
-            "draft"
-        } else if row.columns.has(&["status", "published"]) && patch["status"].is_null() {
-            "active"
-        } else {
-            return;
-        });
+        }
     }
 
     pub(super) fn metafields(&mut self, row: &Row, patch: &mut Value) {

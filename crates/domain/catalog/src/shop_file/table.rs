@@ -224,6 +224,13 @@ impl Row {
         })
     }
 
+    /// Lists the numbers in the headers of [`Row::options`], and whether each has a column for its name.
+    pub(super) fn option_numbers(&self) -> impl Iterator<Item = (usize, bool)> {
+        let fields = &self.columns.fields;
+        let values = fields.range(("option_value", 0)..=("option_value", u32::MAX));
+        values.map(|((_, it), _)| (*it as usize, fields.contains_key(&("option_name", *it))))
+    }
+
     pub(super) fn is_shopify(&self) -> bool {
         self.columns.format == Format::Shopify
     }

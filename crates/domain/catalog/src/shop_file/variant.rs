@@ -4,74 +4,78 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
+use super::edit::{Cell, Cells, Match, ORIGINAL_SKU, Prices, QuantitySource, StockCells};
+use super::identity::{Claim, Identity, KeyColumns, Role, Slot};
 use super::index::{bad_row, hash, sku};
 use super::product::{MAX_IMAGES, Mapper, Product, UNCATEGORIZED, attribute_name};
 use super::table::Row;
 use super::values::{ONE, clip, last_mark, number, round};
-use super::{ImageLink, Variant};
+use super::{ImageColumns, ImageLink, Variant};
 use crate::model::input::{MAX_ATTRIBUTE_TEXT, MAX_NAME, MAX_OPTIONS, MAX_SKU, MAX_WEIGHT};
 use crate::model::{barcode, currency};
 use crate::{BadLine, MAX_VARIANTS, normalize_sku};
 
 /// Largest quantity that the stock accepts. A larger one would cost the product, which is created together with its stock.
 const MAX_QUANTITY: i128 = 1_000_000_000_000;
+/// Number of option columns after which the empty ones are not recorded.
+const MAX_SLOTS: usize = 32;
 
 impl Mapper {
     pub(super) fn variant(&mut self, product: &mut Product, row: &Row) -> Result<Variant, BadLine> {
-        let mut patch = product.patch.clone();
-        let is_head = !product.is_orphan && row.place.0 == product.head.place.0;
-        let is_variation = !row.is_shopify() && !is_head;
+        let (mut patch, mut cells) = (product.patch.clone(), product.cells.clone());
+        let is_orphan = product.role == Role::Orphan;
+        let is_variation = !row.is_shopify() && (is_orphan || row.place.0 != product.head.place.0);
         // A variation inherits the values that it does not have.
-        let parent = Some(&product.head).filter(|_| is_variation && !product.is_orphan);
+        let parent = Some(&product.head).filter(|_| is_variation && !is_orphan);
         if parent.is_some() || (is_variation && row.flag("published") == Some(false)) {
-            self.status(row, &mut patch);
+            self.status(row, &mut cells);
         }
         if let Some(parent) = parent {
             self.metafields(row, &mut patch);
-            if let Some(own) = row.get("description").filter(|it| !it.is_empty()) {
-                patch["description"] = self.description(parent, own).into();
+            if row.get("description") != Some("") {
+                self.description(parent, row.get("description"), &mut patch, &mut cells);
             }
         }
         let source = |field| parent.filter(|_| row.text(field).is_empty()).unwrap_or(row);
-        self.prices(row, &mut patch)?;
+        cells.prices = self.prices(row)?;
         self.measures(row, source("weight"), &mut patch);
-        if let Some(cost) = source("cost").get("cost") {
-            patch["private_attributes"]["cost"] = json!(self.optional(row, "cost", cost));
+        let cost = self.optional(row, "cost", source("cost").get("cost"));
+        if cost != Cell::Unknown {
+            patch["private_attributes"]["cost"] = json!(cost.or(None));
         }
-        let mut defaults = json!({"category": UNCATEGORIZED, "status": "active"});
-        // An existing product may be counted, and a file without quantities does not say otherwise.
-        let on_hand = if row.get("quantity").is_none() && row.flag("in_stock") == Some(true) {
-            self.warnings.add(row, "untracked", &product.slug);
-            defaults["track_stock"] = false.into();
-            None
-        } else {
-            self.stock(product, row, &mut patch)
+        let on_hand = self.stock(product, row, &mut cells.stock);
+        let identity = self.identity(product, row, is_variation);
+        let sku = match identity.claim {
+            Claim::None => identity.derived[0].clone(),
+            Claim::Sole | Claim::Shared(_) => identity.own_sku.clone(),
         };
-        let options = if row.is_shopify() || is_variation {
-            self.options(product, row)
-        } else {
-            Vec::new()
-        };
-        let sku = self.sku(product, row, &options, &mut patch);
-        if product.is_orphan {
+        let mut defaults = json!({"category": UNCATEGORIZED});
+        if is_orphan {
             self.warnings.add(row, "missing_parent", &sku);
             let name = Some(self.line(row, row.text("name"), MAX_NAME)).filter(|it| !it.is_empty());
             defaults["name"] = name.unwrap_or_else(|| sku.clone()).into();
-            defaults["status"] = "draft".into();
+        } else if row.get("name").is_some() && patch.get("name").is_none() {
+            self.warnings.add(row, "no_name", &identity.slug.text);
+            defaults["name"] = identity.slug.text.clone().into();
         }
-        // Without these columns, the file does not say how the variants belong together.
-        let has = |field| row.get(field).is_some();
-        let has_groups = has("name") && (row.is_shopify() || (has("type") && has("parent")));
-        let is_known = has_groups && !product.is_orphan;
-        let fields = if is_known { &mut patch } else { &mut defaults };
-        self.group(product, row, options, fields);
+        let has_options = identity.filled().next().is_some();
+        let has = |field| !row.is_shopify() || row.get(field).is_some();
         Ok(Variant {
             line: row.place.0.into(),
             sku,
-            patch,
-            defaults,
             on_hand,
             images: self.variant_images(product, row),
+            image_columns: ImageColumns {
+                has_gallery: row.get("images").is_some(),
+                has_own: has("variant_image") || !has_options,
+                has_order: has("position"),
+                has_alt: row.get("alt").is_some(),
+            },
+            patch,
+            defaults,
+            cells,
+            identity,
+            matched: Match::default(),
         })
     }
 
@@ -93,62 +97,65 @@ impl Mapper {
         Some(round(amount, unit))
     }
 
-    fn optional(&mut self, row: &Row, field: &str, text: &str) -> Option<i64> {
+    fn optional(&mut self, row: &Row, field: &str, text: Option<&str>) -> Cell {
+        let Some(text) = text.filter(|text| !text.is_empty()) else {
+            return text.map_or(Cell::Unknown, |_| Cell::Empty);
+        };
         let amount = self.amount(row, text);
-        if amount.is_none() && !text.is_empty() {
+        if amount.is_none() {
             self.warnings.add(row, "invalid_value", field);
         }
-        amount
+        amount.map_or(Cell::Unknown, Cell::Amount)
     }
 
-    /// Returns the sale price of WooCommerce, if it applies today.
-    fn sale(&mut self, row: &Row) -> Option<i64> {
-        let sale = self.optional(row, "sale price", row.text("sale_price"))?;
+    /// Returns the sale price of WooCommerce and, if the file tells, whether it applies today.
+    fn sale(&mut self, row: &Row) -> (Cell, Option<bool>) {
+        let sale = self.optional(row, "sale price", row.get("sale_price"));
+        if sale.or(None).is_none() {
+            return (sale, None);
+        }
         let [start, end] = ["sale_start", "sale_end"].map(|field| clip(row.text(field), 10));
         let is_date =
             |text: &str| text.is_empty() || (text.len() == 10 && text.find('-') == Some(4));
         if !is_date(start) || !is_date(end) {
             self.warnings.add(row, "invalid_value", "date of the sale");
-            return None;
+            return (Cell::Unknown, None);
         }
         if !start.is_empty() || !end.is_empty() {
             self.warnings
                 .add(row, "scheduled_sale", &format!("{start}..{end}"));
         }
-        (start <= &*self.today && (end.is_empty() || end >= &*self.today)).then_some(sale)
+        let is_today = start <= &*self.today && (end.is_empty() || end >= &*self.today);
+        let has_dates = row.get("sale_start").and(row.get("sale_end")).is_some();
+        (sale, (has_dates || !is_today).then_some(is_today))
     }
 
-    fn prices(&mut self, row: &Row, patch: &mut Value) -> Result<(), BadLine> {
-        let (text, has_price) = (row.text("price"), row.get("price").is_some());
+    fn prices(&mut self, row: &Row) -> Result<Prices, BadLine> {
+        let (text, has_column) = (row.text("price"), row.get("price").is_some());
         let regular = self.amount(row, text);
         if regular.is_none() && text.contains(char::is_numeric) {
             let text = clip(text, 40);
             let reason = format!("the price {text:?} is not an amount such as 19.90");
             return Err(bad_row(row.place.0, &reason));
         }
-        let sale = self
-            .sale(row)
-            .filter(|it| regular.is_none() || Some(*it) < regular);
-        let compare_at = self.optional(row, "compare-at price", row.text("compare_at"));
-        let price = sale.or(regular);
-        if price.is_some() || has_price {
-            patch["price"] = json!({"amount": price.unwrap_or(0), "currency": self.currency});
-        }
-        if price.is_none() && has_price {
+        let (sale, is_sale_today) = self.sale(row);
+        let compare_at = self.optional(row, "compare-at price", row.get("compare_at"));
+        let is_on_sale = sale.or(None).is_some() && is_sale_today != Some(false);
+        if regular.is_none() && !is_on_sale && has_column {
             self.warnings.add(row, "no_price", row.text("name"));
-            if patch["status"] != "archived" {
-                patch["status"] = "draft".into();
-            }
         }
-        if compare_at > Some(0) && compare_at <= price {
+        if compare_at.or(None) > Some(0) && compare_at.or(None) <= regular {
             self.warnings
                 .add(row, "low_compare_at", row.text("compare_at"));
         }
-        if row.get("compare_at").is_some() || (has_price && row.get("sale_price").is_some()) {
-            let crossed_out = sale.and(regular).or(compare_at);
-            patch["compare_at_amount"] = json!(crossed_out.filter(|it| *it > price.unwrap_or(0)));
-        }
-        Ok(())
+        Ok(Prices {
+            currency: self.currency.clone(),
+            has_column,
+            regular,
+            compare_at,
+            sale,
+            is_sale_today,
+        })
     }
 
     /// Parses a weight or a quantity, in which a unit would change the meaning.
@@ -162,19 +169,19 @@ impl Mapper {
         number
     }
 
-    /// Maps the weight and the barcode.
+    /// Maps the weight and the barcode. An invalid value does not clear a stored one.
     fn measures(&mut self, row: &Row, weighed: &Row, patch: &mut Value) {
         if let Some(text) = weighed.get("weight") {
             let unit = row.columns.milligrams_per_unit;
-            let weight = self
-                .plain_number(row, text, unit > 1_000)
-                .filter(|it| *it != 0);
+            let number = self.plain_number(row, text, unit > 1_000);
+            let weight = number.filter(|it| *it != 0);
             let grams = weight.map(|it| round(it * unit, ONE * 1_000).max(1));
             let grams = grams.filter(|grams| weight > Some(0) && *grams <= MAX_WEIGHT);
             if grams.is_none() && weight.is_some() {
                 self.warnings.add(row, "invalid_value", text);
+            } else if number.is_some() || text.is_empty() {
+                patch["weight_grams"] = json!(grams);
             }
-            patch["weight_grams"] = json!(grams);
         }
         if let Some(text) = row.get("barcode") {
             let digits = text.trim_end_matches(".0").replace(['\'', ' ', '-'], "");
@@ -182,7 +189,9 @@ impl Mapper {
             let barcode = Some(format!("{zero}{digits}")).filter(|it| barcode::check(it).is_ok());
             if barcode.is_none() && !digits.is_empty() {
                 self.warnings.add(row, "invalid_barcode", text);
-            } else if !zero.is_empty() {
+                return;
+            }
+            if !zero.is_empty() {
                 self.warnings.add(row, "padded_barcode", text);
             }
             patch["barcode"] = json!(barcode);
@@ -202,17 +211,19 @@ impl Mapper {
         i64::try_from(units.max(0) / ONE).ok()
     }
 
-    /// Sets `track_stock`, and returns the units on hand.
-    fn stock(&mut self, product: &mut Product, row: &Row, patch: &mut Value) -> Option<i64> {
+    /// Reads the columns that decide on `track_stock`, and returns the units on hand.
+    fn stock(&mut self, product: &mut Product, row: &Row, cells: &mut StockCells) -> Option<i64> {
         let (mut on_hand, mut owner) = (None, row);
         let is_counted = !matches!(row.text("quantity"), "" | "parent");
         let is_backorder = row.text("in_stock").ends_with("backorder");
+        let is_available = row.flag("in_stock").map(|flag| flag || is_backorder);
+        // Only an empty quantity together with "in stock" says that WooCommerce does not count.
+        let is_empty = !row.is_shopify() && row.get("quantity") == Some("");
         let mut is_tracked = match row.get("tracker") {
             Some(tracker) => Some(!tracker.is_empty() && !tracker.eq_ignore_ascii_case("false")),
-            None if row.is_shopify() || row.text("quantity") == "parent" => {
-                is_counted.then_some(true)
-            }
-            None => row.get("quantity").map(|_| is_counted),
+            None if row.is_shopify() => None,
+            None if is_empty => is_available.map(|_| false),
+            None => is_counted.then_some(true),
         };
         if let Some((units, sharers)) = product.shared_stock.as_mut().filter(|_| !is_counted) {
             self.warnings
@@ -220,138 +231,189 @@ impl Mapper {
             let share = (*units + *sharers - 1) / (*sharers).max(1);
             (*units, *sharers) = (*units - share, *sharers - 1);
             (on_hand, is_tracked, owner) = (Some(share), Some(true), &product.head);
-        } else if !is_counted && row.flag("in_stock") == Some(false) && !is_backorder {
-            patch["track_stock"] = true.into();
+            cells.source = QuantitySource::Parent;
+        } else if !is_counted && is_available == Some(false) {
+            cells.untracked.insert("tracker", false);
+            cells
+                .untracked
+                .extend(is_empty.then_some(("backorders", false)));
             return Some(0);
         } else if is_tracked != Some(false) {
             on_hand = self.quantity(row);
+            cells.source = on_hand.map_or(QuantitySource::None, |_| QuantitySource::Row);
         }
-        let label = &product.slug;
-        if is_tracked == Some(false) {
+        let lacks_quantity = row.get("quantity").is_none();
+        cells.starts_untracked =
+            is_tracked.is_none() && (is_empty || (lacks_quantity && is_available == Some(true)));
+        let mut backorders = owner.flag("backorders").map(|flag| flag || is_backorder);
+        // Without quantities it is unknown whether a variation follows its own column or that of its parent.
+        if lacks_quantity && !row.is_shopify() && product.head.flag("backorders") == Some(true) {
+            backorders = backorders.filter(|is_allowed| *is_allowed);
+        }
+        let backorders = backorders.or(is_backorder.then_some(true));
+        let label = &product.slug.text;
+        if is_tracked == Some(false) || cells.starts_untracked {
             self.warnings.add(row, "untracked", label);
-        } else if owner.flag("backorders") == Some(true) || is_backorder {
+        } else if backorders == Some(true) {
             self.warnings.add(row, "backorders", label);
-            is_tracked = Some(false);
         } else if on_hand.is_none() && row.columns.has(&["name", "quantity"]) {
             self.warnings.add(row, "no_quantity", label);
         }
-        if let Some(is_tracked) = is_tracked {
-            patch["track_stock"] = is_tracked.into();
-        }
+        cells
+            .untracked
+            .extend(is_tracked.map(|it| ("tracker", !it)));
+        cells
+            .untracked
+            .extend(backorders.map(|it| ("backorders", it)));
         on_hand
     }
 
-    /// Lists the names and values of the options.
-    fn options(&mut self, product: &Product, row: &Row) -> Vec<(String, String)> {
-        let mut options: Vec<(String, String)> = Vec::new();
-        for ([own, value, _], [shared, ..]) in row.options().zip(product.head.options()) {
+    /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they count as empty.
+    fn slots(&mut self, product: &Product, row: &Row, has_options: bool) -> Vec<Slot> {
+        let (mut slots, mut names) = (Vec::new(), Vec::<String>::new());
+        let columns = row.options().zip(product.head.options());
+        for (([own, value, _], [shared, ..]), (number, has_column)) in
+            columns.zip(row.option_numbers())
+        {
             let is_shared = row.is_shopify() && !shared.is_empty();
             let mut name = attribute_name(if is_shared { shared } else { own });
-            let value = self.line(row, &value.replace("\\,", ","), MAX_ATTRIBUTE_TEXT);
+            let mut value = value.replace("\\,", ",");
+            if !has_options || value.eq_ignore_ascii_case("Default Title") {
+                (name, value) = Default::default();
+            }
+            let value = self.line(row, &value, MAX_ATTRIBUTE_TEXT);
+            let is_named = has_column && (value.is_empty() || !name.is_empty());
             if value.is_empty() && !name.is_empty() && !row.is_shopify() {
                 self.warnings.add(row, "any_option", &name);
             }
-            if value.is_empty() || value.eq_ignore_ascii_case("Default Title") {
+            if !value.is_empty() {
+                if matches!(&*name, "" | ORIGINAL_SKU) || names.contains(&name) {
+                    let mut free = (names.len() + 1..).map(|number| format!("option {number}"));
+                    name = free.find(|name| !names.contains(name)).unwrap_or(name);
+                }
+                if names.len() == MAX_OPTIONS {
+                    self.warnings.add(row, "too_many", &name);
+                    break;
+                }
+                names.push(name.clone());
+            } else if slots.len() >= MAX_SLOTS {
                 continue;
             }
-            let is_taken = |name: &str| options.iter().any(|it| it.0 == name);
-            if matches!(&*name, "" | "original_sku") || is_taken(&name) {
-                let mut names = (options.len() + 1..).map(|number| format!("option {number}"));
-                name = names.find(|name| !is_taken(name)).unwrap_or(name);
-            }
-            if options.len() == MAX_OPTIONS {
-                self.warnings.add(row, "too_many", &name);
-                break;
-            }
-            options.push((name, value));
+            slots.push(Slot {
+                number,
+                name,
+                value,
+                is_named,
+            });
         }
-        options
+        slots
     }
 
-    /// Sets the slug, the position and the options.
-    fn group(
-        &mut self,
-        product: &mut Product,
-        row: &Row,
-        mut options: Vec<(String, String)>,
-        fields: &mut Value,
-    ) {
+    /// Reads the cells that identify a row, and counts it as a variant of its product.
+    fn identity(&mut self, product: &mut Product, row: &Row, is_variation: bool) -> Identity {
+        let mut slots = self.slots(product, row, row.is_shopify() || is_variation);
+        if !row.is_shopify() && product.role == Role::Unknown {
+            slots.clear();
+        }
         if product.count > 0 && product.count.is_multiple_of(MAX_VARIANTS) {
             product.slug = self.slug(&product.head);
+            (product.slug.plain, product.slug.second) = (None, None);
         }
         product.count += 1;
-        fields["slug"] = product.slug.clone().into();
-        fields["position"] = product.count.into();
-        let mut names: Vec<_> = options.iter().map(|it| it.0.clone()).collect();
-        options.sort();
-        if !names.is_empty() && !product.seen.insert(hash(json!(options).to_string())) {
-            self.warnings.add(row, "duplicate_options", &product.slug);
-            names.clear();
+        let slug = if row.is_shopify() {
+            row.get("handle").is_some()
+        } else {
+            !product.head.text("name").is_empty()
+        };
+        let mut identity = Identity {
+            format: row.columns.format,
+            role: product.role,
+            own_sku: String::new(),
+            claim: Claim::None,
+            derived: Default::default(),
+            has_id: !row.text("id").is_empty(),
+            columns: KeyColumns {
+                sku: row.get("sku").is_some(),
+                slug,
+                position: !is_variation || row.get("position").is_some(),
+                product: row.get("name").is_some() || row.columns.has_product_fields(),
+            },
+            slug: product.slug.clone(),
+            position: i64::try_from(product.count).unwrap_or(i64::MAX),
+            slots,
+            is_duplicate: false,
+        };
+        let options = identity.options();
+        if !options.is_empty() && !product.seen.insert(hash(json!(options).to_string())) {
+            self.warnings
+                .add(row, "duplicate_options", &product.slug.text);
+            identity.is_duplicate = true;
         }
-        for (name, value) in options {
-            fields["attributes"][name] = value.into();
-        }
-        if row.options().next().is_some() {
-            fields["options"] = names.into();
-        }
+        self.skus(row, &mut identity);
+        identity
     }
 
-    /// Sets the SKU of the row, or derives one that does not depend on the order of the rows.
-    fn sku(
-        &mut self,
-        product: &Product,
-        row: &Row,
-        options: &[(String, String)],
-        patch: &mut Value,
-    ) -> String {
-        let mut sku = sku(row);
+    /// Sets the SKU of the row, and derives substitutes that do not depend on the order of the rows.
+    fn skus(&mut self, row: &Row, identity: &mut Identity) {
+        let sku = sku(row);
         let is_exponent = sku.contains("E+") && sku.replace(',', ".").parse::<f64>().is_ok();
         let problem = if sku.is_empty() {
             Some("derived_sku")
         } else if is_exponent {
             Some("damaged_sku")
-        } else if sku.chars().count() > MAX_SKU {
-            Some("long_sku")
         } else {
-            // A parent without variations is not in the index yet.
-            let was_taken = self.index.skus.insert(hash(&sku), true);
-            (was_taken == Some(true)).then_some("shared_sku")
+            (sku.chars().count() > MAX_SKU).then_some("long_sku")
         };
-        if let Some(kind) = problem {
-            let original = Some(clip(&sku, MAX_ATTRIBUTE_TEXT)).filter(|it| !it.is_empty());
-            patch["attributes"]["original_sku"] = json!(original);
-            let values = options.iter().map(|it| format!("_{}", it.1));
-            let text = match row.text("id") {
-                "" => product.slug.clone() + &String::from_iter(values),
-                id => format!("woo-{id}"),
-            };
-            let derived = self.derive(&normalize_sku(text), row);
-            self.warnings.add(row, kind, original.unwrap_or(&derived));
-            sku = derived;
+        // A parent without variations is not in the index yet.
+        let known = self.index.skus.entry(hash(&sku));
+        identity.claim = match *known.or_insert((row.place.0, false)) {
+            _ if problem.is_some() => Claim::None,
+            (first, false) if first == row.place.0 => Claim::Sole,
+            (first, _) => Claim::Shared(first.into()),
+        };
+        let values = String::from_iter(identity.filled().map(|slot| format!("_{}", slot.value)));
+        let text = match row.text("id") {
+            "" => identity.slug.text.clone() + &values,
+            id => format!("woo-{id}"),
+        };
+        identity.derived = self.derive(&normalize_sku(text), row);
+        if identity.claim != Claim::Sole {
+            let derived = hash(&identity.derived[0]);
+            self.index.skus.insert(derived, (row.place.0, false));
         }
-        patch["sku"] = sku.clone().into();
-        sku
+        clip(&sku, MAX_ATTRIBUTE_TEXT).clone_into(&mut identity.own_sku);
+        // A row of a file without SKUs keeps the stored one.
+        if let Some(kind) = problem.filter(|_| identity.columns.sku || row.get("name").is_some()) {
+            let example = if sku.is_empty() {
+                &identity.derived[0]
+            } else {
+                &sku
+            };
+            self.warnings.add(row, kind, example);
+        }
     }
 
-    /// Makes a free SKU from a text. It ends with a hash if characters were lost, so that `A+` and `A*` differ.
-    fn derive(&mut self, text: &str, row: &Row) -> String {
+    /// Makes two SKUs from a text that the file does not have. They end with a hash if characters were lost, so that `A+` and `A*` differ.
+    fn derive(&self, text: &str, row: &Row) -> [String; 2] {
         let readable = text.replace(' ', "-");
         let is_odd = |c: char| !c.is_alphanumeric() && !"-_.".contains(c);
         let stem = normalize_sku(readable.replace(is_odd, "-"));
-        let (mut sku, mut id) = (stem.clone(), hash(text));
-        let mut is_exact = stem == readable && stem.chars().count() <= MAX_SKU;
-        while !is_exact || self.index.skus.contains_key(&hash(&sku)) {
-            sku = format!("{}-{:08x}", clip(&stem, MAX_SKU - 9), id >> 32);
-            (id, is_exact) = (hash(format!("{id}/{}", row.place.0)), true);
-        }
-        self.index.skus.insert(hash(&sku), true);
-        sku
+        let is_exact = stem == readable && stem.chars().count() <= MAX_SKU;
+        // Only the third and later rows with the same text depend on their numbers.
+        let next = |id: &u64| Some(hash(format!("{id}/{}", row.place.0)));
+        let ids = std::iter::successors(Some(hash(text)), next);
+        let hashed = ids.map(|id| format!("{}-{:08x}", clip(&stem, MAX_SKU - 9), id >> 32));
+        let skus = is_exact.then(|| stem.clone()).into_iter().chain(hashed);
+        let mut free = skus.filter(|sku| !self.index.skus.contains_key(&hash(sku)));
+        std::array::from_fn(|_| free.next().unwrap_or_default())
     }
 
     /// Lists the own image of the variant, and then those of its product.
     fn variant_images(&mut self, product: &Product, row: &Row) -> Vec<ImageLink> {
         let mut own = Vec::new();
-        if !row.is_shopify() && (product.is_orphan || row.place.0 != product.head.place.0) {
+        if !row.is_shopify()
+            && (product.role == Role::Orphan || row.place.0 != product.head.place.0)
+        {
             own = self.images(row);
         }
         if let Some(image) = self.image(row, row.text("variant_image"), "") {

@@ -58,5 +58,5 @@ pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) 
     let input = std::io::Cursor::new(skus.map(line).collect::<String>());
     let (events, _) = tokio::sync::mpsc::channel(1);
     let import = catalog.import(input, ImportOptions::default(), events);
-    import.await.unwrap()
+    import.await.unwrap().summary
 }

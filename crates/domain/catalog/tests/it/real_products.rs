@@ -95,6 +95,7 @@ async fn import(subject: &Subject, bytes: Vec<u8>) -> stanchion_catalog::ImportS
     )
     .0
     .unwrap()
+    .summary
 }
 
 async fn export(subject: &Subject) -> Vec<u8> {

@@ -6,13 +6,29 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::iter::repeat;
 
-use serde_json::json;
-use stanchion_catalog::shop_file::detect;
+use serde_json::{Value, json};
+use stanchion_catalog::shop_file::{Variant, detect};
 
 use self::checked::read;
 
 const SHOPIFY: &str = include_str!("shop_files/shopify.EUR.csv");
 const WOOCOMMERCE: &str = include_str!("shop_files/woocommerce.USD.csv");
+const GUIDE: &str = include_str!("../../../../../docs/moving.md");
+
+/// Returns the product that a variant creates in an empty catalog, unless an earlier row has its SKU.
+fn created(variant: &Variant) -> Value {
+    variant.edit(None, false).unwrap()
+}
+
+fn describe(variant: &Variant) -> Value {
+    let Variant {
+        line,
+        on_hand,
+        images,
+        ..
+    } = variant;
+    json!({"line": line, "product": created(variant), "on_hand": on_hand, "images": images})
+}
 
 #[test]
 fn each_file_has_the_expected_result() {
@@ -26,7 +42,7 @@ fn each_file_has_the_expected_result() {
         let mut lines = vec![format!("{:?}", detect(&file))];
         if let Ok((products, mut report)) = read(&file, &stem[stem.len() - 3..]) {
             for product in products {
-                lines.extend(product.variants.iter().map(|it| json!(it).to_string()));
+                lines.extend(product.variants.iter().map(|it| describe(it).to_string()));
                 lines.extend(product.bad_rows.iter().map(|it| json!(it).to_string()));
             }
             lines.extend(report.warnings.drain(..).map(|it| json!(it).to_string()));
@@ -42,8 +58,11 @@ fn each_file_has_the_expected_result() {
     for line in include_str!("../../src/shop_file/warnings.txt").lines() {
         let (kind, message) = line.split_once(": ").unwrap();
         assert!(all.contains(message), "no file has the warning {kind}");
-        let guide = include_str!("../../../../../docs/moving.md");
-        assert!(guide.contains(&format!("`{kind}`")), "{kind}");
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+    for line in include_str!("../../src/import/warnings.txt").lines() {
+        let (kind, _) = line.split_once(": ").unwrap();
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
     }
 }
 
@@ -55,10 +74,7 @@ fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
         rows.reverse();
         let file = format!("Handle,Title,Option1 Value,SKU,Price\n{}", rows.join("\n"));
         let (products, _) = read(file.as_bytes(), "EUR").unwrap();
-        let patches = products
-            .iter()
-            .flat_map(|it| &it.variants)
-            .map(|it| &it.patch);
+        let patches = products.iter().flat_map(|it| &it.variants).map(created);
         BTreeSet::from_iter(
             patches.map(|it| format!("{} {} {}", it["sku"], it["slug"], it["price"])),
         )
@@ -73,7 +89,7 @@ fn groups_and_rows_are_bounded() {
     let (parts, report) = read(file.as_bytes(), "EUR").unwrap();
     let variants = parts.iter().flat_map(|it| &it.variants);
     assert_eq!(
-        variants.filter(|it| it.patch["slug"] == "tee").count(),
+        variants.filter(|it| created(it)["slug"] == "tee").count(),
         2_048
     );
     assert_eq!(

@@ -17,7 +17,7 @@ use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
 
-pub(super) use self::outdated::source_of;
+pub(crate) use self::outdated::source_of;
 use self::outdated::{Fate, Outdated, is_same_file, outdated};
 use self::tally::Tally;
 use super::import::failure;

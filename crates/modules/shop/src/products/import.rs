@@ -1,5 +1,7 @@
 //! Imports of NDJSON and of shop files.
 
+mod galleries;
+
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind};
 use std::path::PathBuf;
@@ -8,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use async_trait::async_trait;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use serde_json::Value;
 use stanchion_catalog::shop_file::{self, DETECT_BYTES, Reader, ShopFileError, Variant, Warning};
 use stanchion_catalog::{
     CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure, ImportOptions,
@@ -24,7 +27,7 @@ use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
 use super::Products;
-use crate::images::{ImageUrl, ProductImages, StatedImages};
+use crate::images::StatedImages;
 use crate::{Sales, ShopError};
 
 /// Largest part of an import that is read without a look at the switch `read-only`.
@@ -70,7 +73,7 @@ impl Import {
         let (options, stream) = (input.options, Cursor::new(start).chain(input.stream));
         let refuse = |reason: &str| Err(ImportFailure::Options(reason.to_owned()));
         let currency = match (format, input.currency) {
-            (None, None) if !options.set_stock => {
+            (None, None) if !options.set_stock && !options.change_currency => {
                 let source = Source::Lines(Box::new(stream));
                 return Ok(Self { source, options });
             }
@@ -178,11 +181,7 @@ impl Products {
                         Arc::clone(&target),
                     );
                     let input = StreamReader::new(chunks.map(move |it| target.check().and(it)));
-                    let summary = inner.catalog.import(input, options, events).await;
-                    summary.map(|summary| ImportReport {
-                        summary,
-                        file: None,
-                    })
+                    inner.catalog.import(input, options, events).await
                 }
                 Source::ShopFile(reader) => {
                     let target = Arc::clone(&target);
@@ -195,6 +194,7 @@ impl Products {
             if let Ok(ImportReport {
                 file: Some(file),
                 summary,
+                ..
             }) = &mut outcome
             {
                 file.warnings.append(&mut target.warnings());
@@ -254,7 +254,12 @@ impl ImportTarget for Target {
         Ok(())
     }
 
-    async fn rename(&self, product: &Product, variant: &Variant) -> Result<(), CatalogError> {
+    async fn rename(
+        &self,
+        product: &Product,
+        patch: Value,
+        on_hand: Option<i64>,
+    ) -> Result<(), CatalogError> {
         let (products, old) = (&self.products, &product.sku);
         let row = products.stock().rows(vec![old.clone()]).await?.pop();
         if let Some(current) = row.clone().filter(|row| row.reserved > 0) {
@@ -263,8 +268,8 @@ impl ImportTarget for Target {
         }
         if !self.dry_run {
             // A new option divides the units among several variants, so this one keeps only its part.
-            let options = variant.patch["options"].as_array().map_or(0, Vec::len);
-            if let Some((row, on_hand)) = row.zip(variant.on_hand)
+            let options = patch["options"].as_array().map_or(0, Vec::len);
+            if let Some((row, on_hand)) = row.zip(on_hand)
                 && options > product.options.len()
                 && on_hand < row.on_hand
             {
@@ -277,20 +282,10 @@ impl ImportTarget for Target {
                 let counted = counted.map_err(to_catalog)?;
                 counted.into_iter().flatten().try_for_each(applied)?;
             }
-            let (same_sku, edit) = (
-                Precondition::HasSku(old.clone()),
-                Edit::Patch(variant.patch.clone()),
-            );
+            let (same_sku, edit) = (Precondition::HasSku(old.clone()), Edit::Patch(patch));
             let changed = products.change_product(product.id, &same_sku, Some(edit));
             changed.await.map_err(to_catalog)?;
         }
-        self.warn(Warning {
-            kind: "changed_sku".to_owned(),
-            message: "A variant with this slug and these options had another SKU. It got the new one, with its stock and images.".to_owned(),
-            count: 1,
-            line: variant.line,
-            example: format!("{old} is now {}", variant.sku),
-        });
         Ok(())
     }
 
@@ -336,16 +331,8 @@ impl ImportTarget for Target {
     }
 
     async fn link_images(&self, variants: &[&Variant]) -> Result<(), CatalogError> {
-        let list = |variant: &&Variant| {
-            let images = variant.images.iter().map(|image| ImageUrl {
-                url: image.url.clone(),
-                alt: Some(image.alt.clone()).filter(|alt| !alt.is_empty()),
-            });
-            let (sku, images) = (variant.sku.clone(), images.collect());
-            // A file without images, such as a price list, removes none.
-            (!variant.images.is_empty()).then_some(ProductImages { sku, images })
-        };
-        let lists: Vec<_> = variants.iter().filter_map(list).collect();
+        let (lists, ignored) = galleries::complete(self.products.catalog(), variants).await?;
+        ignored.into_iter().for_each(|warning| self.warn(warning));
         let stated = self.products.state_images(&lists, self.dry_run).await;
         let StatedImages {
             skipped, images, ..

@@ -7,7 +7,7 @@ use stanchion_catalog::NewProduct;
 use stanchion_catalog::shop_file::{Options, Reader, Report, ShopFileError, ShopProduct};
 use stanchion_kernel::Timestamp;
 
-/// Reads a file on 2030-03-17. Panics if a variant with a name and a price is invalid, or conflicts with another one.
+/// Reads a file on 2030-03-17. Panics if a variant with a name and a price is invalid, or has the option values of another one.
 pub(crate) fn read(
     file: &[u8],
     currency: &str,
@@ -21,10 +21,10 @@ pub(crate) fn read(
         .collect();
     let mut taken = HashSet::new();
     for variant in products.iter().flat_map(|it| &it.variants) {
-        assert!(taken.insert(variant.sku.clone()), "{variant:?}");
         assert!(variant.on_hand.is_none_or(|units| units >= 0));
-        let mut document = variant.defaults.clone();
-        json_patch::merge(&mut document, &variant.patch);
+        let document = variant
+            .edit(None, false)
+            .expect("a new product has no other currency");
         if document.get("name").and(document.get("price")).is_some() {
             let new = NewProduct::from_json(document)
                 .unwrap_or_else(|error| panic!("{error:?} in {variant:?}"));

@@ -13,7 +13,8 @@ const NEWLINE = 10;
 const COUNTS = /** @type {const} */ (["created", "updated", "unchanged", "failed"]);
 const IMAGE_STATES = /** @type {const} */ (["present", "waiting", "failed", "removed", "kept"]);
 
-/** @typedef {Record<(typeof COUNTS)[number], number> & { bytes: number, errors: Schemas["BadLine"][] }} Counts */
+/** @typedef {Schemas["ShopFileWarning"]} Warning */
+/** @typedef {Record<(typeof COUNTS)[number], number> & { bytes: number, errors: Schemas["BadLine"][], warnings: Warning[] }} Counts */
 /** @typedef {Counts & { file?: Schemas["ShopFileReport"] | null } & Pick<Schemas["ImportSummary"], "stock" | "images">} Report */
 
 /** Opens the dialog. Closing it stops the import. @param {() => unknown} onImported */
@@ -26,6 +27,7 @@ export function importDialog(onImported) {
     h("p", {}, "Import the product CSV of Shopify or WooCommerce, or a file with one product in JSON on each line."),
     field("Currency", currency, "Only for CSV, which does not name it. For example EUR."),
     can("stock:write") && checkbox("Overwrite the stock of existing SKUs with the quantities in the CSV", { name: "set_stock" }),
+    checkbox("Allow the CSV to change the currency of existing products", { name: "change_currency" }),
     checkbox("Dry run: show the report, and change nothing", { name: "dry_run" }),
     acceptFiles(filePicker("Drop a file here, or choose one", {}, choose), choose),
   );
@@ -40,13 +42,14 @@ export function importDialog(onImported) {
     currency.required = isCsv;
     if (!options.reportValidity()) return;
     const values = valuesOf(options);
-    await start(file, isCsv, { currency: values.currency, set_stock: "set_stock" in values, dry_run: "dry_run" in values });
+    const flags = ["set_stock", "change_currency", "dry_run"].map((name) => [name, name in values]);
+    await start(file, isCsv, { currency: values.currency, ...Object.fromEntries(flags) });
   }
 
   /** @param {File} file @param {boolean} isCsv @param {Query} query */
   async function start(file, isCsv, query) {
     /** @type {Report} */
-    const report = { bytes: 0, created: 0, updated: 0, unchanged: 0, failed: 0, errors: [] };
+    const report = { bytes: 0, created: 0, updated: 0, unchanged: 0, failed: 0, errors: [], warnings: [] };
     const status = h("div", { role: "status" }, notice("info", `Reading ${file.name}. Closing this dialog stops the import.`));
     const progress = h("div", { class: "stack" }, renderReport(report, file));
     fill(content, status, progress);
@@ -80,6 +83,11 @@ async function importFile(file, { isCsv, query, signal }, report, onProgress) {
       if ("summary" in line) {
         for (const count of COUNTS) report[count] += line.summary[count];
         Object.assign(report, { file: line.file, stock: line.summary.stock, images: line.summary.images });
+        for (const warning of [...(line.file?.warnings ?? []), ...(line.warnings ?? [])]) {
+          const known = report.warnings.find(({ kind }) => kind === warning.kind);
+          if (known) known.count += warning.count;
+          else report.warnings.push({ ...warning, line: linesBefore + warning.line });
+        }
         if (line.error) throw new Problem(line.error.status, line.error);
       } else if (report.errors.length < MAX_SHOWN_ERRORS) {
         report.errors.push({ ...line, line: linesBefore + line.line });
@@ -112,19 +120,14 @@ function renderReport(report, file) {
     h("progress", { max: file.size, value: report.bytes || undefined, "aria-label": "Progress" }),
     h("div", { class: "columns narrow" }, counts),
     report.file && renderFindings(report.file, report),
+    report.warnings.length > 0 && renderWarnings(report.warnings),
     report.errors.length > 0 && table(columns, report.errors),
     report.failed > MAX_SHOWN_ERRORS && h("p", { class: "muted" }, `These are the first ${MAX_SHOWN_ERRORS} errors.`),
   ];
 }
 
 /** @param {Schemas["ShopFileReport"]} file @param {Report} report */
-function renderFindings({ format, products, warnings, ignored_columns }, { stock, images }) {
-  /** @type {Columns<Schemas["ShopFileWarning"]>} */
-  const columns = [
-    { title: "Warning", kind: "wide", cell: ({ message }) => message },
-    { title: "Count", cell: ({ count }) => number(count) },
-    { title: "Example", kind: "wide", cell: ({ line, example }) => `Row ${line}${example && `: ${example}`}` },
-  ];
+function renderFindings({ format, products, ignored_columns }, { stock, images }) {
   return [
     facts({
       Format: format === "shopify" ? "Shopify" : "WooCommerce",
@@ -133,8 +136,18 @@ function renderFindings({ format, products, warnings, ignored_columns }, { stock
       Images: images && IMAGE_STATES.map((state) => `${number(images[state])} ${state}`).join(", "),
       "Ignored columns": ignored_columns.join(", ") || undefined,
     }),
-    warnings.length > 0 && table(columns, warnings),
   ];
+}
+
+/** @param {Warning[]} warnings */
+function renderWarnings(warnings) {
+  /** @type {Columns<Warning>} */
+  const columns = [
+    { title: "Warning", kind: "wide", cell: ({ message }) => message },
+    { title: "Count", cell: ({ count }) => number(count) },
+    { title: "Example", kind: "wide", cell: ({ line, example }) => `Row ${line}${example && `: ${example}`}` },
+  ];
+  return table(columns, warnings);
 }
 
 /** @param {Schemas["Reason"]} reason */

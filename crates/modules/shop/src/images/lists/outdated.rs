@@ -11,7 +11,7 @@ use stanchion_media::ContentHash;
 const FILE_CHARS: usize = 8;
 
 /// Returns the hash under which a URL is stored.
-pub(in crate::images) fn source_of(url: &str) -> String {
+pub(crate) fn source_of(url: &str) -> String {
     let hash = |text: &str| ContentHash::of(text.as_bytes()).to_string();
     let file = url.split_once('?').map_or(url, |(file, _)| file);
     [&hash(file)[..FILE_CHARS], &hash(url)[..32]].concat()

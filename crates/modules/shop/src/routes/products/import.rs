@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use serde::Serialize;
-use stanchion_catalog::shop_file::Report;
+use stanchion_catalog::shop_file::{Report, Warning};
 use stanchion_catalog::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportSummary,
 };
@@ -47,6 +47,9 @@ pub(crate) enum ImportLine {
     End {
         /// Counts of the import.
         summary: ImportSummary,
+        /// Findings from the comparison with the stored products, such as a change of status or a tenfold price.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        warnings: Option<Vec<Warning>>,
         /// Findings about a CSV file.
         #[serde(skip_serializing_if = "Option::is_none")]
         file: Option<Report>,
@@ -85,6 +88,8 @@ type Outcome = Result<ImportReport, ImportError>;
         ("currency" = Option<String>, Query, description = "CSV, required: ISO 4217 code of the prices"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether quantities also apply to SKUs that exist already. It needs \
             the scope `stock:write`"),
+        ("change_currency" = Option<bool>, Query, description = "CSV: whether stored products may get another currency. By default, \
+            their rows are rejected"),
         ("dry_run" = Option<bool>, Query, description = "Whether to report without writing"),
     ),
     responses(
@@ -143,11 +148,13 @@ pub(crate) async fn import_products(
 fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Problem> {
     let (mut replace, mut allow_duplicates, mut set_stock, mut dry_run, mut currency) =
         Default::default();
+    let mut change_currency = None;
     for (name, value) in parameters {
         match name.as_str() {
             "replace" => once(&mut replace, &name, boolean(&name, &value)?)?,
             "allow_duplicates" => once(&mut allow_duplicates, &name, boolean(&name, &value)?)?,
             "set_stock" => once(&mut set_stock, &name, boolean(&name, &value)?)?,
+            "change_currency" => once(&mut change_currency, &name, boolean(&name, &value)?)?,
             "dry_run" => once(&mut dry_run, &name, boolean(&name, &value)?)?,
             "currency" => once(&mut currency, &name, value)?,
             _ => return Err(unknown(&name)),
@@ -157,6 +164,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Probl
         replace: replace.unwrap_or_default(),
         allow_duplicates: allow_duplicates.unwrap_or_default(),
         set_stock: set_stock.unwrap_or_default(),
+        change_currency: change_currency.unwrap_or_default(),
         dry_run: dry_run.unwrap_or_default(),
     };
     Ok((options, currency))
@@ -185,13 +193,15 @@ async fn finished(import: AbortOnDropHandle<Outcome>) -> Outcome {
 
 fn end(outcome: Outcome) -> ImportLine {
     match outcome {
-        Ok(ImportReport { summary, file }) => ImportLine::End {
-            summary,
-            file,
+        Ok(report) => ImportLine::End {
+            summary: report.summary,
+            warnings: Some(report.warnings).filter(|it| !it.is_empty()),
+            file: report.file,
             error: None,
         },
         Err(error) => ImportLine::End {
             summary: error.committed,
+            warnings: None,
             file: None,
             error: Some(problem(&error.cause).into()),
         },

@@ -1,0 +1,220 @@
+//! Decides which stored variant each row of a shop file describes, and with that its SKU and its slug.
+//!
+//! A SKU belongs to its present owner. A row that has no SKU, or that of another variant, is identified by its slug and its option values.
+//! A row that could be several variants is rejected.
+
+mod group;
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use self::group::{Group, TAKEN};
+use super::stored::{self, Groups, Owners, Stored};
+use super::variants::FileImport;
+use crate::backend::Upserted;
+use crate::model::reject;
+use crate::shop_file::{Claim, Role, SHOP_ID, Variant, Warnings};
+use crate::upsert::Outcome;
+use crate::{Catalog, CatalogError, Product};
+
+/// The rows of a product, and the stored variants with its slug.
+pub(super) type Listed = (Range<usize>, Vec<Product>);
+
+/// Gives each row its final SKU and slug. A row that must not be written gets its outcome.
+pub(super) async fn apply(
+    catalog: &Catalog,
+    file: &FileImport,
+    variants: &mut [Variant],
+    outcomes: &mut [Option<Outcome>],
+    warnings: &mut Warnings,
+) -> Result<Vec<Listed>, CatalogError> {
+    let (mut ranges, mut start) = (Vec::new(), 0);
+    for rows in variants.chunk_by(|a, b| a.identity.slug.text == b.identity.slug.text) {
+        ranges.push(start..start + rows.len());
+        start += rows.len();
+    }
+    let owners = stored::owners(catalog, variants).await?;
+    for range in &ranges {
+        keep_slug(&mut variants[range.clone()], &owners);
+    }
+    let groups = stored::groups(catalog, variants).await?;
+    let mut listed = Vec::new();
+    for range in ranges {
+        let (rows, outcomes) = (&mut variants[range.clone()], &mut outcomes[range.clone()]);
+        let namesakes = choose_slug(rows, &groups);
+        let first = &rows[0].identity;
+        let has_slug = first.columns.slug || rows[0].patch.get("name").is_some();
+        let products = groups.get(&first.slug.text).filter(|_| has_slug);
+        let products = products.cloned().unwrap_or_default();
+        let members = Vec::from_iter(products.iter().map(Stored::new));
+        if is_stray_parent(&rows[0], &owners, &namesakes) {
+            warnings.add_line(rows[0].line, "no_variants", &rows[0].sku);
+            (rows[0].on_hand, rows[0].images) = (None, Vec::new());
+            outcomes[0] = Some(Ok(Upserted::Unchanged));
+            continue;
+        }
+        let group = Group::new(rows, &members, &namesakes, &owners, file);
+        let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
+        let (is_whole, sets_options) = (group.is_whole(&skus), group.sets_options);
+        let mut position = members.iter().map(|it| it.position).max().unwrap_or(0);
+        for ((row, outcome), sku) in rows.iter_mut().zip(outcomes).zip(skus) {
+            match sku {
+                Ok(sku) => {
+                    warn_of_shared_sku(row, &sku, &owners, warnings);
+                    let member = || members.iter().find(|it| it.sku == sku);
+                    let stored = owners.get(&sku).or_else(member);
+                    row.sku = sku;
+                    row.matched.sets_options = sets_options;
+                    accept(row, stored, is_whole, warnings);
+                }
+                Err(reason) => *outcome = Some(Err(unmatched(reason))),
+            }
+            if row.matched.is_new && !row.matched.sets_position {
+                position += 1;
+                row.identity.position = position;
+            }
+        }
+        listed.push((range, products));
+    }
+    reject_repeated_skus(variants, outcomes);
+    Ok(listed)
+}
+
+/// Checks that no other product has taken the SKU of a new variant since it was matched.
+pub(super) fn check_owner(row: &Variant, current: Option<&Product>) -> Result<(), CatalogError> {
+    let is_other = |it: &Product| it.slug.as_ref() != Some(&row.identity.slug.text);
+    match row.matched.is_new && current.is_some_and(is_other) {
+        true => Err(unmatched(TAKEN)),
+        false => Ok(()),
+    }
+}
+
+fn unmatched(reason: &str) -> CatalogError {
+    let mut errors = Vec::new();
+    let message = format!("cannot be matched safely, because {reason}");
+    reject(&mut errors, "/sku", &message);
+    CatalogError::Invalid(errors)
+}
+
+/// Returns the ID of the row's product in WooCommerce.
+fn shop_id(row: &Variant) -> Option<&str> {
+    row.patch["private_attributes"][SHOP_ID].as_str()
+}
+
+/// Keeps the stored slug of a WooCommerce product while its name stays, because the file has no slugs.
+fn keep_slug(rows: &mut [Variant], owners: &Owners) {
+    let kept = rows.iter().find_map(|row| {
+        let owner = owners.get(&row.sku)?;
+        let is_same = match owner.shop_id.as_deref().zip(shop_id(row)) {
+            Some((stored, listed)) => stored == listed,
+            None => !matches!(row.identity.claim, Claim::Shared(_)),
+        };
+        let is_kept = is_same && !row.identity.is_shopify() && row.patch["name"] == *owner.name;
+        owner.slug.as_ref().filter(|_| is_kept)
+    });
+    if let Some(kept) = kept {
+        for row in rows {
+            row.identity.slug.text.clone_from(kept);
+        }
+    }
+}
+
+/// Keeps a WooCommerce product apart from others with its name. Returns the stored variants of all slugs that this name can have.
+fn choose_slug(rows: &mut [Variant], groups: &Groups) -> Vec<Stored> {
+    let slug = rows[0].identity.slug.clone();
+    if slug.plain.is_none() {
+        return Vec::new();
+    }
+    let mut slugs = vec![&slug.text];
+    slugs.extend(
+        slug.plain
+            .iter()
+            .chain(&slug.second)
+            .filter(|it| **it != slug.text),
+    );
+    let products = slugs.into_iter().filter_map(|it| groups.get(it)).flatten();
+    let namesakes = Vec::from_iter(products.map(Stored::new));
+    let is_own = |it: &&Stored| match it.shop_id.as_deref().zip(shop_id(&rows[0])) {
+        Some((stored, listed)) if stored == listed => true,
+        ids => rows.iter().any(|row| {
+            let is_shared = matches!(row.identity.claim, Claim::Shared(_));
+            row.sku == it.sku
+                && (!is_shared || (ids.is_none() && it.slug == Some(slug.text.clone())))
+        }),
+    };
+    let own = namesakes.iter().find(is_own).and_then(|it| it.slug.clone());
+    let second = slug.second.filter(|_| groups.contains_key(&slug.text));
+    if let Some(chosen) = own.or(second) {
+        for row in rows {
+            row.identity.slug.text.clone_from(&chosen);
+        }
+    }
+    namesakes
+}
+
+/// Whether a row without variants may belong to a stored product, which it must not join as a further variant.
+fn is_stray_parent(row: &Variant, owners: &Owners, namesakes: &[Stored]) -> bool {
+    let may_be_own = |it: &Stored| {
+        let ids = it.shop_id.as_deref().zip(shop_id(row));
+        ids.is_none_or(|(stored, listed)| stored == listed)
+    };
+    let lacks_name = row.patch.get("name").or(row.defaults.get("name")).is_none();
+    let is_stray = lacks_name || namesakes.iter().any(may_be_own);
+    row.identity.role == Role::Parent
+        && (row.identity.is_shopify() || (is_stray && !owners.contains_key(&row.sku)))
+}
+
+fn warn_of_shared_sku(row: &Variant, sku: &str, owners: &Owners, warnings: &mut Warnings) {
+    let (own, slug) = (&row.identity.own_sku, &row.identity.slug.text);
+    if row.identity.claim == Claim::None || sku == own {
+        return;
+    }
+    let owner = match (owners.get(own), row.identity.claim) {
+        (Some(owner), _) => owner.slug.as_ref().unwrap_or(&owner.name).clone(),
+        (None, Claim::Shared(first)) => format!("row {first}"),
+        (None, _) => "no product".to_owned(),
+    };
+    let example = format!("{own} belongs to {owner}, so {slug} has the SKU {sku}");
+    warnings.add_line(row.line, "shared_sku", &example);
+}
+
+/// Limits a row to the fields that it can give its `stored` variant. A product `is_whole` if the file has all of its stored variants.
+fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: &mut Warnings) {
+    let identity = &row.identity;
+    let mut warn = |kind| warnings.add_line(row.line, kind, &row.sku);
+    let is_variation = stored.is_some_and(|it| !it.names.is_empty() || it.position > 1);
+    let is_detached = match identity.role {
+        Role::Orphan => true,
+        Role::Unknown if identity.is_shopify() => !is_whole,
+        Role::Unknown => is_variation,
+        Role::Variant | Role::Parent => false,
+    };
+    if is_detached && identity.role == Role::Unknown && identity.columns.product {
+        warn("unknown_parent");
+    }
+    if row.has_high_sale_price(stored.map(|it| it.regular_price)) {
+        warn("high_sale_price");
+    }
+    if !is_whole && row.has_share() {
+        warn("partial_stock");
+        row.on_hand = None;
+    }
+    row.matched.is_new = stored.is_none();
+    row.matched.is_detached = is_detached;
+    row.matched.sets_position = row.matched.sets_options && is_whole && identity.columns.position;
+    row.image_columns.has_gallery &= !is_detached;
+}
+
+/// Rejects all rows that were matched with the same variant.
+fn reject_repeated_skus(variants: &[Variant], outcomes: &mut [Option<Outcome>]) {
+    let mut rows: HashMap<&str, Vec<usize>> = HashMap::new();
+    for (at, variant) in variants.iter().enumerate() {
+        if outcomes[at].is_none() {
+            rows.entry(&variant.sku).or_default().push(at);
+        }
+    }
+    let reason = "another row fits the same variant: add SKUs and all option columns";
+    for at in rows.into_values().filter(|it| it.len() > 1).flatten() {
+        outcomes[at] = Some(Err(unmatched(reason)));
+    }
+}

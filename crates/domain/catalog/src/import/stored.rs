@@ -1,0 +1,81 @@
+//! Reads the stored products that the rows of a batch can describe.
+
+use std::collections::{BTreeSet, HashMap};
+
+use serde_json::{Value, json};
+
+use crate::shop_file::{ORIGINAL_SKU, OptionValues, SHOP_ID, Variant};
+use crate::upsert::MAX_BYTES;
+use crate::{Catalog, CatalogError, Product};
+
+/// The fields of a stored product that rows are compared with.
+pub(super) struct Stored {
+    pub sku: String,
+    pub name: String,
+    pub slug: Option<String>,
+    /// Names of the options in their order.
+    pub names: Vec<String>,
+    pub options: OptionValues,
+    pub position: i64,
+    /// The price without a sale.
+    pub regular_price: i64,
+    pub original_sku: Option<String>,
+    pub shop_id: Option<String>,
+}
+
+impl Stored {
+    pub(super) fn new(product: &Product) -> Self {
+        let attributes = json!(product.attributes);
+        let private = json!(product.private_attributes.reveal());
+        let text = |value: &Value| value.as_str().map_or(value.to_string(), str::to_owned);
+        let option = |name: &String| (name.clone(), text(&attributes[name]));
+        let crossed_out = product.compare_at_amount.unwrap_or(0);
+        Self {
+            sku: product.sku.clone(),
+            name: product.name.clone(),
+            slug: product.slug.clone(),
+            names: product.options.clone(),
+            options: product.options.iter().map(option).collect(),
+            position: product.position.unwrap_or(0),
+            regular_price: product.price.amount.max(crossed_out),
+            original_sku: attributes.get(ORIGINAL_SKU).map(text),
+            shop_id: private.get(SHOP_ID).map(text),
+        }
+    }
+}
+
+/// Stored products by SKU.
+pub(super) type Owners = HashMap<String, Stored>;
+/// Stored products by slug.
+pub(super) type Groups = HashMap<String, Vec<Product>>;
+
+/// Reads the owners of all SKUs that the rows can get.
+pub(super) async fn owners(catalog: &Catalog, rows: &[Variant]) -> Result<Owners, CatalogError> {
+    let skus = rows
+        .iter()
+        .flat_map(|row| row.identity.derived.iter().chain([&row.sku]));
+    let skus = Vec::from_iter(BTreeSet::from_iter(skus.map(String::as_str)));
+    let (mut owners, mut rest, mut most) = (Owners::new(), &skus[..], skus.len());
+    while !rest.is_empty() {
+        let next = &rest[..most.min(rest.len())];
+        let found = catalog.backend().products_by_sku(next, MAX_BYTES).await?;
+        (rest, most) = (&rest[found.len()..], 2 * found.len());
+        let found = found.iter().flatten();
+        owners.extend(found.map(|it| (it.sku.clone(), Stored::new(it))));
+    }
+    Ok(owners)
+}
+
+/// Reads the variants of all slugs that the rows can get.
+pub(super) async fn groups(catalog: &Catalog, rows: &[Variant]) -> Result<Groups, CatalogError> {
+    let slugs = rows.iter().map(|row| &row.identity.slug);
+    let slugs = slugs.flat_map(|it| it.plain.iter().chain(&it.second).chain([&it.text]));
+    let slugs = Vec::from_iter(BTreeSet::from_iter(slugs.map(String::as_str)));
+    let mut groups = Groups::new();
+    // The backend includes unreadable variants, which would otherwise be created a second time.
+    for product in catalog.backend().variants(&slugs).await? {
+        let slug = product.slug.clone().unwrap_or_default();
+        groups.entry(slug).or_default().push(product);
+    }
+    Ok(groups)
+}

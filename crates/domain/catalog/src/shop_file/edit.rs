@@ -1,0 +1,428 @@
+//! Turns a row into the edit of a stored or a new product.
+//!
+//! Some of our fields come from several columns, of which a file may have only one. The others are then taken from the stored product.
+//! Where its fields do not show them, a private attribute does: a draft, for example, does not show which column has hidden it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use super::Variant;
+use super::identity::Role;
+use super::product::UNCATEGORIZED;
+use super::values::clip;
+use crate::model::{MAX_DESCRIPTION, reject};
+use crate::{CatalogError, Product, Status};
+
+/// Attribute with the SKU cell of a variant that has a derived SKU.
+pub(crate) const ORIGINAL_SKU: &str = "original_sku";
+/// Private attribute with the columns that keep a product from being active.
+const HIDDEN_BY: &str = "hidden_by";
+/// Private attribute with the columns that turn `track_stock` off.
+const UNTRACKED_BY: &str = "untracked_by";
+/// Private attribute with a sale price whose dates did not include the day of its import.
+const INACTIVE_SALE: &str = "inactive_sale_price";
+/// Private attribute that names the paragraphs of the description.
+const DESCRIPTION_PARTS: &str = "description_parts";
+const PARTS: [&str; 3] = ["short", "long", "variation"];
+
+/// Columns that can each turn a field off, and whether they do. A missing column or an empty cell has no entry.
+pub(super) type Vetoes = BTreeMap<&'static str, bool>;
+
+/// The cells of a row that give a field only together with other columns.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Cells {
+    pub(super) prices: Prices,
+    pub(super) hidden: Vetoes,
+    pub(super) is_archived: bool,
+    pub(super) stock: StockCells,
+    /// Whether each of the [`PARTS`] is in the description of the patch; `None` if its column is missing.
+    pub(super) description: [Option<bool>; 3],
+    /// Whether the category of the patch is Shopify's product category, in a file without the type.
+    pub(super) lacks_type: bool,
+    /// Attributes of the patch whose visibility the file does not give.
+    pub(super) unplaced: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Prices {
+    pub currency: String,
+    pub has_column: bool,
+    /// The price of Shopify, or the regular price of WooCommerce.
+    pub regular: Option<i64>,
+    pub compare_at: Cell,
+    pub sale: Cell,
+    /// Whether the sale applies today; `None` if that depends on a missing column.
+    pub is_sale_today: Option<bool>,
+}
+
+/// An optional amount.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Cell {
+    /// The column is missing, or the value is invalid.
+    #[default]
+    Unknown,
+    Empty,
+    Amount(i64),
+}
+
+impl Cell {
+    pub(super) fn or(self, stored: Option<i64>) -> Option<i64> {
+        match self {
+            Self::Unknown => stored,
+            Self::Empty => None,
+            Self::Amount(amount) => Some(amount),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct StockCells {
+    pub untracked: Vetoes,
+    /// Whether a new product is untracked, although the row does not say so clearly enough to change a stored one.
+    pub starts_untracked: bool,
+    pub source: QuantitySource,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum QuantitySource {
+    #[default]
+    None,
+    Row,
+    Parent,
+}
+
+/// The result of comparing a row with the stored products.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
+pub(crate) struct Match {
+    /// Whether no product had the SKU.
+    pub is_new: bool,
+    /// Whether the row replaces the options of a stored variant.
+    pub sets_options: bool,
+    /// Whether the row replaces the position of a stored variant.
+    pub sets_position: bool,
+    /// Whether the file lacks the fields that the variant has from its product.
+    pub is_detached: bool,
+}
+
+impl Variant {
+    /// Returns the JSON Merge Patch that applies the row to a stored product, or that creates one from `{}`.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`] if the row has amounts in another currency than `current`, unless `change_currency` allows that.
+    pub fn edit(
+        &self,
+        current: Option<&Product>,
+        change_currency: bool,
+    ) -> Result<Value, CatalogError> {
+        let (mut patch, mut cells) = (self.patch.clone(), self.cells.clone());
+        let private = json!(current.and_then(|it| it.private_attributes.reveal()));
+        if let Some(current) = current {
+            if self.matched.is_detached {
+                self.detach(&mut patch, &mut cells);
+            }
+            cells.keep_category(current, &mut patch);
+            cells.keep_visibility(&private, &mut patch);
+        }
+        let is_priced = self.price(current, change_currency, &private, &mut patch)?;
+        self.status(current, is_priced, &private, &mut cells, &mut patch);
+        cells.track_stock(current, &private, &mut patch);
+        cells.describe(current, &private, &mut patch);
+        self.place(current, &mut patch);
+        if current.is_some() {
+            return Ok(patch);
+        }
+        let mut new = self.defaults.clone();
+        json_patch::merge(&mut new, &patch);
+        Ok(new)
+    }
+
+    /// Whether `on_hand` is this row's part of a quantity that all variations share.
+    pub(crate) fn has_share(&self) -> bool {
+        self.cells.stock.source == QuantitySource::Parent
+    }
+
+    /// Whether the file has a price column, and the row has no price.
+    pub(crate) fn lacks_price(&self) -> bool {
+        let prices = &self.cells.prices;
+        prices.has_column && prices.sale.or(None).or(prices.regular).is_none()
+    }
+
+    /// Whether the sale price is of no effect, because it is above the regular price of the row or of the stored product.
+    pub(crate) fn has_high_sale_price(&self, stored: Option<i64>) -> bool {
+        let prices = &self.cells.prices;
+        let regular = prices.regular.or(stored.filter(|it| *it > 0));
+        regular.is_some() && prices.sale.or(None) > regular
+    }
+
+    /// Removes all that a variant has from its product. An empty cell of a variation means "as the parent".
+    fn detach(&self, patch: &mut Value, cells: &mut Cells) {
+        let (all, is_shopify) = (patch.take(), self.identity.is_shopify());
+        let is_own = |value: &&Value| is_shopify || !value.is_null();
+        *patch = json!({});
+        if let Some(barcode) = all.get("barcode") {
+            patch["barcode"] = barcode.clone();
+        }
+        if let Some(weight) = all.get("weight_grams").filter(is_own) {
+            patch["weight_grams"] = weight.clone();
+        }
+        if let Some(cost) = all["private_attributes"].get("cost").filter(is_own) {
+            patch["private_attributes"]["cost"] = cost.clone();
+        }
+        cells.hidden.retain(|_, is_hidden| *is_hidden);
+        (cells.lacks_type, cells.unplaced) = (false, Vec::new());
+        if !is_shopify && cells.stock.source == QuantitySource::None {
+            let untracked = &mut cells.stock.untracked;
+            untracked.retain(|column, is_off| *column == "tracker" && !*is_off);
+        }
+    }
+
+    /// Sets the price and the crossed-out price. Returns whether the product has a price, which a stored 0 may only stand in for.
+    fn price(
+        &self,
+        current: Option<&Product>,
+        change_currency: bool,
+        private: &Value,
+        patch: &mut Value,
+    ) -> Result<bool, CatalogError> {
+        let prices = &self.cells.prices;
+        let has_cost = patch["private_attributes"]["cost"].is_number();
+        let stored = prices.base(current, has_cost, change_currency)?;
+        let old = stored.map(|it| it.price.amount).filter(|it| *it > 0);
+        let old_crossed_out = stored.and_then(|it| it.compare_at_amount);
+        let (amount, crossed_out) = if self.identity.is_shopify() {
+            let crossed_out = prices.compare_at.or(old_crossed_out);
+            (prices.regular.or(old), crossed_out)
+        } else {
+            let was_on_sale = old_crossed_out > stored.map(|it| it.price.amount);
+            let old_sale = stored.filter(|_| was_on_sale).map(|it| it.price.amount);
+            let regular = prices.regular.or(old_crossed_out.max(old));
+            let sale = prices.sale_today(old_sale, private, patch);
+            let sale = sale.filter(|it| regular.is_none() || Some(*it) < regular);
+            (sale.or(regular), regular)
+        };
+        let is_stated = prices.regular.is_some()
+            || [prices.sale, prices.compare_at] != [Cell::Unknown; 2]
+            || (current.is_none() && prices.has_column);
+        if is_stated {
+            if amount.is_some() || prices.has_column || stored.is_some() {
+                let currency = stored.map_or(&prices.currency, |it| &it.price.currency);
+                patch["price"] = json!({"amount": amount.unwrap_or(0), "currency": currency});
+            }
+            patch["compare_at_amount"] = json!(crossed_out.filter(|it| *it > amount.unwrap_or(0)));
+        }
+        Ok(amount.is_some())
+    }
+
+    fn status(
+        &self,
+        current: Option<&Product>,
+        is_priced: bool,
+        private: &Value,
+        cells: &mut Cells,
+        patch: &mut Value,
+    ) {
+        let old = current.map_or(Status::Active, |it| it.status);
+        let is_shopify = self.identity.is_shopify();
+        let main = if is_shopify { "status" } else { "published" };
+        if current.is_some() && cells.hidden.is_empty() {
+            return;
+        }
+        let is_archived = match cells.hidden.get("status") {
+            Some(_) => cells.is_archived,
+            None => old == Status::Archived,
+        };
+        if old == Status::Archived || (current.is_none() && self.identity.role == Role::Orphan) {
+            let is_off = cells.hidden.entry(main).or_insert(true);
+            *is_off |= current.is_none();
+        }
+        if is_priced || current.is_none() {
+            cells.hidden.insert("price", !is_priced);
+        }
+        let recorded = (old != Status::Active).then_some(&private[HIDDEN_BY]);
+        let record = &mut patch["private_attributes"][HIDDEN_BY];
+        let status = match is_off(&cells.hidden, main, recorded, record) {
+            false => Status::Active,
+            true if is_archived => Status::Archived,
+            true => Status::Draft,
+        };
+        patch["status"] = status.as_str().into();
+    }
+
+    /// Sets the SKU, the slug, the position and the options.
+    fn place(&self, current: Option<&Product>, patch: &mut Value) {
+        let (identity, is_new) = (&self.identity, current.is_none());
+        patch["sku"] = self.sku.clone().into();
+        if current.is_none_or(|it| it.sku != self.sku) {
+            let original = Some(&identity.own_sku).filter(|it| !it.is_empty() && **it != self.sku);
+            patch["attributes"][ORIGINAL_SKU] = json!(original);
+        }
+        if is_new || (identity.slug.is_stated && !self.matched.is_detached) {
+            patch["slug"] = identity.slug.text.clone().into();
+        }
+        if is_new || self.matched.sets_position {
+            patch["position"] = identity.position.into();
+        }
+        let old = current.iter().flat_map(|it| &it.options);
+        if !is_new && !self.matched.sets_options {
+            // The row of a parent lists the values of all its variations.
+            if let Some(Value::Object(attributes)) = patch.get_mut("attributes") {
+                attributes.retain(|name, _| old.clone().all(|option| option != name));
+            }
+            return;
+        }
+        for name in old {
+            let _null_if_missing = &mut patch["attributes"][name];
+        }
+        for slot in identity.filled() {
+            patch["attributes"][&slot.name] = slot.value.clone().into();
+        }
+        let options = identity.filled().filter(|_| !identity.is_duplicate);
+        patch["options"] = options.map(|slot| slot.name.clone()).collect();
+    }
+}
+
+impl Prices {
+    /// Returns the stored product if its amounts can stand in for missing cells.
+    fn base<'a>(
+        &self,
+        current: Option<&'a Product>,
+        has_cost: bool,
+        change_currency: bool,
+    ) -> Result<Option<&'a Product>, CatalogError> {
+        let others = self.sale.or(None).or(self.compare_at.or(None));
+        let has_amounts = has_cost || self.regular.or(others).is_some();
+        let Some(other) = current.filter(|it| has_amounts && it.price.currency != self.currency)
+        else {
+            return Ok(current);
+        };
+        let next_step = match (change_currency, self.regular) {
+            (true, Some(_)) => return Ok(None),
+            (true, None) => "add its price",
+            (false, _) => {
+                "correct the currency, or use `--change-currency` or `change_currency=true`"
+            }
+        };
+        let (old, new, mut errors) = (&other.price.currency, &self.currency, Vec::new());
+        let message = format!("is {new}, but the product is priced in {old}: {next_step}");
+        reject(&mut errors, "/price/currency", &message);
+        Err(CatalogError::Invalid(errors))
+    }
+
+    /// Returns the sale price that applies today, and records one that does not.
+    fn sale_today(&self, old: Option<i64>, private: &Value, patch: &mut Value) -> Option<i64> {
+        if self.sale == Cell::Unknown {
+            return old;
+        }
+        let sale = self.sale.or(None);
+        let is_today = self
+            .is_sale_today
+            .unwrap_or(private[INACTIVE_SALE].as_i64() != sale);
+        patch["private_attributes"][INACTIVE_SALE] = json!(sale.filter(|_| !is_today));
+        sale.filter(|_| is_today)
+    }
+}
+
+impl Cells {
+    fn track_stock(&mut self, current: Option<&Product>, private: &Value, patch: &mut Value) {
+        let vetoes = &mut self.stock.untracked;
+        if current.is_none() && self.stock.starts_untracked {
+            vetoes.insert("tracker", true);
+        }
+        if !vetoes.is_empty() {
+            let was_off = current.is_some_and(|it| !it.track_stock);
+            let recorded = was_off.then_some(&private[UNTRACKED_BY]);
+            let record = &mut patch["private_attributes"][UNTRACKED_BY];
+            let is_tracked = !is_off(vetoes, "tracker", recorded, record);
+            patch["track_stock"] = is_tracked.into();
+        }
+    }
+
+    /// Completes the description with the stored parts whose columns are missing.
+    fn describe(&self, current: Option<&Product>, private: &Value, patch: &mut Value) {
+        let Some(new) = patch["description"].as_str() else {
+            return;
+        };
+        let old = current.map_or("", |it| &it.description);
+        let names = Vec::from_iter(strings(&private[DESCRIPTION_PARTS]));
+        let mut parts = match names.len() == old.split("\n\n").count() {
+            true => split(old, PARTS.map(|name| names.contains(&name))),
+            false => ["", old, ""],
+        };
+        let new = split(new, self.description.map(|it| it == Some(true)));
+        for ((part, new), column) in parts.iter_mut().zip(new).zip(self.description) {
+            *part = if column.is_some() { new } else { *part };
+        }
+        let (text, has_parts) = join_description(parts);
+        let text = clip(&text, MAX_DESCRIPTION).to_owned();
+        let names = PARTS.iter().zip(split(&text, has_parts));
+        let names = Vec::from_iter(names.filter(|it| !it.1.is_empty()).map(|it| *it.0));
+        let is_usual = matches!(names[..], [] | ["long"]);
+        patch["private_attributes"][DESCRIPTION_PARTS] = json!((!is_usual).then_some(names));
+        patch["description"] = text.into();
+    }
+
+    /// Keeps a category that came from Shopify's type, which outranks the product category.
+    fn keep_category(&self, current: &Product, patch: &mut Value) {
+        let old = &current.category;
+        if !self.lacks_type || old == UNCATEGORIZED || patch["category"] == **old {
+            return;
+        }
+        let is_path = old.replace(" / ", "").contains('/');
+        if !is_path || !json!(current.attributes)["product_category"].is_null() {
+            let path = patch.as_object_mut().and_then(|it| it.remove("category"));
+            patch["attributes"]["product_category"] = json!(path.filter(|it| it != UNCATEGORIZED));
+        }
+    }
+
+    /// Keeps private attributes private, unless the file says that they are visible.
+    fn keep_visibility(&self, private: &Value, patch: &mut Value) {
+        for name in self.unplaced.iter().filter(|it| private.get(it).is_some()) {
+            if let Some(value) = patch["attributes"]
+                .as_object_mut()
+                .and_then(|it| it.remove(name))
+            {
+                patch["private_attributes"][name] = value;
+            }
+        }
+    }
+}
+
+/// Tells whether any column turns a field off, and writes these columns to `record`, unless it is only the `main` one.
+///
+/// `recorded` is the earlier record of a field that is off now. It answers for the columns that the file lacks.
+fn is_off(vetoes: &Vetoes, main: &str, recorded: Option<&Value>, record: &mut Value) -> bool {
+    let mut causes = BTreeSet::from_iter(recorded.into_iter().flat_map(strings));
+    if recorded.is_some() && causes.is_empty() {
+        causes.insert(main);
+    }
+    causes.retain(|column| !vetoes.contains_key(*column));
+    causes.extend(vetoes.iter().filter(|it| *it.1).map(|it| *it.0));
+    let is_usual = causes.iter().all(|column| *column == main);
+    *record = json!((!is_usual).then_some(&causes));
+    !causes.is_empty()
+}
+
+fn strings(list: &Value) -> impl Iterator<Item = &str> {
+    let items = list.as_array().into_iter().flatten();
+    items.filter_map(Value::as_str)
+}
+
+/// Joins the [`PARTS`] of a description without the repeated ones, and tells which it contains. No part of a file has an empty line.
+pub(super) fn join_description(mut parts: [&str; 3]) -> (String, [bool; 3]) {
+    if parts[..2].contains(&parts[2]) {
+        parts[2] = "";
+    }
+    if parts[0] == parts[1] {
+        parts[0] = "";
+    }
+    let texts = Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty()));
+    (texts.join("\n\n"), parts.map(|it| !it.is_empty()))
+}
+
+/// Reverses [`join_description`].
+fn split(text: &str, has_parts: [bool; 3]) -> [&str; 3] {
+    let mut texts = text.split("\n\n");
+    has_parts.map(|has| has.then(|| texts.next()).flatten().unwrap_or_default())
+}

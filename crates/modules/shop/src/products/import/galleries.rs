@@ -1,0 +1,66 @@
+//! Completes the image lists of a file that lacks some of the image columns, so that a missing column changes nothing.
+
+use std::collections::HashMap;
+
+use stanchion_catalog::shop_file::{Variant, Warning};
+use stanchion_catalog::{Catalog, CatalogError, ListedImage};
+
+use crate::images::{ImageUrl, ProductImages, source_of};
+
+/// Returns the image lists that the variants state, and a warning for each image that cannot be placed. A variant without images, as in
+/// a price list, states none.
+pub(super) async fn complete(
+    catalog: &Catalog,
+    variants: &[&Variant],
+) -> Result<(Vec<ProductImages>, Vec<Warning>), CatalogError> {
+    let variants = Vec::from_iter(variants.iter().filter(|it| !it.images.is_empty()));
+    let skus = Vec::from_iter(variants.iter().map(|it| it.sku.as_str()));
+    let stored = catalog.image_lists(None, &skus).await?.into_iter();
+    let stored: HashMap<_, _> = stored.map(|list| (list.sku, list.listed)).collect();
+    let (mut lists, mut warnings) = (Vec::new(), Vec::new());
+    for variant in variants {
+        let (sku, columns) = (variant.sku.clone(), variant.image_columns);
+        let old = stored.get(&sku).map_or(&[][..], Vec::as_slice);
+        let mut images = with_places(variant, old);
+        let is_known = images.iter().all(|(place, _)| place.is_some());
+        if !columns.has_gallery && !old.is_empty() {
+            warnings.extend((!is_known).then(|| missing_gallery(variant)));
+            continue;
+        }
+        // Only the first stored image is missing, which can be the variant's own.
+        let is_rest = images.len() + 1 == old.len() && images.iter().all(|it| it.0 > Some(0));
+        if !columns.has_own && is_rest {
+            continue;
+        }
+        if is_known && !(columns.has_own && columns.has_order) {
+            images.sort_by_key(|(place, _)| *place);
+        }
+        let images = images.into_iter().map(|(_, image)| image).collect();
+        lists.push(ProductImages { sku, images });
+    }
+    Ok((lists, warnings))
+}
+
+/// Returns the images of a variant, each with its index in the stored list.
+fn with_places(variant: &Variant, old: &[ListedImage]) -> Vec<(Option<usize>, ImageUrl)> {
+    let images = variant.images.iter().map(|image| {
+        let (url, source) = (image.url.clone(), source_of(&image.url));
+        let place = old.iter().position(|it| it.source == source);
+        let alt = match variant.image_columns.has_alt {
+            true => Some(image.alt.clone()).filter(|alt| !alt.is_empty()),
+            false => place.and_then(|place| old[place].alt.clone()),
+        };
+        (place, ImageUrl { url, alt })
+    });
+    images.collect()
+}
+
+fn missing_gallery(variant: &Variant) -> Warning {
+    Warning {
+        kind: "missing_gallery".to_owned(),
+        message: "The file has a new image of this variant, but not the images of its product, so the stored ones were kept.".to_owned(),
+        count: 1,
+        line: variant.line,
+        example: variant.sku.clone(),
+    }
+}
