@@ -111,6 +111,46 @@ where
         Ok(cached)
     }
 
+    /// Like [`Cache::get`], but waits only for `max_wait` if [`Cache::get_stale`] has a value for `stale`, and then returns that value.
+    /// The load continues for later callers.
+    ///
+    /// # Errors
+    /// As for [`Cache::get`].
+    pub async fn get_or_stale<F>(
+        &self,
+        key: &K,
+        need: Need,
+        stale: Need,
+        max_wait: Duration,
+        load: impl Fn() -> F,
+    ) -> Result<Cached<V>, Arc<E>>
+    where
+        F: Future<Output = Result<V, E>> + Send + 'static,
+    {
+        if let Some(cached) = self.try_get(key, need, &load) {
+            return Ok(cached);
+        }
+        let inner = &*self.0;
+        let now = inner.clock.monotonic();
+        let entry = inner.table.get(key);
+        if entry.is_some_and(|entry| inner.stale(&entry, now, stale).is_some()) {
+            let fresh = async {
+                // A replaced load is not stored. If each caller replaced a slow one, the stale value would stay, and loads would pile up.
+                if let Some(outcome) = inner.table.outdated_load(key, inner.tolerates(need, now)) {
+                    let _too_old_for_this_caller = finished(outcome).await;
+                }
+                self.get(key, need, &load).await
+            };
+            if let Ok(result) = tokio::time::timeout(max_wait, fresh).await {
+                return result;
+            }
+            if let Some(cached) = self.get_stale(key, stale) {
+                return Ok(cached);
+            }
+        }
+        self.get(key, need, &load).await
+    }
+
     /// Like [`Cache::get`], but returns `None` instead of waiting for a load. `load` is only used for a refresh in the background.
     #[inline]
     pub fn try_get<F>(&self, key: &K, need: Need, load: impl Fn() -> F) -> Option<Cached<V>>
@@ -222,6 +262,22 @@ where
         self.0.table.forget(key);
     }
 
+    /// Like [`Cache::evict`] for the selected entries. It visits all entries, and detaches all loads.
+    pub fn evict_where(&self, is_selected: impl Fn(&K, &V) -> bool) {
+        self.distrust_shared();
+        self.0.table.forget_where(is_selected);
+    }
+
+    /// Outdates all entries without a grace period, after a change that the feed has not delivered yet. From now on they are returned
+    /// only as [`Source::Stale`]. As after [`Cache::evict`], no value in Redis is used until the feed was read again.
+    pub fn make_stale(&self) {
+        self.distrust_shared();
+        let table = &self.0.table;
+        // The change is not older than the last read of the feed.
+        table.forget_all(self.0.feed.read_at().unwrap_or_default());
+        table.end_grace();
+    }
+
     /// Like [`Cache::evict`] for all keys, after unknown changes. No entry remains to be returned as [`Source::Outdated`].
     pub fn forget_all(&self) {
         self.distrust_shared();
@@ -283,9 +339,7 @@ where
             return self.bypass(load()).await;
         }
         let source = |entry: &Entry<V>| inner.source(entry, now, state, Need::Current);
-        // Otherwise frequent changes would replace each slow load with another one, and none would be stored.
-        let tolerates = |changed_at| now.saturating_sub(changed_at) < inner.grace(need);
-        let outcome = match inner.table.begin(key, source, tolerates) {
+        let outcome = match inner.table.begin(key, source, inner.tolerates(need, now)) {
             Begun::Found(entry, source) => return Ok(cached(entry, source)),
             Begun::Joined(outcome) => outcome,
             Begun::Registered(registered) => {
@@ -340,7 +394,10 @@ where
             (FeedState::Stale(_), Some(_)) => self.stale(entry, now, need),
             (FeedState::Current, _) if now >= entry.expires_at => None,
             (FeedState::Current, None) => Some(Source::Hit),
-            (FeedState::Current, Some(age)) => (age < self.grace(need)).then_some(Source::Outdated),
+            (FeedState::Current, Some(age)) => {
+                let is_in_grace = age < self.grace(need) && self.table.has_grace(entry.epoch);
+                is_in_grace.then_some(Source::Outdated)
+            }
         }
     }
 
@@ -369,6 +426,13 @@ where
             Need::Recent => self.config.max_outdated,
             Need::Within(grace) => grace,
         }
+    }
+
+    /// Whether a caller joins a load that a change at some time has outdated. Otherwise frequent changes would replace each slow load
+    /// with another one, and none would be stored.
+    fn tolerates(&self, need: Need, now: Duration) -> impl Fn(Duration) -> bool + use<K, V, E> {
+        let grace = self.grace(need);
+        move |changed_at| now.saturating_sub(changed_at) < grace
     }
 
     /// Whether an entry is loaded again before it expires. The probability increases towards the expiry, and with the duration of

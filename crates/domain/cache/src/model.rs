@@ -43,8 +43,8 @@ pub enum Source {
     Hit,
     /// An entry that a change may have outdated, within the grace period of the caller's [`Need`].
     Outdated,
-    /// An entry that may be outdated, because the change feed or the database cannot be read. Contains the time by which it
-    /// can be behind: since the change that outdated it, or since the last successful read of the feed.
+    /// An entry that may be outdated, because the change feed or the database cannot be read, or a load is slow. Contains the time by
+    /// which it can be behind: since the change that outdated it, or since the last successful read of the feed.
     Stale(Duration),
     /// Redis, with all changes that this process knows.
     Shared,

@@ -66,6 +66,8 @@ pub(crate) struct Table<K, V, E> {
     entries: Cache<K, Entry<V>, Weigh<K, V>>,
     loads: Mutex<Loads<K, V, E>>,
     epoch: AtomicU64,
+    /// Entries and loads of earlier epochs have no grace period.
+    grace_from: AtomicU64,
     /// Recent epochs with the time of their end, in ascending order. It has its own lock, because [`Table::begin`] reads it.
     ends: Mutex<VecDeque<(u64, Duration)>>,
 }
@@ -93,6 +95,7 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
                 last_id: 0,
             }),
             epoch: AtomicU64::new(0),
+            grace_from: AtomicU64::new(0),
             ends: Mutex::default(),
         }
     }
@@ -115,6 +118,11 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         })
     }
 
+    /// Whether the outdated entries and loads of an epoch have a grace period.
+    pub(crate) fn has_grace(&self, epoch: u64) -> bool {
+        epoch >= self.grace_from.load(Ordering::Acquire)
+    }
+
     /// Number of entries, and their size in bytes.
     pub(crate) fn size(&self) -> (usize, u64) {
         (self.entries.len(), self.entries.weight())
@@ -135,11 +143,24 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
             return Begun::Found(entry, source);
         }
         match loads.by_key.get(key) {
-            Some(load) if self.outdated_at(load.epoch).is_none_or(tolerates) => {
-                Begun::Joined(load.outcome.subscribe())
-            }
+            Some(load) if self.can_join(load, tolerates) => Begun::Joined(load.outcome.subscribe()),
             _ => Begun::Registered(loads.register(key, self.epoch())),
         }
+    }
+
+    /// Returns the outcome of the load that [`Table::begin`] would replace.
+    pub(crate) fn outdated_load(
+        &self,
+        key: &K,
+        tolerates: impl Fn(Duration) -> bool,
+    ) -> Option<watch::Receiver<Outcome<V, E>>> {
+        let loads = self.loads();
+        let load = loads.by_key.get(key)?;
+        (!self.can_join(load, tolerates)).then(|| load.outcome.subscribe())
+    }
+
+    fn can_join(&self, load: &Load<V, E>, tolerates: impl Fn(Duration) -> bool) -> bool {
+        self.has_grace(load.epoch) && self.outdated_at(load.epoch).is_none_or(tolerates)
     }
 
     /// Registers a load to replace an entry; `None` if the key is being loaded.
@@ -181,6 +202,13 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.entries.remove(key);
     }
 
+    /// Removes the selected entries. Detaches all loads, because their values are not known yet.
+    pub(crate) fn forget_where(&self, is_selected: impl Fn(&K, &V) -> bool) {
+        self.loads().by_key.clear();
+        self.entries
+            .retain(|key, entry| !is_selected(key, &entry.value));
+    }
+
     /// Outdates all entries and all loads in progress, because of a change at this time.
     pub(crate) fn forget_all(&self, at: Duration) {
         let _loads = self.loads();
@@ -195,6 +223,11 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
             ends.push_back((self.epoch(), at));
         }
         self.epoch.fetch_add(1, Ordering::AcqRel);
+    }
+
+    /// Ends the grace period of all entries and loads that are outdated now.
+    pub(crate) fn end_grace(&self) {
+        self.grace_from.fetch_max(self.epoch(), Ordering::AcqRel);
     }
 
     /// Removes all entries and detaches all loads.

@@ -1,6 +1,7 @@
 mod audit;
 mod codec;
 mod load;
+mod written;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use crate::error::ShopError;
 use crate::problems::{from_catalog, to_problem};
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
+pub use written::Written;
 
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
 pub(crate) const PURGE: &str = "cache";
@@ -45,7 +47,7 @@ pub enum Freshness {
     Recent,
     /// The result contains all changes that this server knows. A list is never stale.
     Known,
-    /// Like `Latest`, but a stale result replaces an error.
+    /// Like `Latest`, but a stale result replaces an error or a long wait.
     LatestOrStale,
     /// The result contains all changes that are committed before the call. It is never stale.
     Latest,
@@ -413,14 +415,12 @@ impl CatalogCache {
 
     /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
     ///
-    /// If the feed cannot be read, it evicts the `written` products and all lists, so that the other products can be served during an
-    /// outage. `None` means that the written products are unknown, and evicts everything.
-    pub async fn apply_write(&self, written: Option<&[Uuid]>) {
+    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products and their groups. Lists and other
+    /// groups stay as stale copies.
+    pub async fn apply_write(&self, written: impl Into<Written>) {
+        let written = written.into();
         if self.follower.catch_up().await.is_err() {
-            match written {
-                Some(ids) => ids.iter().for_each(|id| self.evict(*id)),
-                None => self.forget_all(),
-            }
+            self.evict(&written);
         }
     }
 
@@ -441,13 +441,6 @@ impl CatalogCache {
             ListKey::Group { .. } => &self.groups,
             _ => &self.lists,
         }
-    }
-
-    /// Removes a product, and all lists because any of them may depend on it, without the feed.
-    fn evict(&self, id: Uuid) {
-        self.products.evict(&id);
-        self.lists.forget_all();
-        self.groups.forget_all();
     }
 
     fn forget_all(&self) {

@@ -18,7 +18,9 @@ mod tasks;
 
 pub use audit::audit;
 pub use availability::Availability;
-pub use catalog_cache::{CachedList, CachedProduct, CatalogCache, Freshness, ListKey, json};
+pub use catalog_cache::{
+    CachedList, CachedProduct, CatalogCache, Freshness, ListKey, Written, json,
+};
 pub use error::{ShopError, UnservedLine};
 pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;

@@ -24,7 +24,7 @@ use stanchion_web::Host;
 use stanchion_web::guard::SwitchedOff;
 use stanchion_web::idempotency::{KeyedResponse, run_once};
 
-use crate::catalog_cache::CatalogCache;
+use crate::catalog_cache::{CatalogCache, Written};
 use crate::error::ShopError;
 use crate::settings::ShopSettings;
 use crate::status_cache::StatusCache;
@@ -120,7 +120,7 @@ impl Products {
     /// [`CatalogError::SkuTaken`], errors of the database.
     pub async fn create(&self, new: NewProduct) -> Result<Product, ShopError> {
         let create = async { Ok(self.0.catalog.create(None, new).await?) };
-        self.write(create, |product| Some(product.id)).await
+        self.write(create, |product| Written::from(product)).await
     }
 
     /// Creates a product once for each idempotency key. The result of `respond`, whose body is the product, is stored for retries.
@@ -136,14 +136,17 @@ impl Products {
         #[derive(Deserialize)]
         struct Created {
             id: Uuid,
+            slug: Option<String>,
         }
         let create = async |tx: &mut Tx| respond(&self.0.catalog.create(Some(tx), new).await?);
         // A retry acknowledges the write too, and another server may have made it.
-        let id = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
+        let written = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
             let created = serde_json::from_slice::<Created>(&response.body);
-            created.ok().map(|created| created.id)
+            let (ids, slug) = created.map_or((None, None), |it| (Some(vec![it.id]), it.slug));
+            Written { ids, slug }
         };
-        self.write(run_once(&self.0.host, key, create), id).await
+        self.write(run_once(&self.0.host, key, create), written)
+            .await
     }
 
     /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction.
@@ -165,7 +168,7 @@ impl Products {
             let updated = self.change_product(id, precondition, Some(edit)).await?;
             updated.ok_or_else(|| CatalogError::NotFound.into())
         };
-        self.write(update, |_| Some(id)).await
+        self.write(update, |product| Written::from(product)).await
     }
 
     /// Deletes a product and writes off its stock in the same transaction.
@@ -220,22 +223,16 @@ impl Products {
         Ok(())
     }
 
-    /// Runs a write to the catalog with its rules. `product` names the changed product, which is evicted if the feed cannot be read.
-    pub(crate) async fn write<T>(
+    /// Runs a write to the catalog with its rules. `written` names the changed products, which are evicted if the feed cannot be read.
+    pub(crate) async fn write<T, W: Into<Written>>(
         &self,
         write: impl Future<Output = Result<T, ShopError>>,
-        product: impl FnOnce(&T) -> Option<Uuid>,
+        written: impl FnOnce(&T) -> W,
     ) -> Result<T, ShopError> {
         self.check_writable()?;
         let result = write.await;
         match &result {
-            Ok(written) => {
-                let id = product(written);
-                self.0
-                    .cache
-                    .apply_write(id.as_ref().map(std::slice::from_ref))
-                    .await;
-            }
+            Ok(value) => self.0.cache.apply_write(written(value)).await,
             Err(error) if error.depends_on_state() => self.0.cache.catch_up().await,
             Err(_) => {}
         }

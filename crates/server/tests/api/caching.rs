@@ -1,14 +1,18 @@
 //! The cache under overload and failures, and the headers for browsers and CDNs.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use reqwest::{RequestBuilder, Response};
 use sqlx::{Connection as _, PgConnection};
 use stanchion_guard::{Class, ClientId};
-use stanchion_shop::{CachePolicy, CatalogCache, Freshness, ListKey};
+use stanchion_shop::{CachePolicy, CatalogCache, Freshness, ListKey, ShopError, Source};
 use stanchion_testkit::{Postgres, Process, TempDir, eventually, free_port, hold};
 use stanchion_web::auth::Scope;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
 
 use crate::raw::Raw;
 use crate::world::{Fetch as _, Options, SOON, World, header, problem, product};
@@ -80,7 +84,53 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
     let strict = world.get(LIST).header("cache-control", STRICT);
     problem(strict.fetch().await, "overloaded").await;
     drop(hanging);
-    assert_eq!(world.get(LIST).read_json().await["items"][0]["sku"], "NEW");
+    let is_current = || async { world.get(LIST).read_json().await["items"][0]["sku"] == "NEW" };
+    eventually("the list is loaded again", SOON, is_current).await;
+}
+
+#[tokio::test]
+async fn a_shopper_waits_only_briefly_for_a_slow_list_and_its_load_is_not_wasted() {
+    let world = World::with(options(|it| it.cache.list_ms = 0)).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    wait_for_hit(|| world.get("/v1/categories")).await;
+    // A load returns its number when the test lets it end.
+    let (loads, ends) = (AtomicU32::new(0), Arc::new(Semaphore::new(1)));
+    let load = || {
+        let (number, ends) = (loads.fetch_add(1, Ordering::SeqCst) + 1, Arc::clone(&ends));
+        async move {
+            ends.acquire().await.unwrap().forget();
+            Ok::<_, ShopError>(number.to_string().into())
+        }
+    };
+    let key = ListKey::Products(Default::default());
+    let read = async |freshness| {
+        let list = timeout(SOON, world.cache.list(&key, freshness, None, &load)).await;
+        list.expect("a response in time").unwrap()
+    };
+    assert_eq!(read(Freshness::Recent).await.value.json, "1");
+    for (sku, freshness) in [("A", Freshness::Recent), ("B", Freshness::LatestOrStale)] {
+        world.product(&writer, sku, "active").await;
+        let old = read(freshness).await;
+        assert!(matches!(old.source, Source::Stale(_)), "{old:?}");
+        assert_eq!(old.value.json, "1");
+    }
+    assert_eq!(loads.load(Ordering::SeqCst), 2, "no edit replaces the load");
+    ends.add_permits(1);
+    let is_newer = || async { read(Freshness::Recent).await.value.json == "2" };
+    eventually("the slow load replaces the old list", SOON, is_newer).await;
+
+    for freshness in [Freshness::Known, Freshness::Latest] {
+        world
+            .product(&writer, &format!("{freshness:?}"), "active")
+            .await;
+        let (current, ()) = tokio::join!(read(freshness), async {
+            hold("the load is slow", Duration::from_millis(1_200)).await;
+            // Detached loads wait, too.
+            ends.add_permits(10);
+        });
+        assert_eq!(current.source, Source::Loaded);
+        ends.forget_permits(10);
+    }
 }
 
 #[tokio::test]
@@ -97,7 +147,7 @@ async fn a_caller_is_not_shed_with_the_load_of_another_one() {
                 .unwrap(),
         );
     }
-    let load = || async { Ok::<_, stanchion_shop::ShopError>("[]".into()) };
+    let load = || async { Ok::<_, ShopError>("[]".into()) };
     let key = ListKey::Products(Default::default());
     let mut reads = [(); 2].map(|()| {
         world

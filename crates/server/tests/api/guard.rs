@@ -219,7 +219,8 @@ async fn stale_reads_keep_old_lists_for_readers_only() {
     );
     let end = world.request(Method::DELETE, "/v1/mitigations/old");
     assert_eq!(end.bearer_auth(&key).status().await, 200);
-    assert_eq!(list().read_json().await["items"][0]["sku"], "NEW");
+    let is_current = || async { list().read_json().await["items"][0]["sku"] == "NEW" };
+    eventually("the list is loaded again", SOON, is_current).await;
 }
 
 #[tokio::test]

@@ -234,7 +234,7 @@ async fn a_manual_change_of_a_stock_level_gives_a_new_etag() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn a_write_evicts_only_its_product_and_the_lists_if_the_feed_cannot_be_read() {
+async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
     let database = Postgres::shared().await.empty_database().await;
     let shop = Shop::open(database.url()).await;
     let server = &shop.servers[0];
@@ -251,8 +251,13 @@ async fn a_write_evicts_only_its_product_and_the_lists_if_the_feed_cannot_be_rea
     shop.rename(0, "*", "Renamed").await;
     assert_eq!(status_of(server, &other).await, "stanchion; hit");
     assert_eq!(shop.name(0, &[]).await, "Renamed");
-    let list = server.get("/v1/products").read_json().await;
-    assert!(list.to_string().contains("Renamed"), "{list}");
+    let is_reloaded = || async {
+        let list = server.get("/v1/products").fetch().await;
+        let is_stale = cache_status(&list).ends_with("detail=stale");
+        assert_eq!(list.text().await.unwrap().contains("Renamed"), !is_stale);
+        !is_stale
+    };
+    eventually("the list is loaded again", SOON, is_reloaded).await;
 
     let create = write(Method::POST, "/v1/products").header("idempotency-key", "1");
     let create = create.json(&product("NEW", "active"));
@@ -271,6 +276,58 @@ async fn a_write_evicts_only_its_product_and_the_lists_if_the_feed_cannot_be_rea
     // The server does not know the products of an import.
     import().json(&product("OTHER", "draft")).read_json().await;
     problem(server.get(&other).fetch().await, "not-found").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn an_outage_during_edits_keeps_lists_and_other_groups_as_stale() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let write = async |method, path: &str, body: Value| {
+        let request = server.request(method, path).bearer_auth(&shop.writer);
+        let response = request.header("if-match", "*").json(&body).fetch().await;
+        assert!(response.status().is_success(), "{path}: {response:?}");
+        response.json::<Value>().await.unwrap_or_default()
+    };
+    let create = async |slug: &str| {
+        let mut variant = product(&slug.to_uppercase(), "active");
+        variant["slug"] = slug.into();
+        let created = write(Method::POST, "/v1/products", variant).await;
+        format!("/v1/products/{}", created["id"].as_str().unwrap())
+    };
+    let (other, moved) = (create("other").await, create("left").await);
+    let deleted = create("deleted").await;
+    create("patched").await;
+    let lists = ["/v1/groups/other", "/v1/categories", "/v1/products"];
+    let written = ["left", "joined", "deleted", "patched", "renamed", "new"];
+    let written = written.map(|slug| format!("/v1/groups/{slug}"));
+    for path in written.iter().chain([&other]) {
+        server.get(path).fetch().await;
+    }
+    for path in lists {
+        status_of(server, path).await;
+        server.get_as(&shop.writer, path).fetch().await;
+    }
+
+    // The writes commit, but the feed cannot deliver them. Afterwards the catalog cannot be read.
+    let break_feed = "ALTER TABLE stanchion_store.feed_pruned RENAME TO gone";
+    database.psql(break_feed).await;
+    write(Method::PATCH, &moved, json!({"slug": "joined"})).await;
+    write(Method::DELETE, &deleted, Value::Null).await;
+    write(Method::PATCH, &written[3], json!({"slug": "renamed"})).await;
+    create("new").await;
+    let break_reads = "ALTER SCHEMA stanchion_catalog RENAME TO gone";
+    database.psql(break_reads).await;
+
+    for path in lists {
+        assert_contains(&status_of(server, path).await, "detail=stale");
+        problem(server.get_as(&shop.writer, path).fetch().await, "internal").await;
+    }
+    assert_eq!(status_of(server, &other).await, "stanchion; hit");
+    for path in &written {
+        problem(server.get(path).fetch().await, "internal").await;
+    }
 }
 
 /// Number of products that are read during an outage.

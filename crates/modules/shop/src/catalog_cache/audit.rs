@@ -57,7 +57,7 @@ impl CatalogCache {
                     Some(false) => {
                         cache.auditor.stale.increment(1);
                         tracing::error!(%id, "a cached product is older than the database");
-                        cache.evict(id);
+                        cache.evict(&vec![id].into());
                         // Redis and the other servers may have the same value, and only the feed reaches them.
                         if let Err(error) = Self::purge(&cache.auditor.store, Some(id)).await {
                             tracing::warn!(%id, %error, "cannot purge an outdated product");

@@ -1,9 +1,10 @@
-//! Loads of the cache: their slots of the concurrency limit, and the stale results that replace their errors.
+//! Loads of the cache: their slots of the concurrency limit, and the stale results that replace slow and failed ones.
 
 use std::convert::Infallible;
 use std::hash::Hash;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
 use stanchion_cache::{Cache, Cached, Need, Source};
@@ -18,11 +19,15 @@ use crate::problems::from_catalog;
 
 /// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of reads, so that clients find a slot.
 const THROUGH_LOADS: usize = 32;
+/// Longest wait for a load while a stale value could replace it. An ordinary query is faster, so this matters only under overload.
+const MAX_WAIT: Duration = Duration::from_millis(250);
+/// The same for a caller who has asked for the newest value with `no-cache`.
+const MAX_WAIT_FOR_LATEST: Duration = Duration::from_secs(1);
 
 type LoadedProduct = Result<Option<Arc<CachedProduct>>, Problem>;
 
 impl CatalogCache {
-    /// Reads a value. `if_error` is the requirement for a stale one; `None` forbids it.
+    /// Reads a value. `if_error` is the requirement for a stale one, which replaces a failed or slow load; `None` forbids it.
     pub(super) async fn read<K, V, F>(
         &self,
         cache: &Cache<K, V, Problem>,
@@ -51,7 +56,18 @@ impl CatalogCache {
             is_own_load.store(true, Ordering::Relaxed);
             load()
         };
-        let mut found = cache.get(key, need, &own_load).await;
+        let max_wait = match freshness {
+            Freshness::LatestOrStale => MAX_WAIT_FOR_LATEST,
+            _ => MAX_WAIT,
+        };
+        let mut found = match if_error {
+            Some(stale) => {
+                cache
+                    .get_or_stale(key, need, stale, max_wait, &own_load)
+                    .await
+            }
+            None => cache.get(key, need, &own_load).await,
+        };
         if let Err(problem) = &found
             && problem.kind().status().is_server_error()
         {

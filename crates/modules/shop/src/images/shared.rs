@@ -38,7 +38,7 @@ impl Images {
             }
             Ok(tx.commit().await?)
         };
-        self.products.write(add, |()| None).await
+        self.products.write(add, |()| products.to_vec()).await
     }
 
     /// Gives a product the image in the state `ready`. Returns its id, which is an old one if the product has the same bytes already.

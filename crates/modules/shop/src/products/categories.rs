@@ -1,13 +1,9 @@
 //! Writes of categories.
 
 use stanchion_catalog::{CategoryEdit, SavedCategory};
-use stanchion_kernel::Uuid;
 
 use super::Products;
 use crate::ShopError;
-
-/// An id without a product, so that only lists are evicted if the feed cannot be read.
-const NO_PRODUCT: Option<Uuid> = Some(Uuid::nil());
 
 impl Products {
     /// Creates or changes a category.
@@ -20,7 +16,7 @@ impl Products {
         edit: CategoryEdit,
     ) -> Result<SavedCategory, ShopError> {
         let put = async { Ok(self.catalog().put_category(name, edit).await?) };
-        self.write(put, |_| NO_PRODUCT).await
+        self.write(put, |_| Vec::new()).await
     }
 
     /// Deletes an empty category.
@@ -29,6 +25,6 @@ impl Products {
     /// Those of [`delete_category`](stanchion_catalog::backend::CategoryStore::delete_category).
     pub async fn delete_category(&self, name: &str) -> Result<(), ShopError> {
         let delete = async { Ok(self.catalog().delete_category(name).await?) };
-        self.write(delete, |()| NO_PRODUCT).await
+        self.write(delete, |()| Vec::new()).await
     }
 }

@@ -4,6 +4,7 @@ use serde_json::Value;
 use stanchion_catalog::{CatalogError, Edit, FieldError, Precondition, Product, group_revision};
 
 use super::{ATTEMPTS, Products};
+use crate::catalog_cache::Written;
 use crate::error::ShopError;
 
 /// Fields in which the variants of a slug differ.
@@ -34,20 +35,25 @@ impl Products {
                 if revisions.is_some_and(|revisions| !revisions.contains(&revision)) {
                     break;
                 }
+                let ids = Vec::from_iter(variants.iter().map(|variant| variant.id));
                 match self.update_all(variants, patch).await {
                     // Another client was faster. The next attempt checks the precondition again.
                     Err(ShopError::Catalog(
                         CatalogError::NotFound | CatalogError::RevisionConflict { .. },
                     )) => {}
                     Err(error) if error.is_conflict() => {}
-                    result => {
-                        return result.map(|()| patch["slug"].as_str().unwrap_or(slug).to_owned());
-                    }
+                    result => return result.map(|()| ids),
                 }
             }
             Err(ShopError::GroupChanged)
         };
-        self.write(update, |_| None).await
+        let new_slug = patch["slug"].as_str().unwrap_or(slug).to_owned();
+        let written = |ids: &Vec<_>| Written {
+            ids: Some(ids.clone()),
+            slug: Some(new_slug.clone()),
+        };
+        self.write(update, written).await?;
+        Ok(new_slug)
     }
 
     async fn update_all(&self, mut variants: Vec<Product>, patch: &Value) -> Result<(), ShopError> {

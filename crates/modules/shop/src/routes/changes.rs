@@ -11,8 +11,8 @@ use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use crate::Shop;
 use crate::problems::{ChangeFeedProblems, ShopProblem};
+use crate::{Shop, Written};
 
 /// Maximum number of changes in a response.
 const PAGE: usize = 500;
@@ -146,9 +146,10 @@ async fn wait(
         let took = shop.host.clock.monotonic().saturating_sub(started);
         if !items.is_empty() {
             // The client reads the changed products next.
+            let (ids, slug) = (products(&items), None);
             shop.products
                 .cache()
-                .apply_write(products(&items).as_deref())
+                .apply_write(Written { ids, slug })
                 .await;
             return Ok((items, position));
         }

@@ -74,7 +74,7 @@ impl Server {
         let edit = Edit::Patch(json!({ "name": name }));
         let renamed = self.catalog.update(None, id, &Precondition::Exists, edit);
         renamed.await.unwrap();
-        self.cache.apply_write(Some(&[id])).await;
+        self.cache.apply_write(Some(id)).await;
     }
 
     /// JSON document of a product, and its source. The document of a missing product is empty.
