@@ -77,9 +77,17 @@ pub(crate) async fn open_or_temporary(
     Ok((prepare(session, store).await?, Some(directory)))
 }
 
-/// Checks that this process can write, and warns if every local user can read the database.
+/// Checks that this process can write, and warns if every local user can read the database. A standby passes, so that a restart during a
+/// failover does not end the reads.
 pub(crate) async fn check_access(store: &Store) -> anyhow::Result<()> {
-    store.check_writable().await?;
+    match store.check_writable().await {
+        Err(StoreError::ReadOnly(_)) => {
+            tracing::warn!(
+                "the database is read-only: writes and background work wait for a primary"
+            );
+        }
+        checked => checked?,
+    }
     if let Backend::Sqlite(sqlite) = store.backend()
         && permissions::is_public(sqlite.path())
     {

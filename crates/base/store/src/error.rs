@@ -34,6 +34,9 @@ pub enum StoreError {
     /// The database cannot be reached, or closed the connection before the commit. A retry can succeed.
     #[error("the database is unavailable: {0}")]
     Unavailable(String),
+    /// PostgreSQL is a standby, or `default_transaction_read_only` is set. Tables can be read, and a retry succeeds after a promotion.
+    #[error("the database is read-only: {0}")]
+    ReadOnly(String),
     /// The disk is full, or the file has its largest size.
     #[error("the database has no space left: {0}")]
     Full(String),
@@ -91,9 +94,11 @@ impl StoreError {
     #[must_use]
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
-            Self::Busy(_) | Self::Unavailable(_) | Self::Conflict(_) | Self::CommitUnknown(_) => {
-                Some(Duration::from_secs(1))
-            }
+            Self::Busy(_)
+            | Self::Unavailable(_)
+            | Self::ReadOnly(_)
+            | Self::Conflict(_)
+            | Self::CommitUnknown(_) => Some(Duration::from_secs(1)),
             _ => None,
         }
     }
@@ -262,7 +267,7 @@ impl StoreError {
             "58030" => Self::Unavailable(Fault::Disk.report(&message)),
             "25006" => {
                 let reason = Fault::ReadOnly.report(&message);
-                Self::Unavailable(format!(
+                Self::ReadOnly(format!(
                     "{reason}; it is a standby, or `default_transaction_read_only` is set"
                 ))
             }

@@ -56,7 +56,7 @@ impl Postgres {
     pub async fn open(config: &StoreConfig, clock: &Clock) -> Result<Self, StoreError> {
         let mut hosts = hosts(config)?;
         let listening = direct(config).as_ref().map(self::hosts).transpose()?;
-        hosts.select().await?;
+        hosts.select_at_start().await?;
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
         let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
         let timeouts = Timeouts::new(config, clock);

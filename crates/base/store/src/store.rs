@@ -168,12 +168,12 @@ impl Store {
         }
     }
 
-    /// Writes to the database without a change. Call it once at the start, because a server that cannot write must not start.
+    /// Writes to the database without a change. Call it once at the start, because a server without the right to write must not start.
     ///
     /// Do not call it for readiness: a full disk would remove all servers from the load balancer, although reads succeed.
     ///
     /// # Errors
-    /// [`StoreError::NotWritable`] with the file and its owner, or other errors of the database.
+    /// [`StoreError::NotWritable`] with the file and its owner, [`StoreError::ReadOnly`] on a standby, or other errors of the database.
     pub async fn check_writable(&self) -> Result<(), StoreError> {
         match &self.0.backend {
             Backend::Sqlite(sqlite) => {

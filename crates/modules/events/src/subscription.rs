@@ -44,12 +44,16 @@ pub(crate) struct Subscription {
 impl Subscription {
     pub(crate) const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
 
-    /// Makes a new subscription start at the present.
+    /// Makes a new subscription start at the present. On a standby it starts after the promotion, with `feed.gap`.
     pub(crate) async fn create(&self, services: &Services) -> Result<(), StoreError> {
         for outcome in ["delivered", "failed", "set_aside"] {
             self.count(outcome, 0);
         }
-        self.row(services).create().await
+        match self.row(services).create().await {
+            // The next read of the state creates a missing row.
+            Err(StoreError::ReadOnly(_)) => Ok(()),
+            created => created,
+        }
     }
 
     /// Sends the events whenever this server gets the lease, until `stop`.

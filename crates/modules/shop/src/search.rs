@@ -125,9 +125,14 @@ impl Search {
         })
     }
 
+    /// Returns the time by which the index can be behind the database.
+    pub(crate) fn age(&self) -> Duration {
+        self.0.age()
+    }
+
     /// Returns the age of the index if it is more than a second: during an outage of the database, a large import or a new build.
     pub(crate) fn lag(&self) -> Option<Duration> {
-        Some(self.0.age()).filter(|age| *age > MAX_AGE)
+        Some(self.age()).filter(|age| *age > MAX_AGE)
     }
 
     /// Waits until the index contains all changes that are committed now. One read of the feed serves all waiting callers.

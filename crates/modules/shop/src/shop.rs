@@ -97,11 +97,6 @@ impl Shop {
     /// # Errors
     /// If the cache would be larger than the memory of this machine.
     pub async fn start_cache(&self) -> anyhow::Result<()> {
-        tasks::cache::start(
-            &self.host.background,
-            self.products.cache(),
-            &self.settings.cache,
-        )
-        .await
+        tasks::cache::start(&self.host, self.products.cache(), &self.settings.cache).await
     }
 }

@@ -75,7 +75,13 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
         _ => secret::check(store).await?,
     }
     if !store.is_writable().await? {
-        bail!("the database is read-only, so `serve` cannot start");
+        let Err(StoreError::ReadOnly(_)) = store.check_writable().await else {
+            bail!("the database is read-only, so `serve` cannot start");
+        };
+        store.check_schema(&MIGRATIONS).await?;
+        return Ok(print(
+            "# the database is read-only; `serve` starts, and rejects writes until it has a primary",
+        )?);
     }
     let migrates =
         matches!(store.backend(), Backend::Sqlite(_)) || session.config.database.auto_migrate;

@@ -111,7 +111,7 @@ async fn a_check_reports_whether_acknowledged_writes_survive_a_postgres_failover
         database.name()
     );
     postgres.psql(&format!("{alter} = on")).await;
-    assert_contains(&fail(command(CHECK)).await, "read-only");
+    assert_contains(&succeed(command(CHECK)).await, "the database is read-only");
     postgres.psql(&format!("{alter} = off")).await;
     database
         .psql("ALTER SYSTEM SET synchronous_standby_names = 'standby'")

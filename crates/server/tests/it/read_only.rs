@@ -1,16 +1,23 @@
-//! Commands that only read work on a read-only database.
+//! Commands that only read work on a read-only database, and servers and workers start on a standby.
 
 use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains};
+use reqwest::Method;
+use serde_json::json;
+use stanchion_testkit::{
+    Postgres, PostgresOptions, Process, TempDir, assert_contains, assert_lacks, eventually,
+    free_port, http_client,
+};
 
+use crate::events::shop::{Webhook, configured};
 use crate::permissions::with_permissions;
 use crate::process::{
-    Arguments as _, directory_with_database, fail, finish, new_key, stanchion, succeed,
+    Arguments as _, DEADLINE, directory_with_database, fail, finish, new_key, stanchion, succeed,
+    terminate,
 };
-use crate::server::product;
+use crate::server::{Fetch as _, Server, id_of, product, status};
 
 /// Creates a product and a key.
 async fn fill(process: impl Fn() -> Process) {
@@ -61,6 +68,16 @@ async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
     assert_contains(&check, "the database is read-only");
 }
 
+/// Restarts a primary as a standby.
+async fn demote(postgres: &Postgres) {
+    let signal = postgres.directory().join("data/standby.signal");
+    let signal = format!("COPY (SELECT) TO '{}'", signal.display());
+    postgres.psql(&signal).await;
+    postgres.stop().await;
+    postgres.start_again().await;
+    assert_eq!(postgres.psql("SELECT pg_is_in_recovery()").await, "t");
+}
+
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn a_standby_of_postgres_can_be_read() {
@@ -70,15 +87,95 @@ async fn a_standby_of_postgres_can_be_read() {
     let process = || stanchion(other.path()).on_database(&url);
     succeed(process().arg("migrate")).await;
     fill(process).await;
-    let signal = postgres.directory().join("data/standby.signal");
-    let signal = format!("COPY (SELECT) TO '{}'", signal.display());
-    postgres.psql(&signal).await;
-    postgres.stop().await;
-    postgres.start_again().await;
-    assert_eq!(postgres.psql("SELECT pg_is_in_recovery()").await, "t");
+    demote(&postgres).await;
     assert_readable(process, other.path()).await;
     let migrating = process().env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     succeed(migrating.arg("export")).await;
-    let refused = fail(process().serving()).await;
-    assert_contains(&refused, "it is a standby");
+    let checked = succeed(process().args(["serve", "--check"])).await;
+    assert_contains(&checked, "the database is read-only");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_its_promotion() {
+    let directory = TempDir::new().expect("a directory");
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let (old_hook, new_hook) = (Webhook::start().await, Webhook::start().await);
+    let config = old_hook.section("old", "*");
+    let process = configured(&directory, &config).migrating(postgres.url());
+    let first = Server::with_key(process.serving()).await;
+    first.product("TENT").await;
+    first.adjust("TENT", 1).await;
+    first.stop().await;
+    // The search index on disk lacks this product.
+    let import = stanchion(directory.path()).on_database(postgres.url());
+    let lamp = product("LAMP").to_string();
+    succeed(import.args(["import", "-"]).input(lamp.as_bytes())).await;
+    demote(&postgres).await;
+
+    // The primary is gone, and neither the new subscription nor the new limit can be stored.
+    let hosts = format!("127.0.0.1:{},127.0.0.1:{}", free_port(), postgres.port());
+    let url = format!("postgres://postgres@{hosts}/postgres");
+    let limit = "[[limiter.limits]]\nname = 'new'\nrate = '1000/s'\nburst = 1000\nper = 'check'\n";
+    let config = config + &new_hook.section("new", "*") + limit;
+    let process = configured(&directory, &config).migrating(url);
+    let work = ["work", "--metrics-listen", "127.0.0.1:0"];
+    let worker = process.without_args().args(work).start();
+    let mut server = Server::start(process.serving()).await;
+    server.key.clone_from(&first.key);
+    serves_only_reads(&server).await;
+    let metrics = worker.wait_for_line("metrics    http", DEADLINE).await;
+    let metrics = metrics.rsplit(' ').next().expect("a URL");
+    let probe = metrics.replace("/metrics", "/readyz");
+    let worker_status = async || status(http_client().get(&probe)).await;
+    assert_eq!(worker_status().await, 503);
+
+    postgres.psql("SELECT pg_promote()").await;
+    for hook in [&old_hook, &new_hook] {
+        let has_gap = async || hook.accepted().iter().any(|it| it["type"] == "feed.gap");
+        eventually("the subscription reports a gap", DEADLINE, has_gap).await;
+    }
+    let is_ready = async || worker_status().await == 200;
+    eventually("the worker is ready", DEADLINE, is_ready).await;
+    takes_up_its_work(&server, [&old_hook, &new_hook]).await;
+    server.stop().await;
+    terminate(&worker).await;
+    for log in [server.running.stderr(), worker.stderr()] {
+        assert_lacks(&log, "restarts");
+    }
+}
+
+async fn serves_only_reads(server: &Server) {
+    server.wait_for_status("/readyz", 200).await;
+    for path in ["/v1/products", "/v1/search?q=lamp", "/v1/products?q=lamp"] {
+        assert_contains(&server.text(path).await, "\"LAMP\"");
+    }
+    assert_eq!(server.get("/v1/stock/TENT").await["on_hand"], 1);
+    let reservation = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
+    for (path, body) in [
+        ("/v1/products", product("DESK")),
+        ("/v1/reservations", reservation),
+        ("/v1/jobs", json!({"kind": "mail", "queue": "mail"})),
+    ] {
+        let (status, problem) = server.call(Method::POST, path, &body).await;
+        assert_eq!(status, 503, "{path}: {problem}");
+        assert_contains(&problem.to_string(), "the database is read-only");
+    }
+}
+
+/// Checks writes, the search index, the cache, subscriptions and the expiry of reservations.
+async fn takes_up_its_work(server: &Server, hooks: [&Webhook; 2]) {
+    let id = server.product("DESK").await;
+    let is_found = || async { server.text("/v1/search?q=desk").await.contains(&id) };
+    eventually("the search finds the product", DEADLINE, is_found).await;
+    let is_cached = || async {
+        let response = server.anonymous(Method::GET, "/v1/products").fetch().await;
+        response.headers()["cache-status"] == "stanchion; hit"
+    };
+    eventually("the cache works", DEADLINE, is_cached).await;
+    let reservation = json!({"lines": [{"sku": "TENT", "quantity": 1}], "ttl_seconds": 1});
+    let reservation = server.post("/v1/reservations", reservation).await;
+    for hook in hooks {
+        hook.event("reservation.expired", id_of(&reservation)).await;
+    }
 }

@@ -16,6 +16,7 @@ impl Problem {
             StoreError::StatementTimeout => ProblemKind::DEADLINE_EXCEEDED,
             StoreError::Busy(_)
             | StoreError::Unavailable(_)
+            | StoreError::ReadOnly(_)
             | StoreError::Conflict(_)
             | StoreError::CommitUnknown(_) => ProblemKind::UNAVAILABLE,
             _ => ProblemKind::INTERNAL,
@@ -30,6 +31,9 @@ impl Problem {
             StoreError::StatementTimeout => problem.detail("a database statement took too long"),
             StoreError::Busy(_) => problem.detail("the database is busy"),
             StoreError::Unavailable(_) => problem.detail("the database is unavailable"),
+            StoreError::ReadOnly(_) => {
+                problem.detail("the database is read-only, for example during a failover")
+            }
             StoreError::Conflict(_) => problem.detail("the same data changed concurrently"),
             _ => problem,
         };

@@ -14,6 +14,10 @@ const FINGERPRINT: [u8; 16] = [0; 16];
 pub struct ClientPosition(Position);
 
 impl ClientPosition {
+    /// The position of a client that starts on a standby, where the feed cannot be read. [`Store::changes`] fails until the promotion,
+    /// and then reports missing changes.
+    pub const UNKNOWN: Self = Self(Position::UNKNOWN);
+
     /// Returns the incarnation of the database, within which the numbers of entries are unique.
     #[must_use]
     pub fn incarnation(&self) -> u64 {
@@ -34,7 +38,7 @@ impl Store {
     /// Returns the position after the newest change.
     ///
     /// # Errors
-    /// Errors of the database.
+    /// [`StoreError::ReadOnly`] on a standby, and other errors of the database.
     pub async fn newest_change(&self) -> Result<ClientPosition, StoreError> {
         position_at(self, Start::Now).await.map(ClientPosition)
     }

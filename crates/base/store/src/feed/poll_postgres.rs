@@ -32,7 +32,7 @@ impl State {
         // Snapshots of a standby do not contain the running transactions.
         if row.try_get("is_standby")? {
             let standby = "the server is a standby, and the change feed needs the primary";
-            return Err(StoreError::Unavailable(standby.to_owned()));
+            return Err(StoreError::ReadOnly(standby.to_owned()));
         }
         let history: String = row.try_get("history")?;
         let last: i64 = row.try_get("newest_xid")?;
@@ -139,9 +139,14 @@ pub(super) async fn poll(
     limit: usize,
 ) -> Result<Read, StoreError> {
     let seen = &position.seen;
-    // A backup of a SQLite database contains positions without a snapshot.
+    // Positions from a standby, and from a backup of a SQLite database, have no snapshot.
     if seen.snapshot.is_empty() {
-        return Ok(Read::Missed);
+        // This fails on a standby, so that a consumer starts again only when it can.
+        let state = state(postgres, &before(1)).await?;
+        return Ok(match state.is_original {
+            true => Read::Missed,
+            false => Read::Replaced(state.instance),
+        });
     }
     let (rows, until) = match &position.reading {
         None => {

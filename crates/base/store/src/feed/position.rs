@@ -32,6 +32,16 @@ pub struct Transactions {
 }
 
 impl Position {
+    /// The position of a consumer that starts on a standby. Its first read after the promotion reports missing changes.
+    pub(crate) const UNKNOWN: Self = Self {
+        incarnation: 0,
+        seen: Seen {
+            snapshot: String::new(),
+            newest: Newest { seq: 0, at_us: 0 },
+        },
+        reading: None,
+    };
+
     pub(crate) fn transactions(&self) -> Transactions {
         let mut numbers = self.seen.snapshot.split(':').map(str::parse::<u64>);
         let (finished_before, next) = match (numbers.next(), numbers.next()) {

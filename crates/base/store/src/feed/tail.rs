@@ -40,10 +40,15 @@ pub struct Polled {
 impl Store {
     /// Starts a consumer. `name` is a label for metrics.
     ///
+    /// On a standby, polls fail until the promotion. The next one is then [lagged](Polled::lagged).
+    ///
     /// # Errors
     /// Errors of the database.
     pub async fn tail(&self, name: &'static str, start: Start) -> Result<Tail, StoreError> {
-        let position = position_at(self, start).await?;
+        let position = match position_at(self, start).await {
+            Err(StoreError::ReadOnly(_)) => Position::UNKNOWN,
+            position => position?,
+        };
         Ok(Tail::at(self, name, position))
     }
 }

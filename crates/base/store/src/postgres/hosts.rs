@@ -41,7 +41,17 @@ impl Hosts {
     /// # Errors
     /// [`StoreError::Unavailable`] with the state of each host, or another error if the current one rejects the connection.
     pub(super) async fn select(&mut self) -> Result<Selected, StoreError> {
-        let (mut current, mut reasons) = (None, Vec::new());
+        self.search(false).await
+    }
+
+    /// Like [`Hosts::select`], for a process that starts. It has acknowledged no write, so it takes the first standby if there is no
+    /// primary.
+    pub(super) async fn select_at_start(&mut self) -> Result<Selected, StoreError> {
+        self.search(true).await
+    }
+
+    async fn search(&mut self, may_move_to_standby: bool) -> Result<Selected, StoreError> {
+        let (mut current, mut standby, mut reasons) = (None, None, Vec::new());
         for (index, options) in self.all.iter().enumerate() {
             let (server, is_read_only) = (name(options), probe(options).await);
             match &is_read_only {
@@ -50,7 +60,10 @@ impl Hosts {
                     self.all.rotate_left(index);
                     return Ok(Selected::Moved);
                 }
-                Ok(Some(true)) => reasons.push(format!("{server} is read-only")),
+                Ok(Some(true)) => {
+                    standby.get_or_insert(index);
+                    reasons.push(format!("{server} is read-only"));
+                }
                 Ok(None) => reasons.push(format!("{server} does not respond")),
                 Err(StoreError::Unavailable(reason)) => {
                     reasons.push(format!("cannot connect to {server}: {reason}"));
@@ -59,10 +72,13 @@ impl Hosts {
             }
             current.get_or_insert(is_read_only);
         }
-        match current {
-            Some(Ok(None)) => Ok(Selected::Unchanged),
-            Some(Ok(Some(true))) if !self.needs_writable => Ok(Selected::ReadOnly),
-            Some(Err(error)) if !matches!(error, StoreError::Unavailable(_)) => Err(error),
+        match (current, standby.filter(|_| !self.needs_writable)) {
+            (Some(Ok(None)), _) => Ok(Selected::Unchanged),
+            (Some(Err(error)), _) if !matches!(error, StoreError::Unavailable(_)) => Err(error),
+            (_, Some(index)) if index == 0 || may_move_to_standby => {
+                self.all.rotate_left(index);
+                Ok(Selected::ReadOnly)
+            }
             _ => Err(StoreError::Unavailable(reasons.join("; "))),
         }
     }

@@ -282,7 +282,7 @@ async fn the_error_of_a_read_only_database_names_the_reason() {
     let store = open(guard.url()).await;
     store.ready().await.unwrap();
     let refused = store.check_writable().await;
-    let Err(StoreError::Unavailable(reason)) = refused else {
+    let Err(StoreError::ReadOnly(reason)) = refused else {
         panic!("{refused:?}")
     };
     assert!(reason.contains("it is a standby, or"), "{reason}");

@@ -1,4 +1,4 @@
-//! Histories of limits. A server records a version before it uses it.
+//! Histories of limits. A server records a version before it uses it, unless the database is a standby.
 
 use std::collections::HashMap;
 
@@ -29,12 +29,18 @@ pub(super) async fn attach(
             None => Some(LimitHistory::new(since, limit.shape())),
         };
         if let Some(new) = new.map(|new| new.to_string()) {
-            text = Some(match store.backend() {
-                Backend::Sqlite(sqlite) => sqlite::put_history(sqlite, name, new, text).await?,
+            let old = text.clone();
+            let recorded = match store.backend() {
+                Backend::Sqlite(sqlite) => sqlite::put_history(sqlite, name, new, old).await,
                 Backend::Postgres(postgres) => {
-                    postgres::put_history(postgres, name, new, text).await?
+                    postgres::put_history(postgres, name, new, old).await
                 }
-            });
+            };
+            match recorded {
+                // Without the version, a backend grants no additional tokens. The reload after the promotion records it.
+                Err(StoreError::ReadOnly(_)) => {}
+                recorded => text = Some(recorded?),
+            }
         }
         attached.push(limit.with_history(text.as_deref().and_then(LimitHistory::parse)));
     }

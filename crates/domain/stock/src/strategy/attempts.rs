@@ -77,7 +77,7 @@ impl<'a> Attempts<'a> {
         match &error {
             StoreError::Conflict(_) => observe::conflict(self.name),
             // Nothing was stored.
-            StoreError::Unavailable(_) => {}
+            StoreError::Unavailable(_) | StoreError::ReadOnly(_) => {}
             StoreError::Duplicate(_) => {
                 self.is_retry = true;
                 if !std::mem::replace(&mut self.has_looked, true) {

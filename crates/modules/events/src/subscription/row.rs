@@ -77,7 +77,8 @@ impl Row<'_> {
         self.create_at(cursor).await.map(drop)
     }
 
-    /// Reads the state. The row is missing only if the database was replaced under a running server, and is then created with a gap.
+    /// Reads the state. The row is missing only if the server has started on a standby, or the database was replaced under it. It is then
+    /// created with a gap.
     pub(super) async fn read(&self) -> Result<State, StoreError> {
         if let Some((_, state)) = self.run(&READ, Change::default()).await? {
             return Ok(state);

@@ -14,6 +14,7 @@ use stanchion_catalog::Product;
 use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
+use stanchion_store::StoreError;
 use stanchion_store::feed::{Change, ClientPage, ClientPosition};
 use tokio::time::sleep;
 
@@ -165,7 +166,10 @@ impl<'a> Follower<'a> {
 
     /// Builds a new index. The changes during the build follow from the feed.
     async fn build(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
-        let position = search.products.host().store.newest_change().await?;
+        let position = match search.products.host().store.newest_change().await {
+            Err(StoreError::ReadOnly(_)) => ClientPosition::UNKNOWN,
+            position => position?,
+        };
         let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
         let mut follower = Self::new(search, writer, position.clone());
@@ -183,6 +187,10 @@ impl<'a> Follower<'a> {
         follower.commit(&position).await?;
         follower.load_side_data().await?;
         tracing::info!(products = built, "built the search index");
+        // On a standby the index cannot catch up, so it is served as stale until the promotion.
+        if position == ClientPosition::UNKNOWN {
+            follower.publish(None);
+        }
         Ok(follower)
     }
 
@@ -215,6 +223,12 @@ impl<'a> Follower<'a> {
                 Ok(()) => {
                     self.publish(Some(read_at));
                     waiting.into_iter().for_each(|caller| _ = caller.send(()));
+                }
+                // The index on disk can be days old, and a standby has no feed to update it.
+                Err(Failure::Database(ShopError::Store(StoreError::ReadOnly(_))))
+                    if search.state.borrow().index.is_none() =>
+                {
+                    return Failure::Outdated("standby");
                 }
                 Err(Failure::Database(error)) => {
                     drop(waiting);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::bail;
-use stanchion_web::Background;
+use stanchion_web::Host;
 
 use crate::catalog_cache::CatalogCache;
 use crate::settings::CacheSection;
@@ -13,7 +13,7 @@ const MAX_WARMING: Duration = Duration::from_secs(3);
 
 /// Starts the cache. A disabled one has no task, so that all reads use the database.
 pub(crate) async fn start(
-    background: &Background,
+    host: &Host,
     cache: &CatalogCache,
     section: &CacheSection,
 ) -> anyhow::Result<()> {
@@ -24,11 +24,15 @@ pub(crate) async fn start(
         bail!("`cache.l1_bytes` is {bytes}, but this machine has only {memory} bytes of memory");
     }
     if bytes > 0 {
-        background.run("cache", cache.clone(), |cache| async move {
-            let Err(error) = cache.follow().await;
-            tracing::warn!(%error, "cannot open the change feed");
-        });
-        warm(cache, section.warm_products).await;
+        host.background
+            .run("cache", cache.clone(), |cache| async move {
+                let Err(error) = cache.follow().await;
+                tracing::warn!(%error, "cannot open the change feed");
+            });
+        // Nothing is cached on a standby, because it has no change feed.
+        if !matches!(host.store.is_writable().await, Ok(false)) {
+            warm(cache, section.warm_products).await;
+        }
     }
     Ok(())
 }

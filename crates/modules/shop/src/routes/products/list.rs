@@ -120,7 +120,8 @@ async fn search(
     request: &CacheHeaders,
     parameters: &SearchParameters,
 ) -> Result<Response, Problem> {
-    let lag = shop.search.lag().filter(|_| !needs_latest(caller, request));
+    let accepts_lag = !needs_latest(caller, request);
+    let lag = shop.search.lag().filter(|_| accepts_lag);
     let cache = shop.products.cache();
     let read = || {
         let hits = read_hits(Arc::clone(shop), parameters.clone());
@@ -143,8 +144,8 @@ async fn search(
     };
     let found = Box::pin(cache.list_with(&key, freshness(shop, caller, request), load)).await;
     let max_lag = Duration::from_secs(shop.settings.cache.stale_if_error_seconds);
-    match (found, lag) {
-        // During a large import, shoppers get the products that the index has so far.
+    match (found, accepts_lag.then(|| shop.search.age())) {
+        // During a large import, and on a standby, shoppers get the products that the index has so far.
         (Err(problem), Some(lag))
             if problem.kind() == ProblemKind::UNAVAILABLE && lag <= max_lag =>
         {
