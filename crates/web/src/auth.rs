@@ -89,7 +89,7 @@ impl Authenticator {
         matches!(creator.identity, Identity::Token(_)).then_some(self.max_key_life)
     }
 
-    /// Checks the credentials of a request that does not pass the middleware.
+    /// Checks the credentials of a request that does not pass the middleware, and returns all their scopes.
     ///
     /// # Errors
     /// `unauthenticated`, `forbidden`, and problems of the database.
@@ -98,9 +98,9 @@ impl Authenticator {
         scope: Scope,
         headers: &HeaderMap,
         client: IpAddr,
-    ) -> Result<(), Problem> {
-        let (_, refusal) = self.admit(Access::Key(scope), headers, client, None).await;
-        refusal.map_or(Ok(()), Err)
+    ) -> Result<ScopeSet, Problem> {
+        let (caller, refusal) = self.admit(Access::Key(scope), headers, client, None).await;
+        refusal.map_or(Ok(caller.scopes), Err)
     }
 
     /// Authenticates the caller, and returns a problem if `access` does not allow the request.

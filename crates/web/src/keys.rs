@@ -45,7 +45,11 @@ const MAX_DESCENDANTS: u32 = 1_000;
 /// Scope of the keys that each server loads before their first use.
 pub const OPERATOR_SCOPE: &str = "ops";
 /// The same holds for senders of telemetry and of alerts.
-const OUTAGE_SCOPES: [&str; 2] = [OPERATOR_SCOPE, crate::auth::Scope::TelemetryWrite.as_str()];
+const OUTAGE_SCOPES: [&str; 3] = [
+    OPERATOR_SCOPE,
+    crate::auth::Scope::TelemetryWrite.as_str(),
+    crate::auth::Scope::TelemetryPeer.as_str(),
+];
 /// Largest number of these keys for each scope.
 const MAX_OPERATORS: u32 = 100;
 /// Longest wait of an operator for the database, and validity of the key during an outage.

@@ -15,6 +15,9 @@ pub enum GuardError {
     /// Another mitigation sets the same switch or scope to another value.
     #[error("the mitigation `{0}` sets another value: end or replace it first")]
     Contradiction(Name),
+    /// An automatic mitigation would override a decision of an operator.
+    #[error("an operator has {0}")]
+    Overruled(&'static str),
     /// No active mitigation has this name.
     #[error("no active mitigation has this name")]
     NotFound,

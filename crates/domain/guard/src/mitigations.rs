@@ -208,7 +208,7 @@ impl Mitigations {
             return Err(GuardError::Invalid { field, why });
         }
         self.state()
-            .check(&Action::Start(mitigation.clone()), now_us)?;
+            .check(&Action::Start(mitigation.clone()), origin, now_us)?;
         match &mitigation.effect {
             Effect::Switch(switch, value) if self.switch(switch).permanent == *value => Ok(0),
             Effect::Switch(switch, _) => Ok(traffic.of_switch(switch).above(0, now_us)),

@@ -35,6 +35,18 @@ impl LastMinute {
         value.fetch_add(1, Ordering::Relaxed) as u32
     }
 
+    /// Adds up the events of the last minute.
+    fn sum<'a>(parts: impl Iterator<Item = &'a Self>, now_us: u64) -> Self {
+        let mut sum = Self::default();
+        for (place, value) in parts.flat_map(|part| part.0.iter().enumerate()) {
+            let (total, value) = (sum.0[place].get_mut(), value.load(Ordering::Relaxed));
+            if (value >> 32) + SECONDS as u64 > now_us / 1_000_000 {
+                *total = value + u64::from(*total as u32);
+            }
+        }
+        sum
+    }
+
     /// Returns the number of events that exceeded `per_second`.
     pub(crate) fn above(&self, per_second: u32, now_us: u64) -> u64 {
         let values = self.0.iter().map(|value| value.load(Ordering::Relaxed));
@@ -70,6 +82,9 @@ impl Request<'_> {
             Scope::Class(class) => self.route.class == *class,
             Scope::Route(name) => self.route.name == *name,
             Scope::Client(_) => Scope::client(self.client) == *scope,
+            Scope::Keyless(networks) => {
+                self.key.is_none() && networks.contains(&Scope::network(self.client))
+            }
             Scope::Key(id) => self.key == Some(*id),
         }
     }
@@ -136,6 +151,10 @@ impl Traffic {
             Scope::Class(class) => &self.classes[*class as usize],
             Scope::Route(name) => &routes.get(name)?.requests,
             Scope::Client(_) | Scope::Key(_) => self.shared(scope),
+            Scope::Keyless(networks) => {
+                let counters = networks.iter().map(|it| self.shared(&Scope::Client(*it)));
+                &LastMinute::sum(counters, now_us)
+            }
         };
         Some(requests.above(per_second, now_us))
     }

@@ -34,9 +34,9 @@ pub struct InvestigatorConfig {
     pub detector: Detector,
     /// Service level objective of each service.
     pub slo: Slo,
-    /// Kinds of mitigations that start without an operator.
+    /// Kinds of mitigations that start without an operator. They need a window from [`Window::with_trusted_copy`].
     pub auto: Vec<SuggestionKind>,
-    /// Largest share of the requests that an automatic mitigation may affect, from 0 to 1.
+    /// Largest share of each class of traffic that an automatic mitigation may affect, from 0 to 1.
     pub max_share: f64,
     /// Time to live of mitigations.
     pub ttl_seconds: u32,
@@ -57,6 +57,11 @@ impl InvestigatorConfig {
             ttl_seconds: 300,
             classes: Vec::new(),
         }
+    }
+
+    /// Whether the shifts of a service are detected and investigated in the trusted copy of the window.
+    fn trusts(&self, window: &Window, service: &Name) -> bool {
+        window.trusted.is_some() && *service == self.service
     }
 }
 
@@ -129,24 +134,42 @@ impl Investigator {
         let shifts = self.detect(window, now);
         let config = &self.config;
         for question in shifts {
-            let mut open = self.cases.iter_mut().filter(|case| case.is_open());
-            if open.any(|case| case.absorb(config.detector, window, &question)) {
+            let service = question.endpoint.as_ref().map(|it| &it.service);
+            let is_trusted = service.is_some_and(|it| config.trusts(window, it));
+            // An incident that another sender has opened must not keep this shift from its mitigation.
+            let mut open = (self.cases.iter_mut())
+                .filter(|case| case.is_open() && (case.is_trusted || !is_trusted));
+            if open
+                .any(|case| case.absorb(config.detector, window.select(case.is_trusted), &question))
+            {
                 continue;
             }
-            if (question.endpoint.as_ref()).is_some_and(|it| self.has_room(&it.service)) {
-                self.cases
-                    .extend(Case::open(self.ids.next(), config, window, question, now));
+            if service.is_some_and(|it| self.has_room(it)) {
+                let case = Case::open(
+                    self.ids.next(),
+                    config,
+                    window.select(is_trusted),
+                    question,
+                    now,
+                );
+                self.cases.extend(case.map(|mut case| {
+                    case.is_trusted = is_trusted;
+                    case
+                }));
             } else {
                 self.dropped += 1;
             }
         }
         let mut commands = Vec::new();
         for case in self.cases.iter_mut().filter(|case| case.is_open()) {
-            let end = case.watermark(window, now);
-            commands.extend(case.update(config, window, end..now, mitigations));
+            let evidence = window.select(case.is_trusted);
+            let end = case.watermark(evidence, now);
+            commands.extend(case.update(config, evidence, end..now, mitigations));
             if case.incident.status == crate::IncidentStatus::Recovered {
                 for (service, watch) in &mut self.services {
-                    if case.services.contains(service) {
+                    if case.services.contains(service)
+                        && case.is_trusted == config.trusts(window, service)
+                    {
                         watch.normal_since = end - VERIFICATION;
                     }
                 }
@@ -184,6 +207,7 @@ impl Investigator {
         services.insert(&config.service);
         self.services.retain(|name, _| services.contains(name));
         for service in services {
+            let window = window.select(config.trusts(window, service));
             let watch = self.services.entry(service.clone()).or_default();
             // The clock can move backwards.
             watch.normal_since = watch.normal_since.min(now);

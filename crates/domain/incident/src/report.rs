@@ -59,7 +59,7 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
     }
     if let Some(suggestion) = &incident.suggestion {
         let share = format!(
-            "It affects about {} of the requests.",
+            "It affects up to {} of the requests in a class of traffic.",
             percent(suggestion.affected_share)
         );
         blocks.extend([

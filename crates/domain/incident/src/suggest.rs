@@ -1,21 +1,26 @@
 //! Chooses a mitigation for a cause in a Stanchion server.
 
-use std::collections::BTreeSet;
-use std::net::IpAddr;
+mod callers;
+mod reach;
 
-use crate::runbook::{Context, request_rate, slow_group};
+use std::collections::BTreeSet;
+
+use crate::runbook::{Context, slow_group};
 use crate::signals::STREAMS;
 use crate::sketch::Sketch;
-use crate::statistics::{median, ratio};
+use crate::statistics::median;
 use crate::window::per_second;
 use crate::{
     CauseKind, IncidentCause, InvestigatorConfig, Name, Operation, Period, Suggestion,
     SuggestionKind, Tag, Window,
 };
+use reach::Reach;
 
 /// Class with the reservations, and class that needs no database.
 const SALES: &str = "sales";
 const SEARCHES: &str = "searches";
+/// Switches that a suggestion may turn off. Without them the shop still sells, and no safeguard such as `read-only` is lifted.
+const FEATURES: [&str; 4] = ["search", "sort-popular", "renditions", "imports"];
 /// Smallest share of the time of all requests for which the shedding of a class is a real relief.
 const MIN_LOAD: f64 = 0.1;
 
@@ -49,9 +54,15 @@ pub(crate) fn suggest(
     config: &InvestigatorConfig,
 ) -> Option<Suggestion> {
     let (service, ttl_seconds) = (&config.service, config.ttl_seconds);
-    let (kind, target, rate) = choose(context, config, cause.kind, &cause.subject)?;
+    let reach = Reach::new(context, config);
+    let choice = match cause.kind {
+        CauseKind::GreedyClient => callers::limit(&reach, &[&cause.subject]),
+        kind => narrow(&reach, choose(context, config, kind, &cause.subject)?),
+    };
+    let affected_share = reach.affected_share(&choice);
+    let (kind, target, rate) = choice;
     // Targets come from telemetry, and operators paste the command into a shell.
-    let is_safe = |c: char| c.is_ascii_alphanumeric() || " :/{}._-".contains(c);
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || " :/{}._-,".contains(c);
     if !target.chars().all(is_safe) {
         return None;
     }
@@ -73,7 +84,6 @@ pub(crate) fn suggest(
     let command = format!(
         "stanchion mitigate start {name} {effect} --ttl {ttl_seconds}s --reason '{reason}'"
     );
-    let affected_share = affected_share(context, config, (kind, &target, rate)).clamp(0.0, 1.0);
     Some(Suggestion {
         kind,
         target,
@@ -83,34 +93,18 @@ pub(crate) fn suggest(
     })
 }
 
-fn affected_share(
-    context: &Context<'_>,
-    config: &InvestigatorConfig,
-    (kind, target, limit): (SuggestionKind, &str, f64),
-) -> f64 {
-    let service = &config.service;
-    let period = if kind == SuggestionKind::Limit {
-        &context.rate_baseline()
-    } else {
-        &context.question.incident
+/// Replaces a mitigation that affects all callers by a limit on the few that cause the load, if there are any.
+fn narrow(reach: &Reach<'_>, broad: Choice) -> Choice {
+    let Some(limit) = callers::restrain(reach, &broad) else {
+        return broad;
     };
-    let name = target.split_once(':').map_or(target, |(_, name)| name);
-    let with = |tag| request_rate(context.window, service, Some(&(tag, name.into())), period);
-    let of_route = |name| rates(context, &Operation::new(service, name))[1];
-    let affected = match kind {
-        SuggestionKind::Limit => with(Tag::Client),
-        SuggestionKind::Disable => with(Tag::Feature),
-        SuggestionKind::Shed => match config.classes.iter().find(|class| class.name == name) {
-            Some(class) => class.rate(context.window, service, period) - limit,
-            None => of_route(name) - limit,
-        },
-        SuggestionKind::Degrade => of_route("GET /v1/products") + of_route("GET /v1/categories"),
-        SuggestionKind::Pause => 0.0,
-    };
-    let all = request_rate(context.window, service, None, period);
-    ratio(affected, all)
+    // The shop's backend can flood one route. A limit on its API key would also reject its sales.
+    let is_worse = broad.0 == SuggestionKind::Shed
+        && reach.affected_share(&limit) > reach.affected_share(&broad).max(reach.config.max_share);
+    if is_worse { broad } else { limit }
 }
 
+/// Returns the mitigation for a cause that does not name a caller.
 fn choose(
     context: &Context<'_>,
     config: &InvestigatorConfig,
@@ -132,13 +126,12 @@ fn choose(
     let has_only_sales = (config.classes.iter()).all(|it| {
         it.name == SALES || it.rate(context.window, service, &context.question.incident) <= 1.0
     });
-    let feature = || {
-        slow_group(context, Tag::Feature)
-            .map(|feature| (SuggestionKind::Disable, feature.to_string(), 0.0))
+    let disable = |feature: &str| {
+        (FEATURES.contains(&feature)).then(|| (SuggestionKind::Disable, feature.to_owned(), 0.0))
     };
+    let feature = || disable(&slow_group(context, Tag::Feature)?);
     match kind {
-        GreedyClient => Some(limit_client(context, service, subject)),
-        ExpensiveFeature => Some((SuggestionKind::Disable, subject.to_owned(), 0.0)),
+        ExpensiveFeature => disable(subject),
         PoisonJobs => Some((SuggestionKind::Pause, format!("queue.{subject}"), 0.0)),
         HotSku => limit_growth(context, service, |_| true),
         TrafficSurge => limit_growth(context, service, |route| !is_sale(route))
@@ -155,19 +148,8 @@ fn choose(
             .or_else(|| shed_class(context, config, kind))
             .or_else(|| slow_route().filter(|it| has_only_sales || no_sale(it))),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
-        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown => None,
+        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient => None,
     }
-}
-
-/// Limits a key or an address to 1.5 times its usual rate.
-fn limit_client(context: &Context<'_>, service: &Name, client: &str) -> Choice {
-    let (group, period) = ((Tag::Client, client.into()), context.rate_baseline());
-    let usual = request_rate(context.window, service, Some(&group), &period);
-    let target = match client.parse::<IpAddr>() {
-        Ok(_) => format!("client:{client}"),
-        Err(_) => format!("key:{client}"),
-    };
-    (SuggestionKind::Limit, target, (1.5 * usual).max(1.0))
 }
 
 /// Rejects the least important class if more imports and exports run than before. They are few and long, so that any rate admits them.

@@ -5,6 +5,7 @@ mod quota;
 mod senders;
 mod series;
 mod templates;
+mod trace_keys;
 mod traces;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,7 @@ use senders::Senders;
 pub(crate) use series::Series;
 pub(crate) use templates::Template;
 use templates::Templates;
+use trace_keys::TraceKeys;
 pub(crate) use traces::Trace;
 use traces::Traces;
 
@@ -74,6 +76,8 @@ pub enum Defect {
     WrongTime,
     /// Too many endpoints, series, templates or spans of one trace.
     OverLimit,
+    /// It has the service name of this server, and its sender is not a peer.
+    Impersonation,
 }
 
 impl Defect {
@@ -85,6 +89,7 @@ impl Defect {
             Self::Duplicate => "duplicate",
             Self::WrongTime => "wrong_time",
             Self::OverLimit => "over_limit",
+            Self::Impersonation => "impersonation",
         }
     }
 }
@@ -98,7 +103,7 @@ pub(crate) struct Endpoint {
     pub(crate) usage: f64,
     /// End of the last span.
     used: Micros,
-    /// Whether the endpoint belongs to this process.
+    /// Whether the endpoint belongs to this process or to a peer.
     is_own: bool,
 }
 
@@ -119,6 +124,8 @@ pub struct Window {
     pub(crate) calls: BTreeSet<(Name, Name)>,
     /// Numbers of lost and of received items. They decay, so that they describe the last minutes.
     pub(crate) losses: (f64, f64),
+    /// Second window with only the telemetry from [`Window::add_own`].
+    pub(crate) trusted: Option<Box<Self>>,
 }
 
 impl Window {
@@ -136,31 +143,58 @@ impl Window {
             templates: Templates::default(),
             calls: BTreeSet::new(),
             losses: (0.0, 0.0),
+            trusted: None,
             config,
         }
     }
 
+    /// Creates a window that can justify automatic mitigations. It keeps the telemetry from [`Window::add_own`] a second time, within
+    /// the same bounds, so that other senders can neither add to it nor displace a part of it.
+    #[must_use]
+    pub fn with_trusted_copy(config: WindowConfig) -> Self {
+        Self {
+            trusted: Some(Box::new(Self::new(config.clone()))),
+            ..Self::new(config)
+        }
+    }
+
+    /// Returns the trusted copy if it is wanted and exists, and otherwise this window.
+    pub(crate) fn select(&self, is_trusted: bool) -> &Self {
+        (self.trusted.as_deref().filter(|_| is_trusted)).unwrap_or(self)
+    }
+
     /// Adds telemetry. Returns the numbers of dropped items.
     pub fn add(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
-        self.add_within(batch, false)
+        self.add_within(batch, false, &TraceKeys::default())
     }
 
-    /// Like [`Window::add`], with a reserve of endpoints, series and templates, so that other senders cannot displace this process.
+    /// Adds the telemetry of this process or of an authenticated peer. It has a reserve of endpoints, series and templates, so that
+    /// other senders cannot displace it.
     pub fn add_own(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
-        self.add_within(batch, true)
+        if let Some(trusted) = &mut self.trusted {
+            trusted.add_within(batch.clone(), true, &TraceKeys::by_request(&batch.spans));
+        }
+        self.add_within(batch, true, &TraceKeys::default())
     }
 
-    fn add_within(&mut self, batch: Batch, is_own: bool) -> BTreeMap<Defect, u64> {
+    fn add_within(
+        &mut self,
+        batch: Batch,
+        is_own: bool,
+        keys: &TraceKeys,
+    ) -> BTreeMap<Defect, u64> {
         let bytes = self.config.max_bytes + if is_own { 32 << 20 } else { 0 };
         let mut results = Vec::new();
-        for span in batch.spans {
-            results.push(self.add_span(span, bytes / ENDPOINT_BYTES, is_own));
+        for mut span in batch.spans {
+            let key = keys.detach(&mut span);
+            results.push(self.add_span(key, span, bytes / ENDPOINT_BYTES, is_own));
         }
         for point in batch.points {
             results.push(self.add_point(point, bytes / SERIES_BYTES, is_own));
         }
-        for line in &batch.logs {
-            results.push(self.add_log(line, bytes / TEMPLATE_BYTES));
+        for mut line in batch.logs {
+            line.trace = keys.of_log(&line);
+            results.push(self.add_log(&line, bytes / TEMPLATE_BYTES));
         }
         self.losses.1 += results.len() as f64;
         let mut defects = BTreeMap::new();
@@ -187,12 +221,18 @@ impl Window {
             .ok_or(Defect::WrongTime)
     }
 
-    fn add_span(&mut self, mut span: Span, max: usize, is_own: bool) -> Result<(), Defect> {
+    fn add_span(
+        &mut self,
+        key: u128,
+        mut span: Span,
+        max: usize,
+        is_own: bool,
+    ) -> Result<(), Defect> {
         if span.trace == 0 || span.id == 0 || !(0..86_400 * SECOND).contains(&span.duration) {
             return Err(Defect::Invalid);
         }
         self.check(span.end(), span.weight)?;
-        if self.traces.contains(&span) {
+        if self.traces.contains(key, &span) {
             return Err(Defect::Duplicate);
         }
         if matches!(span.kind, SpanKind::Request | SpanKind::Internal) && !is_own {
@@ -213,7 +253,7 @@ impl Window {
                 return Err(self.surplus());
             }
         }
-        self.traces.add_span(span)
+        self.traces.add_span(key, span)
     }
 
     /// Evicts the least used endpoint if a new one exceeds a limit, so that names that occur once displace only each other.
@@ -263,6 +303,9 @@ impl Window {
 
     /// Sets the present time, and removes old telemetry. Call it every few seconds.
     pub fn advance(&mut self, now: Micros) {
+        if let Some(trusted) = &mut self.trusted {
+            trusted.advance(now);
+        }
         let kept = now - self.config.retention..now + MAX_LEAD;
         self.spacing = self.config.retention / 1_000;
         self.senders.advance(now);
@@ -301,7 +344,7 @@ impl Window {
     /// Returns the estimated memory of the traces.
     #[must_use]
     pub fn trace_bytes(&self) -> usize {
-        self.traces.bytes
+        self.traces.bytes + self.trusted.as_ref().map_or(0, |it| it.traces.bytes)
     }
 
     /// Lists all series with their values in a period.

@@ -11,7 +11,7 @@ use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Tap;
 use stanchion_incident::{
     Activity, Alert, AlertOutcome, Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator,
-    InvestigatorConfig, Window, WindowConfig, backend, report,
+    InvestigatorConfig, Name, Window, WindowConfig, backend, report,
 };
 use stanchion_kernel::{Ids, Uuid};
 use stanchion_store::{Store, StoreError};
@@ -33,6 +33,8 @@ pub struct Incidents(Arc<Inner>);
 struct Inner {
     store: Store,
     tap: Tap,
+    /// Service name of this server and of its peers.
+    service: Name,
     actions: Actions,
     /// Only blocking threads lock it, because an investigation can take 100 ms.
     analysis: Mutex<(Window, Investigator)>,
@@ -73,13 +75,17 @@ impl Incidents {
         window: WindowConfig,
         config: InvestigatorConfig,
     ) -> Self {
-        let mut window = Window::new(window);
+        let mut window = match config.auto.is_empty() {
+            true => Window::new(window),
+            false => Window::with_trusted_copy(window),
+        };
         window.advance(store.clock().now().as_micros());
         gauge!("stanchion_incidents_open").set(0.0);
         count(&BTreeMap::from([(Defect::OverLimit, 0)]));
         Self(Arc::new(Inner {
             store: store.clone(),
             tap,
+            service: config.service.clone(),
             actions: Actions::new(store.clone(), mitigations, config.ttl_seconds),
             analysis: Mutex::new((window, Investigator::new(config, ids))),
             published: Mutex::default(),
@@ -94,12 +100,25 @@ impl Incidents {
     }
 
     /// Adds telemetry of another process. Returns the numbers of dropped items; `None` if the window is full. The call blocks.
+    ///
+    /// Only a peer can send telemetry with the service name of this server, because mitigations are based on it.
     #[must_use]
-    pub fn receive(&self, batch: Batch) -> Option<BTreeMap<Defect, u64>> {
+    pub fn receive(&self, mut batch: Batch, is_peer: bool) -> Option<BTreeMap<Defect, u64>> {
         let (window, _) = &mut *lock(&self.0.analysis);
-        (batch.spans.is_empty() || !window.is_full())
-            .then(|| window.add(batch))
-            .inspect(count)
+        if !batch.spans.is_empty() && window.is_full() {
+            return None;
+        }
+        let own = batch.take_service(&self.0.service);
+        let mut dropped = window.add(batch);
+        if is_peer {
+            for (defect, items) in window.add_own(own) {
+                *dropped.entry(defect).or_default() += items;
+            }
+        } else if own.count() > 0 {
+            dropped.insert(Defect::Impersonation, own.count() as u64);
+        }
+        count(&dropped);
+        Some(dropped)
     }
 
     /// Adds the telemetry of this process, updates the incidents, and performs automatic actions. Call it every two seconds.

@@ -16,8 +16,8 @@ use axum::routing::post;
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use http_body_util::{BodyExt as _, Full};
-use stanchion_incident::Defect;
 use stanchion_incident::ingest::otlp::{Encoding, Signal};
+use stanchion_incident::{Batch, Defect};
 use stanchion_kernel::Clock;
 use stanchion_web::auth::{Authenticator, Scope};
 use stanchion_web::body::{self, BodyLimits};
@@ -38,7 +38,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest number of concurrent requests.
 const MAX_REQUESTS: usize = 32;
 
-/// Receiver for the telemetry of other processes. Senders need the scope `telemetry:write`.
+/// Receiver for the telemetry of other processes. Senders need the scope `telemetry:write`, and other servers of the
+/// shop `telemetry:peer`.
 pub struct OtlpReceiver {
     incidents: Incidents,
     auth: Authenticator,
@@ -153,7 +154,7 @@ impl OtlpReceiver {
         request: Request,
     ) -> Result<Vec<u8>, Problem> {
         let (head, body) = request.into_parts();
-        self.auth
+        let scopes = (self.auth)
             .require(Scope::TelemetryWrite, &head.headers, peer.ip())
             .await?;
         let unsupported = |detail| Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(detail);
@@ -183,7 +184,7 @@ impl OtlpReceiver {
         );
         let add = move || {
             let _decoder = decoder;
-            receiver.add(format, &body, is_gzip)
+            receiver.add(format, &body, is_gzip, scopes.allows(Scope::TelemetryPeer))
         };
         tokio::task::spawn_blocking(add)
             .await
@@ -191,7 +192,13 @@ impl OtlpReceiver {
     }
 
     /// Decodes a body, adds it to the window, and returns the response message.
-    fn add(&self, format: Format, body: &[u8], is_gzip: bool) -> Result<Vec<u8>, Problem> {
+    fn add(
+        &self,
+        format: Format,
+        body: &[u8],
+        is_gzip: bool,
+        is_peer: bool,
+    ) -> Result<Vec<u8>, Problem> {
         let invalid = |detail: String| Problem::new(ProblemKind::BAD_REQUEST).detail(detail);
         let (mut message, is_gzip) = match body.split_first_chunk::<5>() {
             _ if !format.is_grpc => (body, is_gzip),
@@ -232,10 +239,22 @@ impl OtlpReceiver {
             .encoding
             .decode(format.signal, message)
             .map_err(|error| invalid(error.to_string()))?;
+        self.store(format, batch, is_peer)
+    }
+
+    /// Adds a batch to the window, and returns the response message.
+    fn store(&self, format: Format, batch: Batch, is_peer: bool) -> Result<Vec<u8>, Problem> {
+        let items = batch.count() as u64;
         let mut dropped = self
             .incidents
-            .receive(batch)
+            .receive(batch, is_peer)
             .ok_or_else(|| overloaded("the traces exceed `incident.window_bytes`"))?;
+        // A server with the wrong key then investigates its own telemetry. A collector must not lose that of other services.
+        if dropped.get(&Defect::Impersonation) == Some(&items) {
+            let why =
+                "telemetry with the service name of this server needs the scope `telemetry:peer`";
+            return Err(Problem::new(ProblemKind::FORBIDDEN).detail(why));
+        }
         dropped.remove(&Defect::Duplicate);
         let reasons: Vec<_> = dropped.keys().map(|defect| defect.as_str()).collect();
         Ok(format

@@ -8,7 +8,7 @@ stanchion_kernel::section! {
     [incident] IncidentSection {
         /// Time for which telemetry is kept.
         window_minutes: u32 = (WindowConfig::default().retention / MINUTE) as u32, Integer(5..=60);
-        /// Approximate memory limit of the telemetry.
+        /// Approximate memory limit of the telemetry. With `auto`, a separate copy of the shop's own telemetry has the same limit.
         window_bytes: usize = WindowConfig::default().max_bytes, Integer(8 << 20..=4 << 30);
         /// Smallest increase of a p95 that is an incident. The p95 must also double.
         min_shift_ms: u32 = (Detector::default().min_shift / 1_000) as u32, Integer(1..=60_000);
@@ -21,7 +21,7 @@ stanchion_kernel::section! {
         slo_budget_ppm: u32 = (Slo::default().budget * 1e6).round() as u32, Integer(1..=500_000);
         /// Kinds of mitigations that start without an operator. All others are only suggested.
         auto: Vec<SuggestionKind> = Vec::new(), Choices(&["shed", "limit", "disable", "pause", "degrade"]);
-        /// Largest percentage of the requests that an automatic mitigation may affect.
+        /// Largest percentage of each class of traffic that an automatic mitigation may affect.
         auto_max_percent: u8 = (InvestigatorConfig::new("").max_share * 100.0).round() as u8, Integer(0..=100);
         /// Time to live of suggested and automatic mitigations, at most `guard.max_ttl_seconds`.
         ttl_seconds: u32 = InvestigatorConfig::new("").ttl_seconds, Integer(30..=3_600);
@@ -30,7 +30,7 @@ stanchion_kernel::section! {
         /// OTLP/HTTP endpoint of another server or of a collector, as in `http://10.0.0.1:4318`. It receives the sampled requests,
         /// the metrics of the runbook and the log messages. Unset: this server investigates its own telemetry.
         forward_to: Option<ServerUrl> = None, Url(&["https://", "http://"]);
-        /// API key with the scope `telemetry:write` for `forward_to`.
+        /// API key with the scope `telemetry:peer` for `forward_to`.
         forward_key: Option<Secret> = None, Secret;
     }
 }

@@ -74,7 +74,7 @@ struct Start {
     /// Switch to enable: stale-reads or read-only
     #[arg(long, value_name = "SWITCH", group = "effect")]
     enable: Option<Switch>,
-    /// Requests to limit: class:NAME, 'route:METHOD PATH', client:ADDRESS or key:ID
+    /// Requests to limit: class:NAME, 'route:METHOD PATH', client:ADDRESS, keyless:ADDRESS,ADDRESS or key:ID
     #[arg(long, value_name = "SCOPE", group = "effect", requires = "rate")]
     limit: Option<Scope>,
     /// Requests per second that each server admits; 0 rejects all

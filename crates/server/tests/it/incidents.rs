@@ -198,12 +198,49 @@ async fn the_receiver_checks_key_type_size_and_rate() {
 }
 
 #[tokio::test]
+async fn only_a_peer_can_send_telemetry_in_the_name_of_the_server() {
+    let receiver = Receiver::start(&[]).await;
+    let peer = new_key(receiver.site.command(&[]), "telemetry:peer").await;
+    let send = |key: &str, services: &[&str]| {
+        let now = Clock::system().now().as_micros();
+        let span = |it: &&str| Span::request(now as u128, Operation::new(it, "GET /"), now, 1);
+        let batch = services.iter().map(span).collect();
+        status(receiver.export(key, PROTOBUF, encode(Signal::Traces, &batch)))
+    };
+    assert_eq!(send(&receiver.key, &["stanchion"]).await, 403);
+    assert_eq!(send(&receiver.key, &["stanchion", "web"]).await, 200);
+    assert_eq!(send(&peer, &["stanchion"]).await, 200);
+    let dropped = "stanchion_incident_dropped_total{reason=\"impersonation\"} 2";
+    assert_contains(&receiver.text("/metrics").await, dropped);
+}
+
+#[tokio::test]
+async fn requests_without_permission_are_no_traffic_of_a_route() {
+    let receiver = Receiver::start(&[]).await;
+    for _ in 0..200 {
+        let sale = receiver.with(&receiver.key, Method::POST, "/v1/reservations");
+        assert_eq!(status(sale).await, 403);
+    }
+    // This rejection is recorded after them, and is the only bad request.
+    succeed(receiver.command("mitigate start test --disable search --ttl 5m --reason test")).await;
+    assert_eq!(receiver.status("/v1/search?q=lamp").await, 503);
+    let rate = async || {
+        let list: Value = serde_json::from_str(&receiver.text("/v1/incidents").await).unwrap();
+        list["burn_rates"][0]["long_rate"].as_f64().unwrap_or(0.0)
+    };
+    eventually("a burn rate", DEADLINE, async || rate().await > 0.0).await;
+    // One bad request in 200 would burn the budget of 0.1 % at a rate of 5.
+    assert!(rate().await > 100.0, "{}", rate().await);
+}
+
+#[tokio::test]
 async fn a_server_forwards_its_requests_to_another() {
     // Every request of the sender is rejected, so that it appears in the burn rate of the receiver.
-    let receiver = Receiver::start(&[]).await;
+    let receiver = Receiver::start(&[("STANCHION_INCIDENT__AUTO", "limit")]).await;
+    let key = new_key(receiver.site.command(&[]), "telemetry:peer").await;
     let sender = Receiver::start(&[
         ("STANCHION_INCIDENT__FORWARD_TO", &receiver.url),
-        ("STANCHION_INCIDENT__FORWARD_KEY", &receiver.key),
+        ("STANCHION_INCIDENT__FORWARD_KEY", &key),
     ])
     .await;
     succeed(sender.command("mitigate start test --disable search --ttl 5m --reason test")).await;
@@ -307,6 +344,7 @@ async fn applications_with_the_rust_sdk_can_export_their_spans() {
     let variables = [
         ("STANCHION_TELEMETRY__OTLP_EXPORT", &*receiver.url),
         ("OTEL_EXPORTER_OTLP_HEADERS", &header),
+        ("STANCHION_TELEMETRY__SERVICE_NAME", "web"),
     ];
     let sender = Receiver::start(&variables).await;
     sender.text("/v1/products").await;

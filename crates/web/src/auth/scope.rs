@@ -33,6 +33,8 @@ pub enum Scope {
     MetricsRead,
     /// Send telemetry over OTLP, and alerts.
     TelemetryWrite,
+    /// Send telemetry as a server of this shop. It can start automatic mitigations.
+    TelemetryPeer,
     /// Operate the service, for example manage API keys and mitigations.
     Ops,
 }
@@ -44,7 +46,7 @@ pub struct UnknownScope(pub String);
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::CatalogRead,
         Self::CatalogWrite,
         Self::StockRead,
@@ -57,6 +59,7 @@ impl Scope {
         Self::ChangesRead,
         Self::MetricsRead,
         Self::TelemetryWrite,
+        Self::TelemetryPeer,
         Self::Ops,
     ];
 
@@ -76,6 +79,7 @@ impl Scope {
             Self::ChangesRead => "changes:read",
             Self::MetricsRead => "metrics:read",
             Self::TelemetryWrite => "telemetry:write",
+            Self::TelemetryPeer => "telemetry:peer",
             Self::Ops => crate::keys::OPERATOR_SCOPE,
         }
     }
@@ -108,7 +112,7 @@ impl PartialSchema for Scope {
 
 impl ToSchema for Scope {}
 
-/// Set of scopes. Writing includes reading, and `jobs:admin` includes `jobs:read`.
+/// Set of scopes. Writing includes reading, `jobs:admin` includes `jobs:read`, and `telemetry:peer` includes `telemetry:write`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScopeSet(u16);
 
@@ -135,6 +139,7 @@ impl ScopeSet {
             Scope::CatalogRead => bit(Scope::CatalogWrite),
             Scope::StockRead => bit(Scope::StockWrite),
             Scope::JobsRead => bit(Scope::JobsAdmin),
+            Scope::TelemetryWrite => bit(Scope::TelemetryPeer),
             _ => 0,
         };
         self.0 & (bit(scope) | implied) != 0

@@ -124,7 +124,7 @@ impl Middleware {
                     span: 1,
                     parent: 0,
                     end: self.shared.clock.now(),
-                    client,
+                    client: stanchion_guard::Scope::network(client),
                     calls: None,
                 }
             });

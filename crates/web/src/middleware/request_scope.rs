@@ -93,7 +93,8 @@ impl<'a> RequestScope<'a> {
             false => self.route.metrics.record(response.status(), took),
         }
         match response.status() {
-            StatusCode::TOO_MANY_REQUESTS => {}
+            // No mitigation reaches these requests. As a surge, they would get the route limited for its real callers.
+            StatusCode::TOO_MANY_REQUESTS | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {}
             _ if is_rejection(problem.as_ref()) => self.sample(took, Outcome::Rejection),
             status if status.is_server_error() => self.sample(took, Outcome::Failure),
             _ => self.sample(took, Outcome::Success),
@@ -126,7 +127,7 @@ impl<'a> RequestScope<'a> {
             span,
             parent: self.context.parent_id.map_or(0, u64::from_be_bytes),
             end: self.shared.clock.now(),
-            client: self.client,
+            client: stanchion_guard::Scope::network(self.client),
             calls: Some(self.calls.clone()),
         });
     }

@@ -9,7 +9,7 @@ use stanchion_kernel::Uuid;
 
 use crate::backend::Applied;
 use crate::traffic::LastMinute;
-use crate::{Action, Effect, Entry, GuardError, Mitigation, Scope, Switch, SwitchState};
+use crate::{Action, Effect, Entry, GuardError, Mitigation, Origin, Scope, Switch, SwitchState};
 
 const MAX_ACTIVE: usize = 100;
 const MAX_PERMANENT: usize = 1_000;
@@ -105,7 +105,29 @@ impl State {
         limited.chain(self.permanent.keys()).cloned()
     }
 
-    pub(super) fn check(&self, action: &Action, now_us: u64) -> Result<(), GuardError> {
+    /// Whether an operator has set the switch or the scope of an effect, permanently or with a mitigation in effect.
+    fn is_decided(&self, effect: &Effect, now_us: u64) -> bool {
+        let mut entries = self.by_subject.values();
+        matches!(effect, Effect::Switch(switch, _) if self.permanent.contains_key(switch))
+            || entries.any(|held| {
+                let active = held.active(now_us);
+                !held.entry.origin.is_automatic()
+                    && active.is_some_and(|it| it.effect.has_target_of(effect))
+            })
+    }
+
+    /// Whether an operator has ended a mitigation in the last ten minutes, for which the database still returns its entry.
+    fn has_recent_end(&self) -> bool {
+        let mut entries = self.by_subject.values().map(|held| &held.entry);
+        entries.any(|it| matches!(it.action, Action::End(_)) && !it.origin.is_automatic())
+    }
+
+    pub(super) fn check(
+        &self,
+        action: &Action,
+        origin: &Origin,
+        now_us: u64,
+    ) -> Result<(), GuardError> {
         let active = || self.active(now_us).map(|(mitigation, _)| mitigation);
         match action {
             // The number of these entries is bounded by the number of active mitigations.
@@ -114,8 +136,18 @@ impl State {
             _ if self.unstored.len() >= MAX_UNSTORED => {
                 Err(GuardError::Full("changes that wait for the database"))
             }
+            Action::Start(new) if origin.is_automatic() && self.is_decided(&new.effect, now_us) => {
+                Err(GuardError::Overruled("set this switch or limit"))
+            }
+            Action::Start(_) if origin.is_automatic() && self.has_recent_end() => Err(
+                GuardError::Overruled("ended a mitigation in the last ten minutes"),
+            ),
             Action::Start(new) => {
-                let others = || active().filter(|other| other.name != new.name);
+                let others = || {
+                    let manual =
+                        (self.active(now_us)).filter(|it| !it.1.entry.origin.is_automatic());
+                    manual.map(|it| it.0).filter(|other| other.name != new.name)
+                };
                 match others().find(|other| other.effect.contradicts(&new.effect)) {
                     Some(other) => Err(GuardError::Contradiction(other.name.clone())),
                     None if others().count() >= MAX_ACTIVE => Err(GuardError::Full("mitigations")),
@@ -135,7 +167,7 @@ impl State {
 
     /// Adds an entry of this server, and returns it with its final id.
     pub(super) fn add(&mut self, mut entry: Entry, now_us: u64) -> Result<Entry, GuardError> {
-        self.check(&entry.action, now_us)?;
+        self.check(&entry.action, &entry.origin, now_us)?;
         let subject = entry.action.subject();
         if let Some(previous) = self.by_subject.get(&subject) {
             // The clock of another server can be ahead. The random step separates the entries of two servers that are behind.
@@ -190,6 +222,13 @@ impl State {
                 self.started.push(Arc::clone(held));
             }
         }
+        // The operator can have decided later, or on another server at the same time.
+        let mut started = std::mem::take(&mut self.started);
+        started.retain(|held| {
+            let is_decided = |it: &Mitigation| self.is_decided(&it.effect, now_us);
+            !(held.entry.origin.is_automatic() && held.active(now_us).is_some_and(is_decided))
+        });
+        self.started = started;
         self.started.sort_by_key(|held| {
             let width = match held.active(now_us).map(|mitigation| &mitigation.effect) {
                 Some(Effect::Limit(Scope::Class(_), _)) => 2,

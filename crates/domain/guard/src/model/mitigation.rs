@@ -70,14 +70,18 @@ pub struct Entry {
 }
 
 impl Effect {
+    /// Whether both effects set the same switch or scope.
+    pub(crate) fn has_target_of(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Switch(one, _), Self::Switch(other, _)) => one == other,
+            (Self::Limit(one, _), Self::Limit(other, _)) => one == other,
+            _ => false,
+        }
+    }
+
     /// Whether both effects set the same switch or scope to different values.
     pub(crate) fn contradicts(&self, other: &Self) -> bool {
-        self != other
-            && match (self, other) {
-                (Self::Switch(one, _), Self::Switch(other, _)) => one == other,
-                (Self::Limit(one, _), Self::Limit(other, _)) => one == other,
-                _ => false,
-            }
+        self != other && self.has_target_of(other)
     }
 }
 
@@ -101,6 +105,13 @@ impl Action {
 }
 
 impl Origin {
+    /// Start of the credential of a server that acts by itself. Its mitigations give way to every decision of an operator.
+    pub const AUTOMATIC: &str = "investigator:";
+
+    pub(crate) fn is_automatic(&self) -> bool {
+        self.credential.starts_with(Self::AUTOMATIC)
+    }
+
     /// Checks the author and the reason.
     ///
     /// # Errors

@@ -7,6 +7,9 @@ use stanchion_kernel::Uuid;
 
 use crate::{Class, UnknownName};
 
+/// Largest number of addresses in a scope.
+const MAX_ADDRESSES: usize = 32;
+
 /// Requests that a mitigation limits. No scope contains requests of [`Class::Control`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Deserialize, Serialize)]
 #[serde(try_from = "String", into = "String")]
@@ -17,6 +20,8 @@ pub enum Scope {
     Route(String),
     /// `client:203.0.113.7`. Create it with [`Scope::client`].
     Client(IpAddr),
+    /// `keyless:203.0.113.7,203.0.113.8`: requests without an API key from up to 32 addresses, which share the rate.
+    Keyless(Vec<IpAddr>),
     /// `key:ID`, with the id of an API key.
     Key(Uuid),
 }
@@ -27,10 +32,16 @@ impl Scope {
     /// Returns the scope of an IPv4 address, or of the /64 network of an IPv6 address.
     #[must_use]
     pub fn client(address: IpAddr) -> Self {
-        Self::Client(match address.to_canonical() {
+        Self::Client(Self::network(address))
+    }
+
+    /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can choose any address.
+    #[must_use]
+    pub fn network(address: IpAddr) -> IpAddr {
+        match address.to_canonical() {
             IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
             address => address,
-        })
+        }
     }
 }
 
@@ -49,6 +60,10 @@ impl FromStr for Scope {
                 .map(Self::Class),
             Some(("route", route)) => Some(Self::Route(route.to_owned())),
             Some(("client", address)) => address.parse().ok().map(Self::client),
+            Some(("keyless", list)) if list.split(',').count() <= MAX_ADDRESSES => {
+                let networks = list.split(',').map(|it| it.parse().ok().map(Self::network));
+                networks.collect::<Option<_>>().map(Self::Keyless)
+            }
             Some(("key", id)) => id.parse().ok().map(Self::Key),
             _ => None,
         };
@@ -56,7 +71,7 @@ impl FromStr for Scope {
             let classes: Vec<String> = classes().map(|class| Self::Class(class).into()).collect();
             let classes = classes.join(", ");
             UnknownName(format!(
-                "one of the scopes {classes}, route:METHOD PATH, client:ADDRESS, key:ID"
+                "one of the scopes {classes}, route:METHOD PATH, client:ADDRESS, keyless:ADDRESS,… (at most {MAX_ADDRESSES}), key:ID"
             ))
         })
     }
@@ -68,6 +83,10 @@ impl fmt::Display for Scope {
             Self::Class(class) => write!(f, "class:{}", class.as_str()),
             Self::Route(route) => write!(f, "route:{route}"),
             Self::Client(address) => write!(f, "client:{address}"),
+            Self::Keyless(addresses) => {
+                let addresses = Vec::from_iter(addresses.iter().map(IpAddr::to_string));
+                write!(f, "keyless:{}", addresses.join(","))
+            }
             Self::Key(id) => write!(f, "key:{id}"),
         }
     }

@@ -122,6 +122,68 @@ async fn a_dry_run_counts_the_requests_that_the_limit_rejects() {
 }
 
 #[tokio::test]
+async fn a_limit_on_several_addresses_shares_its_rate_and_spares_api_keys() {
+    let file = SqliteFile::temporary();
+    let (server, _time) = server(&file.url(), "a").await;
+    let route = &*server.route("GET /a".to_owned(), Class::Lists).unwrap();
+    let admits = |client: &str, key| {
+        let client = client.parse().unwrap();
+        server.check_limits(&Request { route, client, key }).is_ok()
+    };
+    assert!(admits("192.0.2.1", None) && admits("2001:db8::1", None));
+    let limit = Effect::Limit("keyless:192.0.2.1,2001:db8::9".parse().unwrap(), 1);
+    let few = mitigation("few", limit.clone());
+    assert_eq!(server.dry_run(&few, &origin()), Ok(1));
+    start(&server, "few", limit).unwrap();
+    assert!(admits("192.0.2.1", None) && !admits("2001:db8::1", None));
+    assert!(admits("192.0.2.1", Some(Uuid::max())) && admits("192.0.2.2", None));
+}
+
+fn start_automatic(server: &Mitigations) -> Result<stanchion_guard::Entry, GuardError> {
+    let origin = Origin {
+        credential: "investigator:1".to_owned(),
+        ..origin()
+    };
+    server.apply(Action::Start(mitigation("automatic", NO_SEARCH)), origin)
+}
+
+#[tokio::test]
+async fn an_automatic_mitigation_never_overrides_an_operator() {
+    for decision in [
+        Action::Set(Switch::Search, true),
+        Action::Start(mitigation("keep", Effect::Switch(Switch::Search, true))),
+        Action::End("automatic".parse().unwrap()),
+    ] {
+        let file = SqliteFile::temporary();
+        let (a, _time) = server(&file.url(), "a").await;
+        let following = follow(&a);
+        start_automatic(&a).unwrap();
+        assert!(!searches(&a));
+        let entry = a.apply(decision.clone(), origin()).unwrap();
+        assert!(a.confirm(&entry, SOON).await.is_stored);
+        let (b, _) = server(&file.url(), "b").await;
+        for server in [&a, &b] {
+            assert!(start_automatic(server).is_err(), "{decision:?}");
+            assert!(searches(server), "{decision:?}");
+        }
+        following.abort();
+    }
+}
+
+#[tokio::test]
+async fn automatic_mitigations_resume_ten_minutes_after_an_operator_has_ended_one() {
+    let file = SqliteFile::temporary();
+    let (a, time) = server(&file.url(), "a").await;
+    let following = follow(&a);
+    start_automatic(&a).unwrap();
+    let end = a.apply(Action::End("automatic".parse().unwrap()), origin());
+    assert!(a.confirm(&end.unwrap(), SOON).await.is_stored);
+    time.advance(SECOND * 601);
+    eventually("a start", SOON, || async { start_automatic(&a).is_ok() }).await;
+    following.abort();
+}
+
+#[tokio::test]
 async fn the_number_of_mitigations_is_bounded() {
     let file = SqliteFile::temporary();
     let (server, _) = server(&file.url(), "a").await;

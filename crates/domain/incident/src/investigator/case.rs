@@ -10,7 +10,7 @@ use crate::suggest::suggest;
 use crate::verify::{Baseline, Health, Limits, Measure, VERIFICATION};
 use crate::{
     Detector, Incident, IncidentEvent, IncidentStatus, Micros, Name, Operation, Period, Question,
-    RecoveryCheck, SECOND, Suggestion, Window, report,
+    RecoveryCheck, SECOND, Suggestion, SuggestionKind, Window, report,
 };
 
 /// Largest distance between the onsets of two endpoints in the same incident.
@@ -22,6 +22,8 @@ const REVIEWS: u32 = 3;
 const TRIAL: Micros = 60 * SECOND;
 /// Smallest confidence for an automatic mitigation.
 const MIN_CONFIDENCE: f64 = 0.7;
+/// Smallest share of failed and rejected requests for which a feature is turned off automatically. A slow feature is better than none.
+const MIN_UNSERVED: f64 = 0.01;
 /// Largest number of attempts to start an automatic mitigation, and their smallest interval.
 const MAX_ATTEMPTS: u32 = 3;
 const ATTEMPT_INTERVAL: Micros = 30 * SECOND;
@@ -37,6 +39,8 @@ const MAX_EVENTS: usize = 100;
 pub(super) struct Case {
     pub(super) incident: Incident,
     pub(super) endpoint: Operation,
+    /// Whether the detector has opened the incident in the trusted copy of the window, which is then its only evidence.
+    pub(super) is_trusted: bool,
     /// Services in the traces of the endpoint.
     pub(super) services: BTreeSet<Name>,
     /// Other affected endpoints.
@@ -97,6 +101,7 @@ impl Case {
         let event = Symptom::of(window, &question).event();
         let mut case = Self {
             services: BTreeSet::from([endpoint.service.clone()]),
+            is_trusted: false,
             others: BTreeMap::new(),
             incident: Incident { id, ..incident },
             endpoint,
@@ -352,10 +357,17 @@ impl Case {
         }
         self.attempts += 1;
         self.next_attempt = delay.end + ATTEMPT_INTERVAL;
-        let obstacle = if self.incident.cause.as_ref()?.confidence < MIN_CONFIDENCE {
+        let served = self.requests.successes_within(f64::MAX);
+        let obstacle = if !self.is_trusted {
+            "an alert or the telemetry of another service has started this investigation"
+        } else if self.incident.cause.as_ref()?.confidence < MIN_CONFIDENCE {
             "the confidence is too low"
         } else if suggestion.affected_share > config.max_share {
-            "it would affect too many requests"
+            "it would affect too many requests of one class"
+        } else if suggestion.kind == SuggestionKind::Disable
+            && served > (1.0 - MIN_UNSERVED) * self.requests.total()
+        {
+            "requests are slow but still succeed"
         } else {
             return Some(Command::Start(self.incident.id, suggestion.clone()));
         };

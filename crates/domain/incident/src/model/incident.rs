@@ -171,7 +171,7 @@ pub struct Evidence {
 pub enum SuggestionKind {
     /// Limit the rate of a route or of a class of traffic.
     Shed,
-    /// Limit the rate of a client.
+    /// Limit the rate of an API key, or of a few addresses.
     Limit,
     /// Disable a feature.
     Disable,
@@ -190,7 +190,7 @@ pub struct Suggestion {
     pub target: String,
     /// Requests per second of a limit on each server; 0 for a switch.
     pub per_second: u32,
-    /// Estimated share of the requests that it affects, from 0 to 1. A limited client counts with its share before the onset.
+    /// Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that it affects most.
     pub affected_share: f64,
     /// Shell command that starts the mitigation.
     pub command: String,

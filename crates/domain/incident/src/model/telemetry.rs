@@ -61,6 +61,27 @@ pub struct Batch {
     pub logs: Vec<LogLine>,
 }
 
+impl Batch {
+    /// Returns the number of spans, points and log lines.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.spans.len() + self.points.len() + self.logs.len()
+    }
+
+    /// Removes the telemetry of a service, and returns it.
+    #[must_use]
+    pub fn take_service(&mut self, service: &Name) -> Self {
+        let spans = (self.spans).extract_if(.., |it| it.operation.service == *service);
+        let points = (self.points).extract_if(.., |it| it.key.service == *service);
+        let logs = self.logs.extract_if(.., |it| it.service == *service);
+        Self {
+            spans: spans.collect(),
+            points: points.collect(),
+            logs: logs.collect(),
+        }
+    }
+}
+
 impl FromIterator<Span> for Batch {
     fn from_iter<T: IntoIterator<Item = Span>>(spans: T) -> Self {
         let mut batch = Self::default();

@@ -98,17 +98,17 @@ impl Traces {
         traces.into_iter().map(|(_, trace)| trace).collect()
     }
 
-    pub(super) fn contains(&self, span: &Span) -> bool {
+    pub(super) fn contains(&self, key: u128, span: &Span) -> bool {
         self.by_id
-            .get(&span.trace)
+            .get(&key)
             .is_some_and(|trace| trace.spans.iter().any(|known| known.id == span.id))
     }
 
-    pub(super) fn add_span(&mut self, span: Span) -> Result<(), Defect> {
+    pub(super) fn add_span(&mut self, key: u128, span: Span) -> Result<(), Defect> {
         let tags: usize = span.tags.iter().map(|(_, value)| 48 + value.len()).sum();
         let names = 16 + span.operation.name.len() + span.operation.service.len();
         self.update(
-            span.trace,
+            key,
             span.end(),
             size_of::<Span>() * 5 / 4 + names + tags,
             |trace| push(&mut trace.spans, span),

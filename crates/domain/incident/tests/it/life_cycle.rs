@@ -21,6 +21,14 @@ fn slow_search(request: &mut Request) {
     }
 }
 
+/// Slow searches, for which the server also sheds other requests.
+fn overload(request: &mut Request) {
+    slow_search(request);
+    if request.number >= 38 {
+        request.outcome = Outcome::Rejection;
+    }
+}
+
 fn reject(count: i64) -> impl Fn(&mut Request) {
     move |request| {
         if request.number < count {
@@ -41,7 +49,12 @@ impl Server {
     /// Runs until the incident is detected.
     fn with_incident(auto: &[SuggestionKind], max_share: f64, feature: &'static str) -> Self {
         let mut server = Self::new(auto, max_share, feature);
-        assert_eq!(server.run(26, slow_search), Some(Open));
+        let fault = if auto.is_empty() {
+            slow_search
+        } else {
+            overload
+        };
+        assert_eq!(server.run(26, fault), Some(Open));
         server
     }
 
@@ -53,7 +66,10 @@ impl Server {
             ..InvestigatorConfig::new("shop")
         };
         let mut server = Self {
-            window: Window::new(WindowConfig::default()),
+            window: match auto.is_empty() {
+                true => Window::new(WindowConfig::default()),
+                false => Window::with_trusted_copy(WindowConfig::default()),
+            },
             investigator: investigator(config),
             second: 0,
             mitigations: Vec::new(),
@@ -78,7 +94,7 @@ impl Server {
                 weight: 60.0,
                 ..Span::request(trace, Operation::new("shop", "GET /"), start, 1)
             });
-            self.window.add(batch);
+            self.window.add_own(batch);
             self.second += 1;
             if self.second % 2 == 0 {
                 self.tick();
@@ -117,7 +133,7 @@ fn a_recovery_needs_a_healthy_period_without_the_mitigation() {
     let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
     assert_eq!(server.run(60, reject(4)), Some(Mitigated));
     server.mitigations.clear();
-    assert_eq!(server.run(32, slow_search), Some(Open));
+    assert_eq!(server.run(32, overload), Some(Open));
     assert_matches!(
         server.commands[..],
         [Command::Start(..), Command::Start(..)]
@@ -161,6 +177,23 @@ fn other_kinds_and_larger_shares_are_only_suggested() {
         assert_eq!(server.commands, []);
         let command = "stanchion mitigate start slow-statement --disable 'search' --ttl 300s";
         assert_contains(&server.report(), command);
+    }
+}
+
+#[test]
+fn a_slow_feature_stays_on_while_all_requests_succeed() {
+    let mut server = Server::new(&[SuggestionKind::Disable], 0.2, "search");
+    assert_eq!(server.run(60, slow_search), Some(Open));
+    assert_eq!(server.commands, []);
+    assert_contains(&server.report(), "requests are slow but still succeed");
+}
+
+#[test]
+fn only_dispensable_features_are_turned_off() {
+    for switch in ["read-only", "subscriptions", "queue.mail"] {
+        let server = Server::with_incident(&[SuggestionKind::Disable], 1.0, switch);
+        assert_eq!(server.commands, []);
+        assert!(!server.report().contains("stanchion mitigate"), "{switch}");
     }
 }
 
@@ -253,7 +286,7 @@ fn a_stale_sender_neither_undoes_a_mitigation_nor_delays_if_it_is_small() {
         stale.spans.truncate(3);
         stale.spans[2].id = 9;
         stale.spans[2].tags = vec![(Tag::Instance, "old".into())];
-        server.window.add(stale);
+        server.window.add_own(stale);
         assert_eq!(server.run(30, reject(4)), Some(Mitigated));
         assert_matches!(server.commands[..], [Command::Start(..)]);
         server.mitigations.clear();

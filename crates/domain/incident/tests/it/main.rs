@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod activity;
+mod attacks;
 mod backend;
 mod bad_input;
 mod causes;

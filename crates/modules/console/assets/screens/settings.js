@@ -28,6 +28,7 @@ const SCOPES = {
   "changes:read": "Read the change feed",
   "metrics:read": "Read metrics",
   "telemetry:write": "Send telemetry",
+  "telemetry:peer": "Forward the telemetry of a server, which can start mitigations",
   ops: "Operate the service",
 };
 

@@ -99,6 +99,13 @@ impl Actions {
         {
             return Err("another one is in effect".into());
         }
+        let mut origin = Origin {
+            credential: Origin::AUTOMATIC.to_owned(),
+            author: None,
+            reason: Some(format!("incident {incident}")),
+        };
+        // A refused mitigation must not take the lease from the other servers.
+        self.mitigations.dry_run(&mitigation, &origin)?;
         let (asked, lifetime) = (
             clock.boot(),
             Duration::from_secs(self.ttl_seconds.into()) + TIMEOUT,
@@ -109,20 +116,12 @@ impl Actions {
             lifetime,
         ))
         .await?;
-        let credential = format!(
-            "investigator:{}",
-            fence.ok_or("another server holds the lease")?
-        );
+        origin.credential += &fence.ok_or("another server holds the lease")?.to_string();
         if clock.boot().saturating_sub(asked) > TIMEOUT {
             return Err("the lease would expire before the mitigation".into());
         }
-        let origin = Origin {
-            credential: credential.clone(),
-            author: None,
-            reason: Some(format!("incident {incident}")),
-        };
-        self.mitigations.apply(Action::Start(mitigation), origin)?;
-        *lock(&self.started) = Some((credential, incident));
+        let entry = self.mitigations.apply(Action::Start(mitigation), origin)?;
+        *lock(&self.started) = Some((entry.origin.credential, incident));
         Ok(())
     }
 

@@ -67,6 +67,6 @@ export function suggestionCard(suggestion, { active, isNeeded, changed }) {
   const actions = active
     ? [badge("In effect", "good"), button("End", () => confirmEnd(active.name).then(changed))]
     : isNeeded && button("Apply the mitigation", () => applySuggestion(suggestion).then(changed), { kind: "primary" });
-  const subtitle = `${effectOf(suggestion)}. This affects about ${percent(suggestion.affected_share)} of the requests.`;
+  const subtitle = `${effectOf(suggestion)}. This affects up to ${percent(suggestion.affected_share)} of the requests in a class of traffic.`;
   return card({ title: "Suggested mitigation", subtitle, actions }, h("pre", {}, suggestion.command));
 }

@@ -22,7 +22,7 @@ pub(crate) struct MitigationInput {
     switch: Option<String>,
     /// Value of the switch.
     enabled: Option<bool>,
-    /// Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS` or `key:ID`.
+    /// Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`, `keyless:ADDRESS,ADDRESS` or `key:ID`.
     scope: Option<String>,
     /// Limit on each server; 0 rejects all requests of the scope.
     requests_per_second: Option<u32>,
