@@ -36,10 +36,16 @@ pub(crate) fn check_encoding(request: &Request) -> Result<(), Problem> {
 }
 
 /// Reads the whole body.
-pub async fn read(
+pub async fn read(headers: &HeaderMap, body: Body, limits: BodyLimits) -> Result<Bytes, Problem> {
+    read_checked(headers, body, limits, |_| Ok(())).await
+}
+
+/// Reads the whole body, unless `admit` rejects one of its chunks.
+pub(crate) async fn read_checked(
     headers: &HeaderMap,
     mut body: Body,
     limits: BodyLimits,
+    mut admit: impl FnMut(&[u8]) -> Result<(), Problem>,
 ) -> Result<Bytes, Problem> {
     if announced(headers).is_some_and(|length| length > limits.max_bytes as u64) {
         return Err(too_large(limits));
@@ -48,6 +54,7 @@ pub async fn read(
         return Ok(Bytes::new());
     };
     check(first.len(), limits)?;
+    admit(&first)?;
     let Some(second) = next_data(&mut body, limits.read_timeout).await? else {
         return Ok(first);
     };
@@ -55,6 +62,7 @@ pub async fn read(
     let mut next = Some(second);
     while let Some(data) = next {
         check(whole.len() + data.len(), limits)?;
+        admit(&data)?;
         whole.extend_from_slice(&data);
         next = next_data(&mut body, limits.read_timeout).await?;
     }

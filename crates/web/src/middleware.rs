@@ -3,9 +3,10 @@
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
 //! 3. [`for_caller`]: authentication, rate limits and preconditions.
-//! 4. [`under_load`]: mitigations and the adaptive concurrency limit, then the handler.
+//! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then the handler.
 
 mod admission;
+mod bodies;
 mod detach;
 mod metrics;
 mod permits;
@@ -36,6 +37,7 @@ use crate::response_body::GuardedBody;
 use crate::route::RouteKind;
 use crate::{body, guard};
 use admission::Client;
+use bodies::BodyPermit;
 use preconditions::Preconditions;
 use request_scope::RequestScope;
 
@@ -132,10 +134,11 @@ async fn under_load(
         return Ok(([(ACCEPT_ENCODING, "identity")], problem).into_response());
     }
     route.apply_mitigations(&caller)?;
-    let slot = route.wait_for_slot(&caller, &mut request).await?;
+    let memory = route.read_body(&caller, &mut request).await?;
+    let slot = route.wait_for_slot(&caller).await?;
     if let Some(slot) = slot.filter(Slot::is_limited) {
         request.extensions_mut().insert(caller);
-        let work = in_slot(slot, request, next).boxed();
+        let work = in_slot(slot, memory, request, next).boxed();
         return Ok(detach::run_to_end(work, &route.shared.clock, client.deadline).await);
     }
     let stream = route.count_stream(&caller)?;
@@ -147,7 +150,7 @@ async fn under_load(
 }
 
 /// Calls the handler of an ordinary route, and releases its slot.
-async fn in_slot(slot: Slot, request: Request, next: Next) -> Response {
+async fn in_slot(slot: Slot, _memory: BodyPermit, request: Request, next: Next) -> Response {
     let response = next.run(request).await;
     // A switch says nothing about the load, although its status is 503.
     if response.extensions().get().map(Problem::kind) != Some(ProblemKind::SWITCHED_OFF) {

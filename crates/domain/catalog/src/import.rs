@@ -306,6 +306,9 @@ fn parse_file(
                 send(Parsed::Batch(std::mem::take(&mut batch)))?;
             }
             batch.add_variant(variant);
+            if let Err(error) = batch.check_memory() {
+                return send(Parsed::Failed(error)).and(None);
+            }
         }
     }
     send(Parsed::Batch(batch))?;

@@ -201,8 +201,9 @@ fn split(name: &str) -> (Option<&str>, &str) {
 pub(crate) fn slugify(text: &str) -> String {
     let lower = text.to_lowercase();
     let words = lower.split(|c: char| !c.is_alphanumeric() && !is_combining_mark(c));
-    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    words.join("-")
+    let mut words = words.filter(|word| !word.is_empty());
+    let first = words.next().unwrap_or_default().to_owned();
+    words.fold(first, |slug, word| slug + "-" + word)
 }
 
 /// Lists the categories and collections of products, each once.

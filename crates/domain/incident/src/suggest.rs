@@ -100,7 +100,8 @@ fn narrow(reach: &Reach<'_>, broad: Choice) -> Choice {
     };
     // The shop's backend can flood one route. A limit on its API key would also reject its sales.
     let is_worse = broad.0 == SuggestionKind::Shed
-        && reach.affected_share(&limit) > reach.affected_share(&broad).max(reach.config.max_share);
+        && limit.1.starts_with("key:")
+        && reach.affected_share(&limit) > reach.affected_share(&broad);
     if is_worse { broad } else { limit }
 }
 

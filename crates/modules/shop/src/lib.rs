@@ -26,6 +26,7 @@ pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;
 pub use products::Products;
 pub use products::import::{Import, ImportInput};
+pub use products::shop_files::ShopFileQueue;
 pub use sales::{KeyLookup, Sales};
 pub use search::Search;
 pub use settings::{

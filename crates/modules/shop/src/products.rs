@@ -3,6 +3,7 @@
 mod categories;
 mod groups;
 pub(crate) mod import;
+pub(crate) mod shop_files;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -11,6 +11,7 @@ use stanchion_web::{Host, WaitSlots};
 use crate::error::ShopError;
 use crate::images::{IMPORT_QUEUE, ImageSettings, Images, QUEUE};
 use crate::products::Products;
+use crate::products::shop_files::ShopFileQueue;
 use crate::sales::Sales;
 use crate::search::Search;
 use crate::settings::ShopSettings;
@@ -37,6 +38,8 @@ pub struct Shop {
     pub(crate) public_caching: HeaderValue,
     /// One slot for each request that waits for changes.
     pub(crate) waiting_for_changes: WaitSlots,
+    /// CSV files that wait for their import.
+    pub(crate) shop_files: ShopFileQueue,
 }
 
 impl Shop {
@@ -64,6 +67,7 @@ impl Shop {
             public_caching: format!("public, max-age={max_age}, stale-if-error={stale}")
                 .try_into()?,
             waiting_for_changes: WaitSlots::new(MAX_WAITING),
+            shop_files: ShopFileQueue::default(),
         })
     }
 

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use clap::Args;
 use stanchion_catalog::shop_file::Warning;
 use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedImages, ImportedStock};
-use stanchion_shop::{Import, ImportInput, Products};
+use stanchion_shop::{Import, ImportInput, Products, ShopFileQueue};
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 use tokio_util::io::InspectReader;
@@ -72,6 +72,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         stream: Box::new(stream),
         file,
         directory: settings.media.directory(),
+        queue: ShopFileQueue::default(),
         currency: arguments.currency,
         options: ImportOptions {
             replace: arguments.replace,

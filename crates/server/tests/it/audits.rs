@@ -1,6 +1,6 @@
 //! `stanchion audit` finds all inconsistencies of a large ledger with bounded memory.
 
-mod meter;
+pub(crate) mod meter;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -45,5 +45,6 @@ mod telemetry;
 mod tls;
 mod tools;
 mod unreadable;
+mod upload_memory;
 mod views;
 mod work;

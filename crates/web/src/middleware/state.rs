@@ -8,6 +8,7 @@ use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
 use tracing::Span;
 
+use super::bodies::BodyBudget;
 use super::metrics::{RouteMetrics, SharedMetrics};
 use super::permits::{Admission, CallerStreams};
 use super::security_headers::SecurityHeaders;
@@ -64,6 +65,7 @@ pub(super) struct Permits {
     pub(super) uploads: Admission,
     pub(super) downloads: Admission,
     pub(super) caller_streams: CallerStreams,
+    pub(super) bodies: BodyBudget,
 }
 
 impl Shared {
@@ -79,6 +81,7 @@ impl Shared {
             uploads: Admission::new("uploads", config.max_uploads, metrics.uploads.clone()),
             downloads: Admission::new("downloads", config.max_downloads, metrics.downloads.clone()),
             caller_streams: CallerStreams::new(config.max_streams_per_key),
+            bodies: BodyBudget::new(config.max_body_bytes),
         };
         Self {
             services,

@@ -6,11 +6,12 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Uri};
 use axum::middleware::Next;
 use axum::response::Response;
-use stanchion_guard::{Class, Slot};
+use stanchion_guard::Slot;
 use stanchion_incident::Tag;
 use stanchion_kernel::calls::{self, CallKind};
 
 use super::admission::Client;
+use super::bodies::BodyPermit;
 use super::permits::CallerPermit;
 use super::state::Middleware;
 use crate::auth::{Access, Caller, Identity};
@@ -73,22 +74,36 @@ impl Middleware {
         }
     }
 
-    /// Waits for a slot of the adaptive limit. The body of a write is read first, so that a slow client holds no slot.
-    pub(super) async fn wait_for_slot(
+    /// Reads the body of a request that is not a stream, so that a slow client holds no slot. Keep the permit while the handler runs.
+    pub(super) async fn read_body(
         &self,
         caller: &Caller,
         request: &mut Request,
-    ) -> Result<Option<Slot>, Problem> {
-        let route = &self.route.info;
-        if route.kind != RouteKind::Ordinary {
-            return Ok(None);
-        }
-        if route.class == Class::Writes {
+    ) -> Result<BodyPermit, Problem> {
+        let (route, mut permit) = (&self.route.info, BodyPermit::default());
+        // No route reads the body of an anonymous caller.
+        if caller.identity != Identity::Anonymous
+            && route.method != "GET"
+            && !matches!(route.kind, RouteKind::Stream | RouteKind::Upload)
+        {
             let (body, limits) = (
                 std::mem::take(request.body_mut()),
                 self.shared.config.body_limits(),
             );
-            *request.body_mut() = body::read(request.headers(), body, limits).await?.into();
+            let charge =
+                |chunk: &[u8]| (self.shared.permits.bodies).charge(&mut permit, caller, chunk);
+            *request.body_mut() = body::read_checked(request.headers(), body, limits, charge)
+                .await?
+                .into();
+        }
+        Ok(permit)
+    }
+
+    /// Waits for a slot of the adaptive limit.
+    pub(super) async fn wait_for_slot(&self, caller: &Caller) -> Result<Option<Slot>, Problem> {
+        let route = &self.route.info;
+        if route.kind != RouteKind::Ordinary {
+            return Ok(None);
         }
         self.shared.guard.admit(route.class, caller).await.map(Some)
     }

@@ -1,4 +1,5 @@
 use std::collections::HashSet;
+use std::io;
 
 use serde_json::Value;
 
@@ -10,6 +11,11 @@ use crate::shop_file::Variant;
 const MAX_LINES: usize = 1_000;
 /// Largest size of the lines in a batch, because long descriptions take longer to write.
 const MAX_BYTES: usize = 1024 * 1024;
+/// Largest memory of a batch. It exceeds the other bounds only because the variants of a product stay together, and each has a copy of
+/// the product's fields and images.
+const MAX_MEMORY: usize = 48 << 20;
+/// Memory of a field or an item of JSON, without its text.
+const VALUE_BYTES: usize = 64;
 
 /// Lines with different SKUs that are written together.
 #[derive(Default)]
@@ -21,6 +27,8 @@ pub(super) struct Batch {
     pub(super) variants: Vec<Variant>,
     skus: HashSet<String>,
     bytes: usize,
+    /// Approximate memory of the variants.
+    memory: usize,
 }
 
 impl Batch {
@@ -40,7 +48,9 @@ impl Batch {
 
     pub(super) fn add_variant(&mut self, variant: Variant) {
         let images = variant.images.iter().map(|it| it.url.len() + it.alt.len());
-        self.bytes += text_bytes(&variant.patch) + images.sum::<usize>();
+        let images: usize = images.sum();
+        self.bytes += size(&variant.patch, 0) + images;
+        self.memory += size(&variant.patch, VALUE_BYTES) + images;
         self.skus.insert(variant.sku.clone());
         self.variants.push(variant);
     }
@@ -48,6 +58,23 @@ impl Batch {
     pub(super) fn is_full(&self) -> bool {
         self.lines.len() + self.repeated.len() + self.variants.len() >= MAX_LINES
             || self.bytes >= MAX_BYTES
+    }
+
+    /// Whether the batch needs so much memory that no other one should be written at the same time.
+    pub(super) fn is_large(&self) -> bool {
+        self.memory > MAX_MEMORY / 4
+    }
+
+    /// Fails if the last product has made the batch too large.
+    pub(super) fn check_memory(&self) -> io::Result<()> {
+        let Some(last) = self.variants.last().filter(|_| self.memory > MAX_MEMORY) else {
+            return Ok(());
+        };
+        let reason = format!(
+            "the variants of the product in row {} need more than 48 MiB together: divide it into several products",
+            last.line
+        );
+        Err(io::Error::new(io::ErrorKind::FileTooLarge, reason))
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -65,11 +92,12 @@ impl Batch {
     }
 }
 
-/// Approximate size as JSON, which is cheaper than to serialize the value.
-fn text_bytes(value: &Value) -> usize {
+/// Approximate size as JSON, which is cheaper than to serialize the value. Each field and item adds `overhead`.
+fn size(value: &Value, overhead: usize) -> usize {
+    let part = |value| overhead + size(value, overhead);
     match value {
-        Value::Array(items) => items.iter().map(text_bytes).sum(),
-        Value::Object(fields) => fields.iter().map(|it| it.0.len() + text_bytes(it.1)).sum(),
+        Value::Array(items) => items.iter().map(part).sum(),
+        Value::Object(fields) => fields.iter().map(|it| it.0.len() + part(it.1)).sum(),
         other => other.as_str().map_or(8, str::len),
     }
 }

@@ -86,6 +86,10 @@ impl From<CatalogError> for Reason {
     }
 }
 
+/// Largest [`weight`] of a line. The largest valid product has about 9,000 values, and an export adds those of its images.
+const MAX_WEIGHT: usize = 50_000;
+const OBJECT_WEIGHT: usize = 8;
+
 /// A line of an import with its SKU.
 pub(super) struct SkuLine {
     pub number: u64,
@@ -143,8 +147,27 @@ impl SkuLine {
     }
 }
 
+/// Estimates the memory of a parsed line, in units of one value. A line of tiny objects would need a hundred times its size.
+fn weight(line: &str) -> usize {
+    let (mut weight, mut is_text, mut bytes) = (0, false, line.bytes());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_text = !is_text,
+            b'\\' => _ = bytes.next(),
+            b'{' if !is_text => weight += OBJECT_WEIGHT,
+            b'[' | b',' if !is_text => weight += 1,
+            _ => {}
+        }
+    }
+    weight
+}
+
 /// Parses the fields that clients set.
 fn fields(line: &str) -> Result<serde_json::Value, CatalogError> {
+    if line.len() > MAX_WEIGHT / OBJECT_WEIGHT && weight(line) > MAX_WEIGHT {
+        let reason = "it has far more JSON values than a product can have";
+        return Err(CatalogError::InvalidPatch(reason.to_owned()));
+    }
     let UniqueFields(document) = json::from_slice(line.as_bytes())?;
     Ok(json::without(document, Product::READ_ONLY))
 }

@@ -92,7 +92,10 @@ impl<'a> Writer<'a> {
     pub(super) async fn start(&mut self, mut batch: Batch) -> Result<(), ImportFailure> {
         // One more than the database can write, so that the next batch is prepared in the meantime.
         while self.running.len() > self.catalog.parallel_upserts()
-            || self.running.values().any(|other| other.overlaps(&batch))
+            || self
+                .running
+                .values()
+                .any(|other| other.is_large() || other.overlaps(&batch))
         {
             self.finish_one().await?;
         }

@@ -8,7 +8,7 @@ use super::edit::{Cells, join_description};
 use super::identity::{Role, Slug};
 use super::index::{Entry, Index, handle, hash, sku};
 use super::table::Row;
-use super::values::{clip, list, one_line, plain_text};
+use super::values::{clip, join, list, one_line, plain_text};
 use super::{ImageLink, Warnings};
 use crate::is_slug;
 use crate::model::input::{
@@ -123,7 +123,7 @@ impl Mapper {
                 return plain_text(html, false);
             }
             let parts = html.split("\\\\n").map(|part| part.replace("\\n", "\n"));
-            plain_text(&parts.collect::<Vec<_>>().join("\\n"), true)
+            plain_text(&join(parts, "\\n"), true)
         });
         let (text, has_parts) = join_description(parts.each_ref().map(String::as_str));
         patch["description"] = self.shorten(head, &text, MAX_DESCRIPTION).into();
@@ -250,8 +250,8 @@ impl Mapper {
         for path in &mut paths {
             // A slash between spaces does not separate levels.
             let levels = path.split('>').map(|it| one_line(&it.replace('/', " / ")));
-            let levels: Vec<_> = levels.filter(|level| !level.is_empty()).collect();
-            *path = self.line(head, &levels.join("/"), MAX_CATEGORY);
+            let levels = join(levels.filter(|level| !level.is_empty()), "/");
+            *path = self.line(head, &levels, MAX_CATEGORY);
         }
         let is_stated = paths.iter().any(|path| !path.is_empty());
         paths.retain(|path| path != UNCATEGORIZED);

@@ -11,6 +11,8 @@ use super::{DETECT_BYTES, Format, ShopFileError};
 
 /// Largest size of a row. Descriptions can contain whole images.
 const MAX_ROW_BYTES: usize = 16 << 20;
+/// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty one.
+const MAX_DELIMITERS: usize = 1_000_000;
 /// Largest size of a file in UTF-16, which is converted in memory.
 const MAX_UTF16_BYTES: u64 = 64 << 20;
 
@@ -72,12 +74,24 @@ pub(super) fn header(start: &[u8]) -> Result<Option<Header>, ShopFileError> {
 struct Source<R> {
     file: R,
     converted: Option<Cursor<Vec<u8>>>,
+    delimiter: u8,
     row_bytes: usize,
+    row_delimiters: usize,
+}
+
+impl<R> Source<R> {
+    /// Describes the bound that the present row exceeds.
+    fn excess(&self) -> Option<&'static str> {
+        let is_wide = self.row_delimiters > MAX_DELIMITERS;
+        (self.row_bytes > MAX_ROW_BYTES)
+            .then_some("is longer than 16 MiB")
+            .or(is_wide.then_some("has more than 1,000,000 delimiters"))
+    }
 }
 
 impl<R: Read> Read for Source<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.row_bytes > MAX_ROW_BYTES {
+        if self.excess().is_some() {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         let read = match &mut self.converted {
@@ -85,6 +99,7 @@ impl<R: Read> Read for Source<R> {
             None => self.file.read(buffer)?,
         };
         self.row_bytes += read;
+        self.row_delimiters += buffer[..read].split(|it| *it == self.delimiter).count() - 1;
         Ok(read)
     }
 }
@@ -132,7 +147,9 @@ impl<R: Read + Seek> Table<R> {
         let source = Source {
             file,
             converted,
+            delimiter: header.delimiter,
             row_bytes: 0,
+            row_delimiters: 0,
         };
         let mut table = Self {
             parser: parser(source, header.delimiter),
@@ -148,13 +165,14 @@ impl<R: Read + Seek> Table<R> {
 
     pub(super) fn next_row(&mut self) -> Result<Option<Row>, ShopFileError> {
         self.row += 1;
-        self.parser.get_mut().row_bytes = 0;
+        let source = self.parser.get_mut();
+        (source.row_bytes, source.row_delimiters) = (0, 0);
         let place = Place(self.row, self.parser.position().byte());
         let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
         let found = self.parser.read_byte_record(&mut record);
-        if found.is_err() && self.parser.get_ref().row_bytes > MAX_ROW_BYTES {
+        if let (Err(_), Some(excess)) = (&found, self.parser.get_ref().excess()) {
             let reason = format!(
-                "row {} is longer than 16 MiB: check that its quotes are closed",
+                "row {} {excess}: check that its quotes are closed",
                 self.row
             );
             return Err(ShopFileError::Invalid(reason));

@@ -57,7 +57,17 @@ pub(super) fn clip(text: &str, most: usize) -> &str {
 /// Replaces each run of spaces and control characters by one space.
 pub(super) fn one_line(text: &str) -> String {
     let words = text.split(|c: char| c.is_whitespace() || c.is_control());
-    Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+    join(words.filter(|word| !word.is_empty()), " ")
+}
+
+/// Joins parts without collecting them. A cell can have millions, and a list of them would be many times larger than the text.
+pub(super) fn join(parts: impl Iterator<Item = impl AsRef<str>>, separator: &str) -> String {
+    let mut text = String::new();
+    for (place, part) in parts.enumerate() {
+        text.push_str(if place == 0 { "" } else { separator });
+        text.push_str(part.as_ref());
+    }
+    text
 }
 
 /// Splits a list, in which a backslash protects a comma.
@@ -92,13 +102,13 @@ pub(super) fn plain_text(html: &str, is_wordpress: bool) -> String {
         text = without_shortcodes(&text);
     }
     let lines = text.lines().map(one_line).filter(|line| !line.is_empty());
-    lines.collect::<Vec<_>>().join("\n")
+    join(lines, "\n")
 }
 
 /// Removes `[vc_row]`, `[gallery ids="1"]` and `[b]…[/b]`, but keeps text such as `[2 pack]` and `[new]`.
 fn without_shortcodes(text: &str) -> String {
     let ends = text.split("[/").skip(1).filter_map(|it| it.split_once(']'));
-    let closed: HashSet<_> = ends.map(|it| it.0).collect();
+    let closed: HashSet<_> = ends.map(|it| it.0).take(10_000).collect();
     let parts = text.split_inclusive(']').map(|part| {
         let Some((before, tag)) = part.strip_suffix(']').and_then(|it| it.rsplit_once('[')) else {
             return part;

@@ -50,7 +50,6 @@ impl Sample<'_> {
 
 /// The requests to the own service before and after the onset.
 pub(super) struct Reach<'a> {
-    pub(super) config: &'a InvestigatorConfig,
     pub(super) before: Vec<Sample<'a>>,
     pub(super) after: Vec<Sample<'a>>,
 }
@@ -76,7 +75,6 @@ impl<'a> Reach<'a> {
         let Period { start, end } = context.question.baseline;
         let end = (end - LEAD).max(start.midpoint(end));
         Self {
-            config,
             before: samples(&(start.max(end - USUAL)..end)),
             after: samples(&context.question.incident),
         }

@@ -27,6 +27,7 @@ use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
 use super::Products;
+use super::shop_files::{AdmittedFile, ShopFileQueue, Turn};
 use crate::images::StatedImages;
 use crate::{Sales, ShopError};
 
@@ -45,6 +46,8 @@ pub struct ImportInput {
     pub file: Option<File>,
     /// Directory for that copy.
     pub directory: PathBuf,
+    /// Queue in which a shop file waits for the earlier ones.
+    pub queue: ShopFileQueue,
     /// Currency of the prices in a shop file.
     pub currency: Option<String>,
     /// Further options.
@@ -59,7 +62,7 @@ pub struct Import {
 
 enum Source {
     Lines(Stream),
-    ShopFile(Box<Reader<File>>),
+    ShopFile(Box<Reader<AdmittedFile>>, Turn),
 }
 
 impl Import {
@@ -98,13 +101,15 @@ impl Import {
             Some(file) => file,
             None => spool(stream, input.directory).await?,
         };
+        let turn = input.queue.wait().await;
+        let file = AdmittedFile::new(file, &turn);
         let open = move || Reader::open(file, &shop_file::Options { currency, now });
         let source = match tokio::task::spawn_blocking(open)
             .await
             .map_err(io::Error::other)?
         {
             Err(error @ ShopFileError::Currency(_)) => return refuse(&error.to_string()),
-            reader => Source::ShopFile(Box::new(reader.map_err(io::Error::from)?)),
+            reader => Source::ShopFile(Box::new(reader.map_err(io::Error::from)?), turn),
         };
         Ok(Self { source, options })
     }
@@ -183,7 +188,7 @@ impl Products {
                     let input = StreamReader::new(chunks.map(move |it| target.check().and(it)));
                     inner.catalog.import(input, options, events).await
                 }
-                Source::ShopFile(reader) => {
+                Source::ShopFile(reader, _turn) => {
                     let target = Arc::clone(&target);
                     inner
                         .catalog

@@ -76,7 +76,7 @@ fn private_bytes(postmaster: u32) -> u64 {
 }
 
 /// A size in `/proc/PID/status`; `None` if the process has exited.
-fn status_bytes(pid: u32, name: &str) -> Option<u64> {
+pub(crate) fn status_bytes(pid: u32, name: &str) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix(name))?;
     let kib: u64 = line.trim().strip_suffix(" kB")?.trim().parse().ok()?;

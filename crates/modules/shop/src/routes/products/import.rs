@@ -25,8 +25,8 @@ use utoipa::ToSchema;
 use crate::problems::{ImportProblems, from_catalog, from_file};
 use crate::{Import, ImportInput, Shop, ShopError};
 
-/// Number of events that wait for a slow client.
-const EVENTS: usize = 64;
+/// Number of events that wait for a slow client. Each can quote a whole line.
+const EVENTS: usize = 4;
 /// Accepted media types. The content decides on the format, because browsers label CSV by the software that opens it.
 const MEDIA_TYPES: [&str; 6] = [
     "application/x-ndjson",
@@ -120,6 +120,7 @@ pub(crate) async fn import_products(
         stream: Box::new(StreamReader::new(Box::pin(input))),
         file: None,
         directory: shop.settings.media.directory(),
+        queue: shop.shop_files.clone(),
         currency,
         options,
     };

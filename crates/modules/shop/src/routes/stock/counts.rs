@@ -22,8 +22,8 @@ use crate::Shop;
 use crate::problems::ImportProblems;
 use crate::routes::products::import::{JsonLines, line, ndjson, problem};
 
-/// Number of lines of the response that wait for a slow client.
-const WAITING: usize = 16;
+/// Number of lines of the response that wait for a slow client. Each can quote a whole line of the request.
+const WAITING: usize = 4;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

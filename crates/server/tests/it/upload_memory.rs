@@ -1,0 +1,255 @@
+//! Peak memory of the binary for the worst input of each upload route, against the limit in the Kubernetes manifest.
+//!
+//! A debug build needs minutes for some of these inputs. Such a test sends a fraction of the input, and multiplies the growth of the
+//! memory instead.
+#![cfg(target_os = "linux")]
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use reqwest::{Method, RequestBuilder};
+use serde_json::json;
+use stanchion_testkit::assert_contains;
+
+use crate::audits::meter::status_bytes;
+use crate::incidents::PROTOBUF;
+use crate::process::{DEADLINE, new_key};
+use crate::server::Server;
+use crate::site::Site;
+
+const CSV: &str = "/v1/products/import?currency=EUR";
+const HEADER: &str = "Handle,Title,Variant Price,Body (HTML),Image Src\n";
+const NDJSON: &str = "application/x-ndjson";
+const JSON: &str = "application/json";
+const MIB: usize = 1 << 20;
+/// Default of `server.max_streams` and of `server.max_uploads`. Two API keys can use all of them.
+const STREAMS: usize = 16;
+
+/// Returns the memory limit of the container that runs `serve`.
+fn limit() -> u64 {
+    let manifest = include_str!("../../../../deploy/kubernetes/stanchion.yaml");
+    let (_, server) = (manifest.split_once("STANCHION_JOBS__EMBEDDED_WORKER")).expect("the server");
+    let (_, limit) = server.split_once("limits: {memory: ").expect("a limit");
+    let (gibibytes, _) = limit.split_once("Gi}").expect("a limit in Gi");
+    gibibytes.parse::<u64>().expect("a number") << 30
+}
+
+struct Target {
+    server: Server,
+    keys: [String; 2],
+    idle: u64,
+    _site: Site,
+}
+
+impl Target {
+    async fn start() -> Self {
+        let site = Site::new();
+        let process = site.serve().envs([
+            ("STANCHION_JOBS__EMBEDDED_WORKER", "false"),
+            ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0"),
+        ]);
+        let server = Server::with_key(process).await;
+        let scopes = "catalog:write,stock:write,jobs:work,telemetry:write";
+        let keys = [server.key.clone(), new_key(site.command(&[]), scopes).await];
+        let mut target = Self {
+            server,
+            keys,
+            idle: 0,
+            _site: site,
+        };
+        // The first import loads code and fills caches, which must not be multiplied.
+        let first = format!("{HEADER}first,First,1,Text,\n");
+        assert_contains(
+            &target.send(1, CSV, "text/csv", first).await,
+            "\"created\":1",
+        );
+        target.idle = target.peak();
+        target
+    }
+
+    fn peak(&self) -> u64 {
+        status_bytes(self.server.running.pid(), "VmHWM:").expect("a running server")
+    }
+
+    /// Sends a body several times at once, and returns the starts of all responses.
+    async fn send(
+        &self,
+        copies: usize,
+        path: &str,
+        media_type: &str,
+        body: impl Into<Bytes>,
+    ) -> String {
+        let request = || self.server.anonymous(Method::POST, path);
+        self.send_with(copies, request, media_type, body.into())
+            .await
+    }
+
+    async fn send_with(
+        &self,
+        copies: usize,
+        request: impl Fn() -> RequestBuilder,
+        media_type: &str,
+        body: Bytes,
+    ) -> String {
+        let send = async |copy: usize| {
+            let request = request()
+                .bearer_auth(&self.keys[copy % 2])
+                .timeout(5 * DEADLINE);
+            let request = request
+                .header("content-type", media_type)
+                .body(body.clone());
+            // The server can close the connection of a rejected request before the body is sent.
+            let response = request.send().await.ok()?;
+            let (status, text) = (response.status(), response.text().await.ok()?);
+            Some(format!("{status} {text:.600}\n"))
+        };
+        join_all((0..copies).map(send))
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    /// Checks the peak of an input that is `factor` times as large as the one that was sent.
+    #[track_caller]
+    fn assert_fits(&self, factor: u64) {
+        let peak = self.idle + factor * self.peak().saturating_sub(self.idle);
+        eprintln!("peak: {} MiB, idle: {} MiB", peak >> 20, self.idle >> 20);
+        assert!(peak < limit(), "{} MiB", peak >> 20);
+    }
+}
+
+/// Returns a JSON list of almost 1 MiB with the objects that need the most memory for each byte.
+fn tiny_objects() -> String {
+    let nested = format!("{}0{}", "{\"\":".repeat(20), "}".repeat(20));
+    format!("[{}]", vec![nested; 10_000].join(","))
+}
+
+#[tokio::test]
+async fn csv_rows_of_empty_cells_fit() {
+    let target = Target::start().await;
+    let file = format!("{HEADER}{}\n", ",".repeat(16_000_000));
+    let responses = target.send(STREAMS, CSV, "text/csv", file).await;
+    target.assert_fits(1);
+    assert_eq!(responses.matches("1,000,000 delimiters").count(), STREAMS);
+}
+
+#[tokio::test]
+async fn csv_cells_of_short_lines_fit() {
+    let target = Target::start().await;
+    let file = format!("{HEADER}lamp,Lamp,1,\"{}\",\n", "a\n".repeat(MIB / 4));
+    let responses = target.send(8, CSV, "text/csv", file).await;
+    target.assert_fits(32);
+    assert_eq!(responses.matches("\"failed\":0").count(), 8, "{responses}");
+}
+
+#[tokio::test]
+async fn csv_files_of_short_rows_fit() {
+    let target = Target::start().await;
+    let rows: Vec<_> = (0..2_000_000 / 64).map(|n| format!("{n},,1\n")).collect();
+    // The last row ends the import when the index is complete.
+    let file = format!("{HEADER}{}{}", rows.concat(), ",".repeat(1_100_000));
+    let responses = target.send(8, CSV, "text/csv", file).await;
+    target.assert_fits(64);
+    assert_eq!(responses.matches("row 31252 has").count(), 8, "{responses}");
+}
+
+#[tokio::test]
+async fn csv_variants_that_copy_a_large_gallery_fit() {
+    let target = Target::start().await;
+    let image = |n| format!("lamp,,,,https://shop.example/{n}{}\n", "a".repeat(1_900));
+    let rows = (0..50)
+        .map(image)
+        .chain((0..2_000).map(|n| format!("lamp,,{n},,\n")));
+    let file = format!("{HEADER}lamp,Lamp,1,,\n{}", String::from_iter(rows));
+    let path = format!("{CSV}&dry_run=true");
+    let responses = target.send(8, &path, "text/csv", file).await;
+    target.assert_fits(STREAMS as u64 / 8);
+    assert_eq!(
+        responses.matches("more than 48 MiB").count(),
+        8,
+        "{responses}"
+    );
+}
+
+#[tokio::test]
+async fn ndjson_lines_of_tiny_objects_fit() {
+    let target = Target::start().await;
+    let line = format!(
+        "{{\"sku\":\"A\",\"attributes\":{{\"a\":{}}}}}\n",
+        tiny_objects()
+    );
+    let responses = target.send(1, "/v1/products/import", NDJSON, line).await;
+    // With enough CPUs, all streams parse a line at the same time.
+    target.assert_fits(STREAMS as u64);
+    assert_contains(&responses, "more JSON values");
+}
+
+#[tokio::test]
+async fn stock_counts_with_long_errors_fit() {
+    let target = Target::start().await;
+    let lines = format!("{{\"{}\":1}}\n", "a".repeat(MIB - 10)).repeat(2);
+    let responses = target
+        .send(STREAMS, "/v1/stock/counts", NDJSON, lines)
+        .await;
+    target.assert_fits(1);
+    assert_eq!(responses.matches("200 OK").count(), STREAMS, "{responses}");
+}
+
+#[tokio::test]
+async fn json_bodies_of_tiny_objects_fit() {
+    let target = Target::start().await;
+    let product = format!("{{\"attributes\":{{\"a\":{}}}}}", tiny_objects());
+    let id = target.server.get("/v1/products").await["items"][0]["id"].take();
+    let path = format!("/v1/products/{}", id.as_str().unwrap());
+    let patch = || (target.server.anonymous(Method::PATCH, &path)).header("if-match", "*");
+    target.send_with(1, patch, JSON, product.into()).await;
+    target.assert_fits(STREAMS as u64);
+}
+
+#[tokio::test]
+async fn bulk_jobs_of_tiny_items_fit() {
+    let target = Target::start().await;
+    let jobs = format!("{{\"jobs\":[{}0]}}", "0,".repeat(MIB / 2 - 10));
+    let responses = target.send(STREAMS, "/v1/jobs/bulk", JSON, jobs).await;
+    target.assert_fits(1);
+    assert_contains(&responses, "must have 1 to");
+}
+
+#[tokio::test]
+async fn the_largest_images_fit() {
+    let target = Target::start().await;
+    let product = json!({"sku": "A", "name": "A", "category": "a", "price": {"amount": 1, "currency": "EUR"}});
+    let product = target.server.post("/v1/products", product).await;
+    let path = format!("/v1/products/{}/images", product["id"].as_str().unwrap());
+    let mut image = Vec::new();
+    let encoder = jpeg_encoder::Encoder::new(&mut image, 80);
+    encoder
+        .encode(&[0; 64], 8, 8, jpeg_encoder::ColorType::Luma)
+        .unwrap();
+    image.resize(stanchion_media::ImageLimits::default().bytes as usize, 0);
+    let responses = target.send(STREAMS, &path, "image/jpeg", image).await;
+    target.assert_fits(1);
+    assert_contains(&responses, "202 Accepted");
+}
+
+#[tokio::test]
+async fn otlp_requests_of_empty_spans_fit() {
+    let target = Target::start().await;
+    let line = target.server.logs("  OTLP ").await;
+    let url = format!("{}/v1/traces", line.rsplit(' ').next().unwrap());
+    let field = |number: u8, content: &[u8]| {
+        let mut field = vec![number << 3 | 2];
+        prost::encode_length_delimiter(content.len(), &mut field).unwrap();
+        [field, content.to_vec()].concat()
+    };
+    // The most spans that a request may have, and an unknown field that fills it up.
+    let spans = field(1, &field(2, &field(2, &[]).repeat(399_000)));
+    let body = [spans, field(15, &vec![0xff; 3 * MIB])].concat();
+    let export = || stanchion_testkit::http_client().post(&url);
+    let responses = target.send_with(32, export, PROTOBUF, body.into()).await;
+    target.assert_fits(1);
+    assert!(
+        responses.contains("200 OK") || responses.contains("timed out"),
+        "{responses}"
+    );
+}
