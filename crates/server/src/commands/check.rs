@@ -79,6 +79,7 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
             bail!("the database is read-only, so `serve` cannot start");
         };
         store.check_schema(&MIGRATIONS).await?;
+        check_images(store, session).await?;
         return Ok(print(
             "# the database is read-only; `serve` starts, and rejects writes until it has a primary",
         )?);
