@@ -101,7 +101,7 @@ pub struct Variant {
     /// JSON Merge Patch of the fields that do not depend on the stored product.
     pub(crate) patch: serde_json::Value,
     /// Values for a new product if `patch` lacks them.
-    defaults: serde_json::Value,
+    pub(crate) defaults: serde_json::Value,
     cells: Cells,
     pub(crate) identity: Identity,
     pub(crate) matched: Match,
@@ -113,9 +113,9 @@ pub struct Variant {
 pub struct ImageColumns {
     /// Whether the file has the images of the product.
     pub has_gallery: bool,
-    /// Whether it has the image of the variant, which comes first.
+    /// Whether it has the image of the variant, which comes first. The only variant of a product needs none.
     pub has_own: bool,
-    /// Whether it gives the order of the gallery.
+    /// Whether it gives the order of the images.
     pub has_order: bool,
     /// Whether it has alternative texts.
     pub has_alt: bool,

@@ -83,7 +83,8 @@ impl Shop {
         let report = self.import(query, &file).await;
         let (text, products) = (json!(report).to_string(), self.products().await);
         let mut missed = Vec::new();
-        if foreseen != report {
+        // A problem has the id of its request.
+        if foreseen != report && report[0]["instance"].is_null() {
             missed.push(format!("the dry run reports {}", json!(foreseen)));
         }
         let summary = &report.last().unwrap()["summary"];

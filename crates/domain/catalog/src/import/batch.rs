@@ -49,8 +49,11 @@ impl Batch {
     pub(super) fn add_variant(&mut self, variant: Variant) {
         let images = variant.images.iter().map(|it| it.url.len() + it.alt.len());
         let images: usize = images.sum();
-        self.bytes += size(&variant.patch, 0) + images;
-        self.memory += size(&variant.patch, VALUE_BYTES) + images;
+        let slots = &variant.identity.slots;
+        let options: usize = slots.iter().map(|it| it.name.len() + it.value.len()).sum();
+        let texts = images + options + variant.identity.own_sku.len();
+        self.bytes += size(&variant.patch, 0) + texts;
+        self.memory += size(&variant.patch, VALUE_BYTES) + slots.len() * VALUE_BYTES + texts;
         self.skus.insert(variant.sku.clone());
         self.variants.push(variant);
     }

@@ -201,8 +201,10 @@ fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: 
     }
     row.matched.is_new = stored.is_none();
     row.matched.is_detached = is_detached;
+    row.matched.sets_options &= identity.is_shopify() || !is_detached || stored.is_none();
     row.matched.sets_position = row.matched.sets_options && is_whole && identity.columns.position;
     row.image_columns.has_gallery &= !is_detached;
+    row.image_columns.has_own |= !is_variation;
 }
 
 /// Rejects all rows that were matched with the same variant.

@@ -31,7 +31,8 @@ pub(crate) fn find(old: Option<&Product>, new: &NewProduct) -> Vec<Surprise> {
     compare("new_status", old.status.as_str(), new.status.as_str());
     compare("new_currency", &old.price.currency, &price.currency);
     let amounts = [old.price.amount, price.amount];
-    let is_jump = amounts[0].max(amounts[1]) > amounts[0].min(amounts[1]) * MAX_PRICE_FACTOR;
+    let limit = amounts[0].min(amounts[1]).saturating_mul(MAX_PRICE_FACTOR);
+    let is_jump = amounts[0].max(amounts[1]) > limit;
     if is_jump && amounts[0] > 0 && !is_given_away && old.price.currency == price.currency {
         let [old, new] = amounts.map(|amount| decimal(amount, &price.currency));
         compare("price_jump", &old, &new);

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
-use super::edit::{Cell, Cells, Match, ORIGINAL_SKU, Prices, QuantitySource, StockCells};
+use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, QuantitySource, StockCells};
 use super::identity::{Claim, Identity, KeyColumns, Role, Slot};
 use super::index::{bad_row, hash, sku};
 use super::product::{MAX_IMAGES, Mapper, Product, UNCATEGORIZED, attribute_name};
@@ -58,7 +58,6 @@ impl Mapper {
             self.warnings.add(row, "no_name", &identity.slug.text);
             defaults["name"] = identity.slug.text.clone().into();
         }
-        let has_options = identity.filled().next().is_some();
         let has = |field| !row.is_shopify() || row.get(field).is_some();
         Ok(Variant {
             line: row.place.0.into(),
@@ -67,8 +66,8 @@ impl Mapper {
             images: self.variant_images(product, row),
             image_columns: ImageColumns {
                 has_gallery: row.get("images").is_some(),
-                has_own: has("variant_image") || !has_options,
-                has_order: has("position"),
+                has_own: has("variant_image"),
+                has_order: has("position") && has("variant_image"),
                 has_alt: row.get("alt").is_some(),
             },
             patch,

@@ -62,9 +62,10 @@ fn shopify(dice: &mut Dice, n: usize) -> Vec<Row> {
             (_, false, _) => format!(",{at},,"),
         };
         let image = format!("https://images.invalid/{n}-");
+        let own = if variants == 1 { "0" } else { "own" };
         rows.push(dice.row(&format!(
             "p{n},{title},|100|200|S{n}-{at}|S{n}-{at},{options},{product},0|10|20|30,|5|25|40,0|250,|4006381333931,|3,\
-             |shopify|shopify,0|7|70,deny|deny|continue,{image}{at},{},|Alt,||{image}0|{image}own",
+             |shopify|shopify,0|7|70,deny|deny|continue,{image}{at},{},|Alt,||{image}0|{image}{own}",
             variants - at
         )));
     }

@@ -44,7 +44,11 @@ impl<'a> Group<'a> {
         file: &'a FileImport,
     ) -> Self {
         let first = &rows[0].identity;
-        let sole = rows.iter().filter(|row| row.identity.claim == Claim::Sole);
+        let is_unique = |row: &&Variant| match row.identity.claim {
+            Claim::None => row.identity.has_id,
+            claim => claim == Claim::Sole,
+        };
+        let sole = rows.iter().filter(is_unique);
         // A variant that joins from another slug brings its options along.
         let joining =
             sole.filter_map(|row| owners.get(&row.sku).filter(|it| is_same_product(row, it)));

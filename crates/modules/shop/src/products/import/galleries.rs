@@ -32,7 +32,7 @@ pub(super) async fn complete(
         if !columns.has_own && is_rest {
             continue;
         }
-        if is_known && !(columns.has_own && columns.has_order) {
+        if is_known && !columns.has_order {
             images.sort_by_key(|(place, _)| *place);
         }
         let images = images.into_iter().map(|(_, image)| image).collect();
