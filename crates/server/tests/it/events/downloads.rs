@@ -161,7 +161,7 @@ async fn follow_lists(shop: Shop) {
     let embedded = "STANCHION_JOBS__EMBEDDED_WORKER";
     let worker = shop.serve(shop.command().env(embedded, "true")).await;
     galleries(&shop, &ids, ["12", "12", "21"]).await;
-    assert_eq!(requests(), 3);
+    assert_eq!(requests(), 3, "{}", shop.get("/v1/jobs").await);
     // The same list again repeats only the failed download.
     assert_eq!(state("AB", "1 404 2", false).await, 0);
     galleries(&shop, &ids, ["12", "12", "21"]).await;

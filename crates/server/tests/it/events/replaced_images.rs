@@ -45,7 +45,7 @@ impl Importer {
     /// Imports a gallery of words `PATH:SEED`, or `PATH` for a missing file. Returns the report when all jobs have ended.
     async fn import(&self, sku: &str, gallery: &str) -> String {
         let mut csv = format!(
-            "Handle,Title,Variant SKU,Variant Price,Status,Image Src\n{sku},Tee,{sku},10,active,"
+            "Handle,Title,Variant SKU,Variant Price,Status,Variant Image,Image Src\n{sku},Tee,{sku},10,active,,"
         );
         let mut urls = Vec::new();
         for word in gallery.split(' ') {
@@ -54,7 +54,7 @@ impl Importer {
             files.extend(seed.parse().ok().map(|seed| (format!("/{path}"), seed)));
             urls.push(format!("{}/{path}\n", self.base));
         }
-        csv += &urls.join(&format!("{sku},,,,,"));
+        csv += &urls.join(&format!("{sku},,,,,,"));
         let command = self
             .shop
             .command()
