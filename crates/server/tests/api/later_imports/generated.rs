@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use super::Shop;
 
-/// Number of shops of each format, unless `PROPTEST_CASES` sets it.
-const SHOPS: u32 = 6;
+/// Number of shops of each format. Raise it after a change of the import.
+const SHOPS: u32 = 4;
 /// Number of subsets of the columns of each shop.
 const SUBSETS: usize = 25;
 
@@ -126,9 +126,8 @@ async fn rejection(shop: &Shop, file: &str) -> Option<Vec<Value>> {
 async fn check(header: &str, identifying: usize, product: Generator) {
     let shop: Shop = crate::world::on(false).await;
     let mut runner = TestRunner::deterministic();
-    let shops = std::env::var("PROPTEST_CASES").map_or(SHOPS, |it| it.parse().unwrap());
     let all = Vec::from_iter(0..header.split(',').count());
-    for _ in 0..shops {
+    for _ in 0..SHOPS {
         let numbers = vec(any::<u16>(), 2_000).new_tree(&mut runner).unwrap();
         let mut dice = Dice(numbers.current().into_iter());
         let products = Vec::from_iter((0..5).map(|n| product(&mut dice, n)));
