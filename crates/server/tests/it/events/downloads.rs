@@ -23,7 +23,10 @@ use crate::server::id_of;
 
 /// With the long lease, no stall repeats a download.
 pub(super) const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
-const NO_WORKER: &str = "\njobs.embedded_worker = false";
+/// With the long timeouts, a busy machine repeats no download either.
+const NO_WORKER: &str = "\njobs.embedded_worker = false
+media.render_timeout_ms = 600000
+media.upload_timeout_ms = 600000";
 
 /// Starts a host with the images `/0` to `/9`. Returns its URL, and a function that counts its requests.
 async fn origin(address: &str) -> (String, impl Fn() -> usize) {
