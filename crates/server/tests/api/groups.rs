@@ -117,7 +117,11 @@ async fn a_group_has_its_active_variants_in_order(shop: Shop) {
 
 async fn a_stock_level_outdates_groups_but_no_list(shop: Shop) {
     // The request reads the feed first.
-    let get = |path| shop.world.get(path).header("cache-control", "no-cache");
+    let get = |path| {
+        shop.world
+            .get(path)
+            .header("cache-control", "no-cache, stale-if-error=0")
+    };
     let is_hit = async |path| header(&get(path).fetch().await, "cache-status") == "stanchion; hit";
     for path in [TEE, "/v1/products"] {
         eventually("it is cached", SOON, || is_hit(path)).await;

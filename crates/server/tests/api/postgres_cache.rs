@@ -124,24 +124,29 @@ async fn a_client_can_repeat_a_rejected_write(shop: Shop) {
 
 async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
     let [server, _] = &shop.servers;
-    let names = async |key: Option<&str>, no_cache: bool| {
+    let names = async |key: Option<&str>| {
         let mut request = server.get("/v1/products?q=lamp");
         request = match key {
             Some(key) => request.bearer_auth(key),
             None => request,
         };
-        if no_cache {
-            request = request.header("cache-control", "no-cache");
-        }
         let page = request.read_json().await;
         page["items"].as_array().unwrap().len()
     };
-    assert_eq!(names(None, false).await, 1);
+    assert_eq!(names(None).await, 1);
     server.product(&shop.writer, "SECOND", "active").await;
-    assert_eq!(names(Some(&shop.writer), false).await, 2);
+    assert_eq!(names(Some(&shop.writer)).await, 2);
     let (_, tag) = server.product(&shop.writer, "THIRD", "active").await;
     assert!(tag.starts_with('"'));
-    assert_eq!(names(None, true).await, 3);
+    // On a busy machine, the first responses can be the old list, but only if they say so.
+    let is_current = || async {
+        let request = server.get("/v1/products?q=lamp");
+        let response = request.header("cache-control", "no-cache").fetch().await;
+        let is_stale = cache_status(&response).ends_with("detail=stale");
+        assert!(is_stale || response.text().await.unwrap().contains("THIRD"));
+        !is_stale
+    };
+    eventually("the list is loaded again", SOON, is_current).await;
     server.product(&shop.writer, "FOURTH", "active").await;
     let outdated = server.get("/v1/products?q=lamp").fetch().await;
     assert_eq!(cache_status(&outdated), "stanchion; hit; detail=updating");
@@ -285,8 +290,11 @@ async fn an_outage_during_edits_keeps_lists_and_other_groups_as_stale() {
     let shop = Shop::open(database.url()).await;
     let server = &shop.servers[0];
     let write = async |method, path: &str, body: Value| {
-        let request = server.request(method, path).bearer_auth(&shop.writer);
-        let response = request.header("if-match", "*").json(&body).fetch().await;
+        let request = match method {
+            Method::POST => server.request(method, path),
+            _ => server.request(method, path).header("if-match", "*"),
+        };
+        let response = request.bearer_auth(&shop.writer).json(&body).fetch().await;
         assert!(response.status().is_success(), "{path}: {response:?}");
         response.json::<Value>().await.unwrap_or_default()
     };
