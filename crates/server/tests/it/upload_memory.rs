@@ -45,6 +45,8 @@ impl Target {
         let site = Site::new();
         let process = site.serve().envs([
             ("STANCHION_JOBS__EMBEDDED_WORKER", "false"),
+            // With huge pages, each new thread adds several MiB, which must not be multiplied.
+            ("MIMALLOC_ALLOW_THP", "0"),
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0"),
         ]);
         let server = Server::with_key(process).await;
@@ -133,42 +135,52 @@ async fn csv_rows_of_empty_cells_fit() {
     assert_eq!(responses.matches("1,000,000 delimiters").count(), STREAMS);
 }
 
+/// The next tests rely on this, and send a single file.
+#[tokio::test]
+async fn a_csv_file_waits_for_the_one_before() {
+    let target = Target::start().await;
+    let row = |n: usize| format!("p{n},Lamp {n},1,,\n");
+    let rows = String::from_iter((0..1_000).map(row));
+    // The response starts with the bad row, before any product is written.
+    let first = target.server.request(Method::POST, CSV);
+    let first = first.body(format!("{HEADER}a,b,1,,,,x\n{rows}")).send();
+    let _running = first.await.unwrap();
+    let (path, last) = (format!("{CSV}&dry_run=true"), row(999));
+    let second = target.send(1, &path, "text/csv", format!("{HEADER}{last}"));
+    assert_contains(&second.await, "\"created\":0,\"updated\":0,\"unchanged\":1");
+}
+
 #[tokio::test]
 async fn csv_cells_of_short_lines_fit() {
     let target = Target::start().await;
-    let file = format!("{HEADER}lamp,Lamp,1,\"{}\",\n", "a\n".repeat(MIB / 4));
-    let responses = target.send(8, CSV, "text/csv", file).await;
-    target.assert_fits(32);
-    assert_eq!(responses.matches("\"failed\":0").count(), 8, "{responses}");
+    let file = format!("{HEADER}lamp,Lamp,1,\"{}\",\n", "a\n".repeat(MIB));
+    let response = target.send(1, CSV, "text/csv", file).await;
+    target.assert_fits(8);
+    assert_contains(&response, "\"created\":1");
 }
 
 #[tokio::test]
 async fn csv_files_of_short_rows_fit() {
     let target = Target::start().await;
-    let rows: Vec<_> = (0..2_000_000 / 64).map(|n| format!("{n},,1\n")).collect();
+    let rows = String::from_iter((0..2_000_000 / 16).map(|n| format!("{n},,1,,\n")));
     // The last row ends the import when the index is complete.
-    let file = format!("{HEADER}{}{}", rows.concat(), ",".repeat(1_100_000));
-    let responses = target.send(8, CSV, "text/csv", file).await;
-    target.assert_fits(64);
-    assert_eq!(responses.matches("row 31252 has").count(), 8, "{responses}");
+    let file = format!("{HEADER}{rows}{}", ",".repeat(1_100_000));
+    let response = target.send(1, CSV, "text/csv", file).await;
+    target.assert_fits(16);
+    assert_contains(&response, "row 125002 has");
 }
 
 #[tokio::test]
 async fn csv_variants_that_copy_a_large_gallery_fit() {
     let target = Target::start().await;
     let image = |n| format!("lamp,,,,https://shop.example/{n}{}\n", "a".repeat(1_900));
-    let rows = (0..50)
-        .map(image)
-        .chain((0..2_000).map(|n| format!("lamp,,{n},,\n")));
-    let file = format!("{HEADER}lamp,Lamp,1,,\n{}", String::from_iter(rows));
-    let path = format!("{CSV}&dry_run=true");
-    let responses = target.send(8, &path, "text/csv", file).await;
-    target.assert_fits(STREAMS as u64 / 8);
-    assert_eq!(
-        responses.matches("more than 48 MiB").count(),
-        8,
-        "{responses}"
-    );
+    let variants = (0..2_000).map(|n| format!("lamp,,{n},,\n"));
+    let rows = String::from_iter((0..50).map(image).chain(variants));
+    let file = format!("{HEADER}lamp,Lamp,1,,\n{rows}");
+    let response = target.send(1, CSV, "text/csv", file).await;
+    // Four batches of this size can wait while one is written.
+    target.assert_fits(5);
+    assert_contains(&response, "more than 48 MiB");
 }
 
 #[tokio::test]
