@@ -13,6 +13,7 @@ macro_rules! concurrency_cases {
             settlements::exactly_one_of_commit_release_and_expiry_wins,
             carts::a_line_follows_its_record_when_the_switch_changes,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,
+            carts::only_one_of_the_changes_that_require_a_version_succeeds,
             keys::concurrent_calls_with_one_key_have_one_effect,
             ledger::no_adjustment_is_lost_between_two_servers,
             ledger::a_new_sku_is_created_once,
