@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::ops::Deref;
 
-use reqwest::{Body, Client, Method, RequestBuilder};
+use reqwest::{Body, Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_incident::ingest::otlp::{Signal, encode};
 use stanchion_incident::{Batch, Operation, SECOND, Span};
