@@ -164,7 +164,7 @@ function switches(view) {
 }
 
 /** @param {Schemas["GuardChange"]} change */
-function describe({ switch: name, enabled, scope, ...values }) {
+function describe({ switch: name, enabled, scope, requests_per_second }) {
   if (name) return `Turn ${enabled ? "on" : "off"} ${name}`;
   return scope ? `Limit ${scope} to ${number(requests_per_second)} requests/s` : "–";
 }
@@ -227,7 +227,7 @@ async function startMitigation(refresh) {
   const effect = select("switch", { "": "Limit requests", ...Object.fromEntries(flips) });
   effect.onchange = () => (limit.hidden = limit.disabled = effect.value !== "");
   /** @param {Values} values */
-  async function submit({ name, reason, ttl_seconds, scope, requests_per_second }) {
+  async function submit({ name, reason, ttl_seconds, scope, ...values }) {
     const enabled = !items.find(({ name }) => name === effect.value)?.permanently_enabled;
     const change = effect.value
       ? { switch: effect.value, enabled }

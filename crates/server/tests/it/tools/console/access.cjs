@@ -95,4 +95,7 @@ exports.settings = async (user) => {
   await user.confirm("End mitigation");
   await user.sees("No mitigation is in effect");
   await user.audit();
+  await user.press("Start mitigation");
+  await user.confirm("Start", { Name: "few-lists", Requests: "class:lists", "Requests per second on each server": 250, Reason: "Crawler" });
+  await user.sees(/250/, user.row("few-lists"));
 };
