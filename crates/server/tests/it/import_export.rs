@@ -128,9 +128,10 @@ async fn a_replacing_import_restores_an_export() {
         })
         .collect();
     let prices = stanchion(directory.path()).args(["import", "-"]);
-    assert_eq!(
-        succeed(prices.input(changed.as_bytes())).await,
-        "2465 lines: 0 created, 2465 updated, 0 unchanged, 0 failed\n"
+    assert_contains(
+        &succeed(prices.input(changed.as_bytes())).await,
+        "2465 lines: 0 created, 2465 updated, 0 unchanged, 0 failed\n\
+         warning   A price has changed more than tenfold.",
     );
     let restore = stanchion(directory.path()).args(["import", "--replace", "-"]);
     succeed(restore.input(exported.as_bytes())).await;
