@@ -49,8 +49,9 @@ impl Target {
             ("MIMALLOC_ALLOW_THP", "0"),
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0"),
         ]);
-        let server = Server::with_key(process).await;
+        let mut server = Server::start(process).await;
         let scopes = "catalog:write,stock:write,jobs:work,telemetry:write";
+        server.key = new_key(site.command(&[]), scopes).await;
         let keys = [server.key.clone(), new_key(site.command(&[]), scopes).await];
         let mut target = Self {
             server,
