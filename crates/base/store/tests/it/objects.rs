@@ -555,7 +555,6 @@ async fn tells_missing_files_from_a_missing_root(
     typo: &str,
     root: &str,
 ) {
-    let _set = rustls::crypto::ring::default_provider().install_default();
     let (store, _guard) = crate::databases::sqlite().await;
     let objects = Objects::open(&store, typo, settings).unwrap();
     assert_outage(&objects, &Inbox::open(typo, settings).unwrap(), root).await;

@@ -46,7 +46,7 @@ pub(crate) enum ImportLine {
     /// The last line.
     End {
         /// Counts of the import.
-        summary: ImportSummary,
+        summary: Box<ImportSummary>,
         /// Findings from the comparison with the stored products, such as a change of status or a tenfold price.
         #[serde(skip_serializing_if = "Option::is_none")]
         warnings: Option<Vec<Warning>>,
@@ -183,25 +183,22 @@ async fn next_line(running: Option<Running>) -> Option<(Option<Bytes>, Option<Ru
 }
 
 async fn finished(import: AbortOnDropHandle<Outcome>) -> Outcome {
-    import.await.unwrap_or_else(|_| {
-        let cause = ImportFailure::Input(std::io::Error::other("the import was aborted"));
-        Err(ImportError {
-            committed: ImportSummary::default(),
-            cause,
-        })
-    })
+    import.await.map_err(|_| ImportError {
+        committed: ImportSummary::default(),
+        cause: ImportFailure::Input(std::io::Error::other("the import was aborted")),
+    })?
 }
 
 fn end(outcome: Outcome) -> ImportLine {
     match outcome {
         Ok(report) => ImportLine::End {
-            summary: report.summary,
+            summary: Box::new(report.summary),
             warnings: Some(report.warnings).filter(|it| !it.is_empty()),
             file: report.file,
             error: None,
         },
         Err(error) => ImportLine::End {
-            summary: error.committed,
+            summary: Box::new(error.committed),
             warnings: None,
             file: None,
             error: Some(problem(&error.cause).into()),
