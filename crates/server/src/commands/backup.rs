@@ -61,7 +61,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     match find_unreadable(session, &store).await {
         Ok(products) => report.show_unreadable(&products),
         Err(error) => {
-            eprintln!("note: the backup is complete, but its products were not checked: {error}")
+            eprintln!("note: the backup is complete, but its products were not checked: {error}");
         }
     }
     report.finish(&manifest, "backed up")

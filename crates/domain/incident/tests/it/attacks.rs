@@ -55,24 +55,27 @@ impl Traffic<'_> {
         self.send(SALE, 5, BACKEND);
         self.send(SALE, 5, BACKEND);
     }
+}
 
-    /// Adds ten reservations of one SKU, which make all sales slow.
-    fn hot_sku(&mut self) {
-        if self.second >= ONSET {
-            let sales = (self.spans.iter_mut()).filter(|it| &*it.operation.name == SALE);
-            sales.for_each(|sale| sale.duration *= 60);
-            for _ in 0..10 {
-                let sale = self.send(SALE, 300, BACKEND);
-                sale.tags.push((Tag::Sku, "LAMP".into()));
-            }
+/// Adds ten reservations of one SKU, which make all sales slow.
+fn hot_sku(traffic: &mut Traffic<'_>) {
+    if traffic.second >= ONSET {
+        let sales = (traffic.spans.iter_mut()).filter(|it| &*it.operation.name == SALE);
+        sales.for_each(|sale| sale.duration *= 60);
+        for _ in 0..10 {
+            let sale = traffic.send(SALE, 300, BACKEND);
+            sale.tags.push((Tag::Sku, "LAMP".into()));
         }
     }
+}
 
-    /// Adds a slow search of each of eight clients.
-    fn eight_clients(&mut self) {
-        for n in (0..8).filter(|_| self.second >= ONSET).collect::<Vec<_>>() {
-            self.search(300, &format!("192.0.2.{n}"));
-        }
+/// Adds a slow search of each of eight clients.
+fn eight_clients(traffic: &mut Traffic<'_>) {
+    for n in (0..8)
+        .filter(|_| traffic.second >= ONSET)
+        .collect::<Vec<_>>()
+    {
+        traffic.search(300, &format!("192.0.2.{n}"));
     }
 }
 
@@ -163,7 +166,6 @@ fn none(_: &mut Traffic<'_>) {}
 
 #[test]
 fn forged_spans_start_no_mitigation() {
-    let hot_sku = |it: &mut Traffic<'_>| it.hot_sku();
     let [mut forged, mut real] = [(); 2].map(|()| Shop::new(1.0, Detector::default()));
     real.run(ONSET + 30, hot_sku, none);
     assert_eq!(real.targets(), [format!("route:{SALE}")]);
@@ -175,14 +177,14 @@ fn forged_spans_start_no_mitigation() {
 fn an_alert_starts_no_mitigation() {
     let min_shift = 60 * SECOND;
     let mut shop = Shop::new(1.0, Detector { min_shift });
-    shop.run(ONSET + 30, |it| it.hot_sku(), none);
+    shop.run(ONSET + 30, hot_sku, none);
     let alert = Alert {
         name: "Slow".into(),
         service: None,
         start: ONSET * SECOND,
     };
     (shop.investigator).alert(&shop.window, shop.second * SECOND, &alert);
-    shop.run(ONSET + 40, |it| it.hot_sku(), none);
+    shop.run(ONSET + 40, hot_sku, none);
     assert_eq!(shop.started, []);
     assert_contains(&shop.report(), "needs an operator, because an alert");
 }
@@ -190,14 +192,14 @@ fn an_alert_starts_no_mitigation() {
 #[test]
 fn the_cap_applies_to_each_class() {
     // The limit would reject 8 % of all requests, and 75 % of the sales.
-    let shop = Shop::after(|it| it.hot_sku(), none);
+    let shop = Shop::after(hot_sku, none);
     assert_eq!(shop.started, []);
     assert_contains(&shop.report(), "too many requests of one class");
 }
 
 #[test]
 fn the_callers_that_cause_a_load_are_limited_instead_of_the_feature() {
-    let shop = Shop::after(|it| it.eight_clients(), none);
+    let shop = Shop::after(eight_clients, none);
     assert_eq!(shop.targets(), [ATTACKERS], "{}", shop.report());
     assert_eq!(shop.started[0].per_second, 1);
 }
@@ -206,7 +208,7 @@ fn the_callers_that_cause_a_load_are_limited_instead_of_the_feature() {
 fn callers_cannot_hide_in_a_trace_of_their_choice() {
     let in_one_trace = |traffic: &mut Traffic<'_>| {
         let usual = traffic.spans.len();
-        traffic.eight_clients();
+        eight_clients(traffic);
         // Cheap requests fill the trace, so that it has no room for the searches.
         for _ in 0..if traffic.second == 0 { 1_100 } else { 0 } {
             traffic.send(READ, 1, "192.0.2.99");
@@ -230,7 +232,7 @@ fn an_incident_of_another_service_does_not_prevent_a_mitigation() {
         }
     };
     let own = |traffic: &mut Traffic<'_>| {
-        traffic.eight_clients();
+        eight_clients(traffic);
         let read = &mut traffic.spans[100];
         (read.trace, read.parent) = ((traffic.second * 10 + 1) as u128, 1);
     };

@@ -155,6 +155,10 @@ mod tests {
             let scans = ["SCAN p", "SCAN m", "SCAN stanchion", "(status=?)"];
             assert!(!scans.iter().any(|scan| plan.contains(scan)), "{plan}");
         }
+        groups_and_views_use_their_indexes(&file);
+    }
+
+    fn groups_and_views_use_their_indexes(file: &SqliteFile) {
         for sql in [
             groups::VARIANTS.sqlite(&[]).sql,
             groups::GROUPS,

@@ -73,13 +73,8 @@ pub(super) async fn a_source_obeys_its_operator(
         let url = format!(
             "http{url}&Action=GetQueueAttributes&AttributeName.1=ApproximateNumberOfMessagesNotVisible"
         );
-        let held = http_client()
-            .get(url)
-            .await
-            .expect("a response")
-            .text()
-            .send()
-            .await;
+        let response = http_client().get(url).send().await;
+        let held = response.expect("a response").text().await;
         assert!(held.expect("a body").contains("<Value>0</Value>"));
     }
     (shop, queue)
