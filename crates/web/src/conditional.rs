@@ -142,14 +142,24 @@ pub fn body_hash(body: &[u8]) -> u64 {
     u64::from_le_bytes([a, b, c, d, e, f, g, h])
 }
 
-/// Creates a private JSON response. With a version, its tag has the incarnation of the database, the version and the hash of the body.
-pub fn versioned(host: &Host, version: Option<i64>, view: &impl serde::Serialize) -> Response {
+/// Identifies a resource in this incarnation of the database. Most reservations are at version 1, so without it any of their tags
+/// would match any other.
+fn origin(host: &Host, resource: &str) -> u64 {
+    host.store.incarnation() ^ body_hash(resource.as_bytes())
+}
+
+/// Creates a private JSON response. With a version, it has a tag that only `resource`, such as an id or a SKU, accepts in `If-Match`.
+pub fn versioned(
+    host: &Host,
+    resource: &str,
+    version: Option<i64>,
+    view: &impl serde::Serialize,
+) -> Response {
     let Ok(body) = serde_json::to_vec(view) else {
         return Problem::new(ProblemKind::INTERNAL).into_response();
     };
-    let (incarnation, hash) = (host.store.incarnation(), body_hash(&body));
-    let tag =
-        version.map(|version| ETag::new(format_args!("{incarnation:x}.{version:x}.{hash:x}")));
+    let (origin, hash) = (origin(host, resource), body_hash(&body));
+    let tag = version.map(|version| ETag::new(format_args!("{origin:x}.{version:x}.{hash:x}")));
     let headers = [
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),
         (CACHE_CONTROL, HeaderValue::from_static("private, no-cache")),
@@ -157,13 +167,13 @@ pub fn versioned(host: &Host, version: Option<i64>, view: &impl serde::Serialize
     (headers, tag.map(|tag| [(ETAG, tag.header())]), body).into_response()
 }
 
-/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another incarnation of the database.
-pub fn version(host: &Host, opaque: &str) -> Option<i64> {
-    let (incarnation, rest) = opaque.split_once('.')?;
+/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another resource or incarnation of the database.
+pub fn version(host: &Host, resource: &str, opaque: &str) -> Option<i64> {
+    let (given, rest) = opaque.split_once('.')?;
     let (version, _hash) = rest.split_once('.')?;
-    let incarnation = u64::from_str_radix(incarnation, 16).ok()?;
+    let given = u64::from_str_radix(given, 16).ok()?;
     let version = i64::from_str_radix(version, 16).ok()?;
-    (incarnation == host.store.incarnation()).then_some(version)
+    (given == origin(host, resource)).then_some(version)
 }
 
 /// Returns the version that `If-Match` requires of a [`versioned`] resource; `None` without the header or for `*`. A foreign tag
@@ -171,11 +181,18 @@ pub fn version(host: &Host, opaque: &str) -> Option<i64> {
 ///
 /// # Errors
 /// `bad-request` if the header is invalid or names several versions.
-pub fn required_version(host: &Host, headers: &HeaderMap) -> Result<Option<i64>, Problem> {
+pub fn required_version(
+    host: &Host,
+    resource: &str,
+    headers: &HeaderMap,
+) -> Result<Option<i64>, Problem> {
     let Some(Tags::List(tags)) = Tags::read(headers, &IF_MATCH)? else {
         return Ok(None);
     };
-    let ours: Vec<i64> = tags.iter().filter_map(|tag| version(host, tag)).collect();
+    let ours: Vec<i64> = tags
+        .iter()
+        .filter_map(|tag| version(host, resource, tag))
+        .collect();
     match ours.as_slice() {
         [] => Ok(Some(-1)),
         [version] => Ok(Some(*version)),

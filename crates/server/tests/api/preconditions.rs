@@ -106,6 +106,15 @@ on_both_databases! {
     a_conditional_change_is_decided_again_after_a_shortage
 }
 
+#[tokio::test]
+async fn the_tag_of_one_cart_does_not_match_another() {
+    let shop = Shop::from_world(World::start().await).await;
+    let other = shop.request("POST", "/v1/reservations").json(&lines(4));
+    let tag = header(&other.fetch().await, "etag");
+    assert_eq!(shop.end("commit", &tag).await.status(), 412);
+    assert_eq!(shop.units().await, json!([5, 5]));
+}
+
 async fn no_route_ignores_a_precondition(shop: Shop) {
     let (mut wrong, mut failed) = (Vec::new(), 0);
     for (method, route, operation) in shop.operations().await {

@@ -36,7 +36,7 @@ pub(crate) async fn delete_limit(
     Named(name): Named<LimitName>,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
-    let precondition = precondition(&api, &headers)?;
+    let precondition = precondition(&api, name.as_str(), &headers)?;
     let version = api
         .registry
         .delete(&name, &precondition)

@@ -75,7 +75,7 @@ pub(crate) async fn update_limit(
     headers: HeaderMap,
     input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
-    let precondition = precondition(&api, &headers)?;
+    let precondition = precondition(&api, name.as_str(), &headers)?;
     let input = json::from_value(&json::without(input.value, READ_ONLY))?;
     let limit = check(&name, &input)?;
     let (stored, is_new) = api

@@ -143,7 +143,11 @@ impl LimitView {
 
     /// Creates a response with an `ETag`. Limits from the configuration file have none.
     pub(super) fn respond(self, api: &LimitsApi, status: StatusCode) -> Response {
-        (status, versioned(&api.host, self.version, &self)).into_response()
+        (
+            status,
+            versioned(&api.host, &self.name, self.version, &self),
+        )
+            .into_response()
     }
 }
 
@@ -151,13 +155,17 @@ impl LimitView {
 ///
 /// # Errors
 /// `bad-request` if it is invalid.
-pub(super) fn precondition(api: &LimitsApi, headers: &HeaderMap) -> Result<Precondition, Problem> {
+pub(super) fn precondition(
+    api: &LimitsApi,
+    name: &str,
+    headers: &HeaderMap,
+) -> Result<Precondition, Problem> {
     let Some(tags) = Tags::read(headers, &IF_MATCH)? else {
         return Ok(Precondition::None);
     };
     let Some(tags) = tags.listed() else {
         return Ok(Precondition::Exists);
     };
-    let ours = tags.filter_map(|tag| version(&api.host, tag));
+    let ours = tags.filter_map(|tag| version(&api.host, name, tag));
     Ok(Precondition::OneOf(ours.collect()))
 }

@@ -18,7 +18,12 @@ use crate::problems::to_problem;
 
 /// Responds with a reservation and its entity tag.
 fn respond(shop: &Shop, reservation: &Reservation) -> Response {
-    versioned(&shop.host, Some(reservation.version), reservation)
+    versioned(
+        &shop.host,
+        &reservation.id.to_string(),
+        Some(reservation.version),
+        reservation,
+    )
 }
 
 /// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU are a duplicate.

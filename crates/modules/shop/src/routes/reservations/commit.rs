@@ -60,7 +60,7 @@ pub(crate) async fn commit_reservation(
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let lines = input.value.and_then(|input| input.lines);
     let lines = lines.map(super::checked).transpose()?;
-    let if_version = required_version(&shop.host, &headers)?;
+    let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
     let change = async |key| {
         let settled = shop
             .sales

@@ -51,7 +51,7 @@ pub(crate) async fn release_reservation(
     let route = "POST /v1/reservations/{id}/release";
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
-    let if_version = required_version(&shop.host, &headers)?;
+    let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
     let change = async |key| {
         let settled = shop.sales.settle(id, End::Release, if_version, key).await?;
         Ok(respond(&shop, &settled))

@@ -59,7 +59,7 @@ pub(crate) async fn update_reservation(
 ) -> Result<Response, Problem> {
     let (route, target) = ("PATCH /v1/reservations/{id}", id.to_string());
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
-    let if_version = required_version(&shop.host, &headers)?;
+    let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
     // Without a key, a retry would fail its precondition because of its own first attempt.
     let key = key.or_else(|| {
         if_version.map(|_| {

@@ -68,7 +68,7 @@ pub(crate) async fn adjust_stock(
         let adjust = Adjust {
             delta: input.value.delta,
             reason: input.value.reason,
-            if_version: required_version(&shop.host, &headers)?,
+            if_version: required_version(&shop.host, &sku, &headers)?,
             key,
             sku,
         };

@@ -46,9 +46,9 @@ pub(crate) async fn update_low_stock_threshold(
     input: Strict<LowStockInput>,
 ) -> Result<Response, Problem> {
     let set = SetLowStock {
+        if_version: required_version(&shop.host, &sku, &headers)?,
         sku,
         threshold: input.value.threshold,
-        if_version: required_version(&shop.host, &headers)?,
         key: None,
     };
     let row = shop.sales.set_low_stock(set).await;

@@ -47,7 +47,7 @@ impl StockView {
 
     /// The response with its entity tag.
     pub(super) fn respond(self, shop: &Shop) -> Response {
-        versioned(&shop.host, Some(self.version), &self)
+        versioned(&shop.host, &self.sku, Some(self.version), &self)
     }
 }
 
