@@ -6,6 +6,7 @@ use serde_json::json;
 use stanchion_catalog::Unreadable;
 use stanchion_kernel::settings::variables;
 use stanchion_store::Store;
+use stanchion_store::objects::{Objects, place};
 
 use super::progress::Progress;
 use super::{Session, print, print_json, printable};
@@ -46,6 +47,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let directory = session.config.media.create_directory()?;
     let archive = NewArchive::open(location, &variables, &directory)?;
     let store = database::open_unchanged(session).await?;
+    let images = session.config.media.store.reveal();
+    // Opening would create a missing directory, and running servers would then take their outage for deleted images.
+    if place::directory(images).is_some() && Objects::has_references(&store).await? {
+        Objects::probe(images, &variables).await?;
+    }
     let objects = session.config.media.objects(&store)?;
     let mut report = Report::start(session, arguments.json);
     let mut on_event = |event| report.show(event);

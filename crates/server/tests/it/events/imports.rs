@@ -91,6 +91,8 @@ async fn missing_stores_are_outages_that_name_their_settings() {
     assert_eq!(status, 503, "{problem}");
     assert_contains(&problem.to_string(), "`media.store`");
     assert_contains(&fail(check()).await, "set `media.store`");
+    let backup = shop.command().args(["backup", "backup"]);
+    assert_contains(&fail(backup).await, "`media.store`");
     assert!(!path("media").exists());
     std::fs::create_dir(path("media")).expect("a mount point without its volume");
     assert_contains(&fail(check()).await, "set `media.store`");
