@@ -26,6 +26,7 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
     let variants = server.json("/v1/products?category=fashion&sort=name").await;
     let mut variants = variants["items"].as_array().expect("a list").iter();
     assert!(variants.any(|it| it["options"][1] == "size" && it["position"] == 5));
+    server.wait_for_status("/v1/search", 200).await;
     let found = server
         .json("/v1/products?q=saucep&category=kitchen&sort=price&limit=5")
         .await;

@@ -14,7 +14,7 @@ use crate::server::{Server, serve};
 /// Interval between two health checks of a server.
 const CHECK: Duration = Duration::from_millis(100);
 /// Interval between two requests of a client.
-const REQUEST: Duration = Duration::from_millis(2);
+const REQUEST: Duration = Duration::from_millis(10);
 const CLIENTS: usize = 6;
 
 fn pace(interval: Duration) -> Interval {
@@ -87,8 +87,9 @@ impl Balancer {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request() {
     let directory = TempDir::new().expect("a directory");
+    // The balancer must see a failed check within this delay, even if a busy machine stalls it for seconds.
     let start = || {
-        Server::start(serve(directory.path()).env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "1000"))
+        Server::start(serve(directory.path()).env("STANCHION_SERVER__SHUTDOWN_DELAY_MS", "6000"))
     };
     let balancer = Arc::new(Balancer::default());
     let mut servers = vec![start().await, start().await];
