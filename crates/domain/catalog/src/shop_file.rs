@@ -119,6 +119,8 @@ pub struct ImageColumns {
     pub has_order: bool,
     /// Whether it has alternative texts.
     pub has_alt: bool,
+    /// Whether a URL was invalid, which may have been meant for a stored image.
+    pub has_invalid: bool,
 }
 
 /// An image on the server of the shop.
@@ -270,6 +272,7 @@ impl<R: Read + Seek> Reader<R> {
             currency,
             today,
             slugs: HashSet::new(),
+            has_invalid_image: false,
         };
         Ok(Self {
             table,
@@ -314,6 +317,7 @@ impl<R: Read + Seek> Reader<R> {
         let role = product::role(&head, entry.is_head, has_variants);
         let is_orphan = role == Role::Orphan;
         let mut gallery = Vec::new();
+        mapper.has_invalid_image = false;
         if head.is_shopify() {
             let mut images = Vec::new();
             for entry in &variants {

@@ -39,8 +39,8 @@ use lists::DownloadImage;
 use memory::MemoryBudget;
 
 pub use import::{IMPORT_QUEUE, ImportArgs, ImportFile, ImportImage};
-pub(crate) use lists::source_of;
 pub use lists::{ImageUrl, ProductImages, StatedImages};
+pub(crate) use lists::{is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};
 pub use settings::ImageSettings;
 pub use upload::Upload;

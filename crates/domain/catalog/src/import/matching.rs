@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use self::group::{Group, TAKEN};
+use super::ImportOptions;
 use super::stored::{self, Groups, Owners, Stored};
 use super::variants::FileImport;
 use crate::backend::Upserted;
@@ -26,14 +27,12 @@ pub(super) async fn apply(
     file: &FileImport,
     variants: &mut [Variant],
     outcomes: &mut [Option<Outcome>],
+    options: ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<Vec<Listed>, CatalogError> {
-    let (mut ranges, mut start) = (Vec::new(), 0);
-    for rows in variants.chunk_by(|a, b| a.identity.slug.text == b.identity.slug.text) {
-        ranges.push(start..start + rows.len());
-        start += rows.len();
-    }
-    let owners = stored::owners(catalog, variants).await?;
+    let ranges = product_ranges(variants);
+    let mut owners = stored::owners(catalog, variants).await?;
+    mark_renamed(&mut owners, variants);
     for range in &ranges {
         keep_slug(&mut variants[range.clone()], &owners);
     }
@@ -56,6 +55,9 @@ pub(super) async fn apply(
         let group = Group::new(rows, &members, &namesakes, &owners, file);
         let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
         let (is_whole, sets_options) = (group.is_whole(&skus), group.sets_options);
+        let has_kept = members
+            .iter()
+            .any(|it| skus.iter().flatten().any(|sku| *sku == it.sku));
         let mut position = members.iter().map(|it| it.position).max().unwrap_or(0);
         for ((row, outcome), sku) in rows.iter_mut().zip(outcomes).zip(skus) {
             match sku {
@@ -66,6 +68,12 @@ pub(super) async fn apply(
                     row.sku = sku;
                     row.matched.sets_options = sets_options;
                     accept(row, stored, is_whole, warnings);
+                    if stored.is_none() {
+                        let keeps_units = has_kept && !options.set_stock;
+                        *outcome = add(row, &products, keeps_units, options, warnings)
+                            .err()
+                            .map(Err);
+                    }
                 }
                 Err(reason) => *outcome = Some(Err(unmatched(reason))),
             }
@@ -78,6 +86,47 @@ pub(super) async fn apply(
     }
     reject_repeated_skus(variants, outcomes);
     Ok(listed)
+}
+
+/// Returns the indexes of the rows of each product.
+fn product_ranges(variants: &[Variant]) -> Vec<Range<usize>> {
+    let (mut ranges, mut start) = (Vec::new(), 0);
+    for rows in variants.chunk_by(|a, b| a.identity.slug.text == b.identity.slug.text) {
+        ranges.push(start..start + rows.len());
+        start += rows.len();
+    }
+    ranges
+}
+
+/// Prepares a new variant of a product whose `stored` variants may have all of its shared units already (`keeps_units`).
+fn add(
+    row: &mut Variant,
+    stored: &[Product],
+    keeps_units: bool,
+    options: ImportOptions,
+    warnings: &mut Warnings,
+) -> Result<(), CatalogError> {
+    if keeps_units && row.has_share() && row.on_hand.take().is_some() {
+        warnings.add_line(row.line, "divided_stock", &row.sku);
+    }
+    row.join(stored, options.change_currency)
+}
+
+/// Marks the simple products of WooCommerce whose ID has another SKU in the file, so that the row with their old SKU is not mistaken
+/// for them.
+fn mark_renamed(owners: &mut Owners, rows: &[Variant]) {
+    // A variation has the `shop_id` of its parent.
+    let is_simple = |row: &&Variant| row.identity.derived[0].strip_prefix("woo-") == shop_id(row);
+    let named = rows.iter().filter(|row| row.identity.claim == Claim::Sole);
+    let skus = named
+        .filter(is_simple)
+        .filter_map(|row| Some((shop_id(row)?, &row.sku)));
+    let skus: HashMap<_, _> = skus.collect();
+    for owner in owners.values_mut() {
+        let sku = owner.shop_id.as_deref().and_then(|id| skus.get(id));
+        let is_simple = owner.names.is_empty() && owner.position <= 1;
+        owner.is_renamed = is_simple && sku.is_some_and(|sku| **sku != owner.sku);
+    }
 }
 
 /// Checks that no other product has taken the SKU of a new variant since it was matched.
@@ -104,7 +153,11 @@ fn shop_id(row: &Variant) -> Option<&str> {
 /// Keeps the stored slug of a WooCommerce product while its name stays, because the file has no slugs.
 fn keep_slug(rows: &mut [Variant], owners: &Owners) {
     let kept = rows.iter().find_map(|row| {
-        let owner = owners.get(&row.sku)?;
+        let Some(owner) = owners.get(&row.sku) else {
+            // A variant that gets its first SKU is known by its ID, whatever its name is now.
+            let by_id = owners.get(&row.identity.derived[0]);
+            return by_id.filter(|_| row.identity.has_id)?.slug.as_ref();
+        };
         let is_same = match owner.shop_id.as_deref().zip(shop_id(row)) {
             Some((stored, listed)) => stored == listed,
             None => !matches!(row.identity.claim, Claim::Shared(_)),

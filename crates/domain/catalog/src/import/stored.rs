@@ -21,6 +21,8 @@ pub(super) struct Stored {
     pub regular_price: i64,
     pub original_sku: Option<String>,
     pub shop_id: Option<String>,
+    /// Whether the row with its `shop_id` has another SKU.
+    pub is_renamed: bool,
 }
 
 impl Stored {
@@ -40,6 +42,7 @@ impl Stored {
             regular_price: product.price.amount.max(crossed_out),
             original_sku: attributes.get(ORIGINAL_SKU).map(text),
             shop_id: private.get(SHOP_ID).map(text),
+            is_renamed: false,
         }
     }
 }

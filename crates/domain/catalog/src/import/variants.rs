@@ -85,8 +85,15 @@ pub(super) async fn write(
     let write = async {
         let target = &*file.target;
         let warnings = &mut warnings;
-        let groups =
-            matching::apply(&catalog, &file, &mut variants, &mut outcomes, warnings).await?;
+        let groups = matching::apply(
+            &catalog,
+            &file,
+            &mut variants,
+            &mut outcomes,
+            options,
+            warnings,
+        )
+        .await?;
         let matched = (&variants[..], groups);
         rematch::apply(&catalog, &file, matched, &mut outcomes, options, warnings).await?;
         write_products(

@@ -35,6 +35,8 @@ pub(crate) struct Cells {
     pub(super) prices: Prices,
     pub(super) hidden: Vetoes,
     pub(super) is_archived: bool,
+    /// The columns that hide the stored variants of the product. They answer for missing columns of a new variant.
+    pub(super) hiding_others: Vec<&'static str>,
     pub(super) stock: StockCells,
     /// Whether each of the [`PARTS`] is in the description of the patch; `None` if its column is missing.
     pub(super) description: [Option<bool>; 3],
@@ -138,6 +140,50 @@ impl Variant {
         Ok(new)
     }
 
+    /// Lets a new variant take the fields of its product that the file lacks from the `stored` variants. Otherwise a price list with
+    /// a further size would publish a draft, and outside of its category.
+    ///
+    /// # Errors
+    /// As for [`Variant::edit`], if the stored variants have another currency.
+    pub(crate) fn join(
+        &mut self,
+        stored: &[Product],
+        change_currency: bool,
+    ) -> Result<(), CatalogError> {
+        let Some(other) = stored.iter().find(|it| it.unreadable.is_empty()) else {
+            return Ok(());
+        };
+        self.cells
+            .prices
+            .base(Some(other), false, change_currency)?;
+        self.defaults["category"] = json!(other.category);
+        self.defaults["collections"] = json!(other.collections);
+        self.defaults["description"] = json!(other.description);
+        let attributes = json!(other.attributes);
+        for name in ["brand", "tags"] {
+            if let Some(value) = attributes.get(name) {
+                self.defaults["attributes"][name] = value.clone();
+            }
+        }
+        if stored.iter().all(|it| it.status != Status::Active) {
+            let private = json!(other.private_attributes.reveal());
+            let causes = Vec::from_iter(strings(&private[HIDDEN_BY]));
+            let main = self.main_status_column();
+            let hides =
+                |column: &&str| causes.contains(column) || (causes.is_empty() && *column == main);
+            let columns = ["status", "published", "visibility", "type"].into_iter();
+            self.cells.hiding_others = columns.filter(hides).collect();
+        }
+        Ok(())
+    }
+
+    fn main_status_column(&self) -> &'static str {
+        match self.identity.is_shopify() {
+            true => "status",
+            false => "published",
+        }
+    }
+
     /// Whether `on_hand` is this row's part of a quantity that all variations share.
     pub(crate) fn has_share(&self) -> bool {
         self.cells.stock.source == QuantitySource::Parent
@@ -224,8 +270,10 @@ impl Variant {
         patch: &mut Value,
     ) {
         let old = current.map_or(Status::Active, |it| it.status);
-        let is_shopify = self.identity.is_shopify();
-        let main = if is_shopify { "status" } else { "published" };
+        let main = self.main_status_column();
+        for column in cells.hiding_others.iter().filter(|_| current.is_none()) {
+            cells.hidden.entry(*column).or_insert(true);
+        }
         if current.is_some() && cells.hidden.is_empty() {
             return;
         }

@@ -55,6 +55,8 @@ pub(super) struct Mapper {
     pub today: String,
     /// Hashes of the slugs so far.
     pub slugs: HashSet<u64>,
+    /// Whether the present product has an image whose URL is invalid.
+    pub has_invalid_image: bool,
 }
 
 /// Tells what the rows of a product are. Its `first` row `is_head` if it has the fields of the product.
@@ -140,6 +142,7 @@ impl Mapper {
         }
         if !url.is_empty() {
             self.warnings.add(row, "invalid_image", &url);
+            self.has_invalid_image = true;
         }
         None
     }

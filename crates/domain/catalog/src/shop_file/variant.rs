@@ -69,6 +69,7 @@ impl Mapper {
                 has_own: has("variant_image"),
                 has_order: has("position") && has("variant_image"),
                 has_alt: row.get("alt").is_some(),
+                has_invalid: self.has_invalid_image,
             },
             patch,
             defaults,

@@ -17,8 +17,8 @@ use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
 
-pub(crate) use self::outdated::source_of;
-use self::outdated::{Fate, Outdated, is_same_file, outdated};
+use self::outdated::{Fate, Outdated, outdated};
+pub(crate) use self::outdated::{is_same_file, source_of};
 use self::tally::Tally;
 use super::import::failure;
 use super::shared::Shared;

@@ -265,5 +265,8 @@ impl<'a> Group<'a> {
 /// Whether the owner of a row's SKU can be its product. Shopify allows repeated SKUs, so there another title means another product.
 fn is_same_product(row: &Variant, owner: &Stored) -> bool {
     let name = row.patch["name"].as_str();
-    !row.identity.is_shopify() || name.is_none_or(|name| name == owner.name)
+    match row.identity.is_shopify() {
+        true => name.is_none_or(|name| name == owner.name),
+        false => !owner.is_renamed,
+    }
 }

@@ -18,7 +18,7 @@ pub(crate) fn source_of(url: &str) -> String {
 }
 
 /// Whether the URLs of two sources differ at most in their query.
-pub(super) fn is_same_file(source: &str, other: &str) -> bool {
+pub(crate) fn is_same_file(source: &str, other: &str) -> bool {
     source.get(..FILE_CHARS) == other.get(..FILE_CHARS)
 }
 

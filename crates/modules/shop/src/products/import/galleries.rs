@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use stanchion_catalog::shop_file::{Variant, Warning};
 use stanchion_catalog::{Catalog, CatalogError, ListedImage};
 
-use crate::images::{ImageUrl, ProductImages, source_of};
+use crate::images::{ImageUrl, ProductImages, is_same_file, source_of};
 
 /// Returns the image lists that the variants state, and a warning for each image that cannot be placed. A variant without images, as in
 /// a price list, states none.
@@ -29,7 +29,8 @@ pub(super) async fn complete(
         }
         // Only the first stored image is missing, which can be the variant's own.
         let is_rest = images.len() + 1 == old.len() && images.iter().all(|it| it.0 > Some(0));
-        if !columns.has_own && is_rest {
+        let drops = (0..old.len()).any(|at| images.iter().all(|it| it.0 != Some(at)));
+        if (!columns.has_own && is_rest) || (columns.has_invalid && drops) {
             continue;
         }
         if is_known && !columns.has_order {
@@ -43,9 +44,13 @@ pub(super) async fn complete(
 
 /// Returns the images of a variant, each with its index in the stored list.
 fn with_places(variant: &Variant, old: &[ListedImage]) -> Vec<(Option<usize>, ImageUrl)> {
-    let images = variant.images.iter().map(|image| {
-        let (url, source) = (image.url.clone(), source_of(&image.url));
-        let place = old.iter().position(|it| it.source == source);
+    let sources = Vec::from_iter(variant.images.iter().map(|it| source_of(&it.url)));
+    let images = variant.images.iter().zip(&sources).map(|(image, source)| {
+        let is_earlier_version =
+            |it: &ListedImage| is_same_file(&it.source, source) && !sources.contains(&it.source);
+        let place = old.iter().position(|it| it.source == *source);
+        let place = place.or_else(|| old.iter().position(is_earlier_version));
+        let url = image.url.clone();
         let alt = match variant.image_columns.has_alt {
             true => Some(image.alt.clone()).filter(|alt| !alt.is_empty()),
             false => place.and_then(|place| old[place].alt.clone()),
