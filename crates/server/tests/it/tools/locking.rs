@@ -112,6 +112,8 @@ async fn the_commands_of_the_chapters_print_their_comments_in_an_empty_directory
     let shell = Process::new("sh")
         .args(["-ec", &format!("{setup}\n{commands}")])
         .cwd(site.path())
+        // The script needs the path of the driver, and Maven the proxy of this machine.
+        .envs(std::env::vars_os())
         .env("BINARY", env!("CARGO_BIN_EXE_stanchion"))
         .env("SOURCE", in_repository("."))
         .env("PGHOST", "127.0.0.1")
