@@ -58,9 +58,10 @@ async fn a_full_database_rejects_writes_with_507_and_keeps_its_data() {
     for sku in &made {
         assert_contains(&exported, &format!("\"{sku}\""));
     }
-    let lines = (0..500).map(|n| {
+    // Each is as large as the refused product, because a smaller one may still fit into a page.
+    let lines = (0..100).map(|n| {
         let mut line = product(&format!("MORE-{n}"));
-        line["description"] = "y".repeat(1_000).into();
+        line["description"] = "y".repeat(9_000).into();
         line.to_string() + "\n"
     });
     let lines: String = lines.collect();

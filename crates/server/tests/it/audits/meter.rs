@@ -38,7 +38,8 @@ impl Meter {
     pub(super) async fn run(&self, process: Process) -> (bool, String) {
         let clock = Clock::system();
         let (started, peak, postgres_peak) = (clock.monotonic(), Cell::new(0), Cell::new(0));
-        let running = process.start();
+        // Whether the kernel hands out huge pages depends on the machine and the moment, and changes the peak by about 16 MiB.
+        let running = process.env("MIMALLOC_ALLOW_THP", "0").start();
         let pid = running.pid();
         let watched = eventually("the audit ends", DEADLINE, || async {
             if let Some((postmaster, _)) = self.postgres {
