@@ -25,8 +25,8 @@ pub use config::{StockConfig, UncountedSkus};
 pub use decide::{RESERVATION_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use model::{
-    HeldLine, LedgerEntry, Line, Lines, LinesError, MAX_LINES, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU,
-    Movement, MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
+    HeldLine, LedgerEntry, Level, Line, Lines, LinesError, MAX_LINES, MAX_ON_HAND, MAX_QUANTITY,
+    MAX_SKU, Movement, MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
 };
 pub use request::{Adjust, Amend, Count, MAX_REASON, MAX_REFERENCE, Reserve, SetLowStock};
 pub use stanchion_kernel::{Timestamp, Uuid};

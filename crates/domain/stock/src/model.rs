@@ -11,4 +11,4 @@ pub use lines::{Line, Lines, LinesError, MAX_LINES, MAX_QUANTITY, MAX_SKU};
 pub use movement::{LedgerEntry, Movement, MovementKind};
 pub use outcome::{Outcome, Refusal, Short};
 pub use reservation::{HeldLine, Reservation, State};
-pub use row::{MAX_ON_HAND, StockRow};
+pub use row::{Level, MAX_ON_HAND, StockRow};

@@ -2,7 +2,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::Product;
-use stanchion_stock::{Stock, StockRow};
+use stanchion_stock::{Level, Stock, StockRow};
 use stanchion_store::StoreError;
 use utoipa::ToSchema;
 
@@ -18,15 +18,21 @@ pub enum Availability {
     SoldOut,
 }
 
+impl From<Level> for Availability {
+    fn from(level: Level) -> Self {
+        match level {
+            Level::Enough => Self::InStock,
+            Level::Low => Self::Low,
+            Level::SoldOut => Self::SoldOut,
+        }
+    }
+}
+
 impl Availability {
     /// Returns the availability of a tracked SKU. Without a row, it has never received stock and is sold out.
     #[must_use]
     pub fn of(row: Option<&StockRow>) -> Self {
-        match row {
-            Some(row) if row.available() > row.low_stock => Self::InStock,
-            Some(row) if row.available() > 0 => Self::Low,
-            _ => Self::SoldOut,
-        }
+        row.map_or(Level::SoldOut, StockRow::level).into()
     }
 
     /// Returns the availability of a product with this row.
@@ -35,15 +41,6 @@ impl Availability {
             Self::of(row)
         } else {
             Self::InStock
-        }
-    }
-
-    /// Returns the availability for the `state` of a change of stock in the feed.
-    pub(crate) fn of_state(state: Option<&str>) -> Self {
-        match state {
-            Some("available") => Self::InStock,
-            Some("low") => Self::Low,
-            _ => Self::SoldOut,
         }
     }
 

@@ -1,5 +1,6 @@
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
+use stanchion_store::feed::Change;
 
 /// Largest number of units of a SKU.
 pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
@@ -29,7 +30,8 @@ impl StockRow {
     }
 
     /// The level that the change feed announces.
-    pub(crate) fn level(&self) -> Level {
+    #[must_use]
+    pub fn level(&self) -> Level {
         match self.available() {
             0 => Level::SoldOut,
             few if few <= self.low_stock => Level::Low,
@@ -40,13 +42,24 @@ impl StockRow {
 
 /// The stock level. The change feed announces when it changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Level {
+pub enum Level {
+    /// No unit is available.
     SoldOut,
+    /// At least one unit is available, but no more than [`StockRow::low_stock`].
     Low,
+    /// More units are available.
     Enough,
 }
 
 impl Level {
+    /// Returns the level that a change of stock in the feed announces.
+    #[must_use]
+    pub fn of_change(change: &Change) -> Self {
+        let is_announced = |level: &Self| change.state.as_deref() == Some(level.as_str());
+        let level = [Self::Enough, Self::Low].into_iter().find(is_announced);
+        level.unwrap_or(Self::SoldOut)
+    }
+
     /// Returns the `state` in the change feed.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
