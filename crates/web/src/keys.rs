@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::{Ids, Timestamp, Uuid};
-use stanchion_store::feed::{Change, Kind, Start, append};
+use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, append};
 use stanchion_store::{Migration, Migrations, Store, StoreError};
 use subtle::ConstantTimeEq as _;
 
@@ -36,8 +36,6 @@ pub const TOPIC: &str = "key";
 const HASH_CONTEXT: &str = "stanchion 2026-11 api key hash";
 /// Length of the tag of temporary keys. It leaves 192 bits of their secrets and hashes.
 const TAG_BYTES: usize = 8;
-/// Pause after an error of the feed. It is short, because the cache cannot be used without the feed.
-const RETRY: Duration = Duration::from_millis(50);
 /// Pause between two reads of the outdated keys.
 const REFRESH: Duration = Duration::from_millis(200);
 /// Largest number of keys that one statement lists or revokes.
@@ -351,8 +349,14 @@ impl Keys {
     /// # Errors
     /// Errors of the database at the start.
     pub async fn follow(&self) -> Result<Infallible, StoreError> {
+        let tail = self.store.tail("keys", Start::Now).await?;
+        let follower = Follower::default();
+        let mut revocations = Revocations {
+            keys: self,
+            has_operators: false,
+        };
         tokio::select! {
-            failed = self.follow_feed() => failed,
+            error = follower.follow(tail, &mut revocations) => Err(error),
             never = self.refresh() => Ok(never),
         }
     }
@@ -365,36 +369,6 @@ impl Keys {
                 if self.load(id).await.is_err_and(|error| error.is_transient()) {
                     break;
                 }
-            }
-        }
-    }
-
-    async fn follow_feed(&self) -> Result<Infallible, StoreError> {
-        let mut tail = self.store.tail("keys", Start::Now).await?;
-        // `reading` is the start of a read that needs several pages. A revocation can be on its last one.
-        let (mut has_operators, mut reading) = (false, None);
-        loop {
-            let polled_at = reading.unwrap_or_else(|| self.store.clock().monotonic());
-            match tail.poll().await {
-                Ok(polled) => {
-                    if polled.lagged {
-                        self.cache.clear();
-                    }
-                    let changes = polled.entries.iter().map(|entry| &entry.change);
-                    let changes = changes.filter(|change| change.topic == TOPIC);
-                    let changed: Vec<Uuid> = changes.filter_map(|c| c.key.parse().ok()).collect();
-                    self.cache.remove(&changed);
-                    reading = polled.continues.then_some(polled_at);
-                    if reading.is_none() {
-                        self.cache.confirm(polled_at);
-                    }
-                    if !has_operators || polled.lagged || !changed.is_empty() {
-                        has_operators = self.load_operators().await.is_ok();
-                    }
-                    tail.wait().await;
-                }
-                // The tail has logged the error.
-                Err(_) => tokio::time::sleep(RETRY).await,
             }
         }
     }
@@ -428,6 +402,36 @@ impl Keys {
             hash[..TAG_BYTES].copy_from_slice(&self.process_tag);
         }
         hash
+    }
+}
+
+/// Removes changed keys from the cache.
+struct Revocations<'a> {
+    keys: &'a Keys,
+    /// Whether the cache has the keys that must work during an outage.
+    has_operators: bool,
+}
+
+impl Consumer for Revocations<'_> {
+    type Error = StoreError;
+
+    async fn apply(&mut self, page: &Page) -> Result<(), StoreError> {
+        let cache = &self.keys.cache;
+        if page.has_gap {
+            cache.clear();
+        }
+        let changes = page.entries.iter().map(|entry| &entry.change);
+        let changes = changes.filter(|change| change.topic == TOPIC);
+        let changed: Vec<Uuid> = changes.filter_map(|c| c.key.parse().ok()).collect();
+        cache.remove(&changed);
+        if let Some(time) = page.fresh_as_of {
+            cache.confirm(time);
+        }
+        // A failure here must not hold up the next revocation.
+        if !self.has_operators || page.has_gap || !changed.is_empty() {
+            self.has_operators = self.keys.load_operators().await.is_ok();
+        }
+        Ok(())
     }
 }
 

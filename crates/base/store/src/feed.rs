@@ -7,10 +7,12 @@
 //!
 //! A position is valid for one incarnation of the database. The incarnation changes after a restore and after a failover.
 //!
-//! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next poll earlier.
+//! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next poll earlier. A [`Follower`]
+//! runs that loop for a cache or an index.
 
 mod append;
 mod client;
+mod follower;
 mod hint;
 mod poll_postgres;
 mod poll_sqlite;
@@ -24,6 +26,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 pub use append::{append, append_postgres, append_sqlite};
 pub use client::{ClientPage, ClientPosition};
+pub use follower::{Consumer, Follower, NotCaughtUp, Page};
 pub(crate) use hint::Hint;
 pub use hint::Listener;
 use position::Position;

@@ -77,8 +77,8 @@ where
         }))
     }
 
-    /// Shares values with other servers through Redis. The follower must be created with
-    /// [`Follower::sharing`](crate::Follower::sharing).
+    /// Shares values with other servers through Redis. The invalidator must be created with
+    /// [`Invalidator::sharing`](crate::Invalidator::sharing).
     #[must_use]
     pub fn share(self, store: &Store, redis: Redis, codec: Codec<K, V>) -> Self {
         let name = self.0.config.name;

@@ -1,43 +1,26 @@
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use stanchion_store::feed::{Entry, Start};
+use stanchion_store::feed::{Consumer, Entry, Follower, NotCaughtUp, Page, Start};
 use stanchion_store::{Store, StoreError};
-use tokio::sync::{Notify, watch};
 
 use crate::{FeedAge, observe};
 
 /// Timeout for a read of the change feed that a caller waits for.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// Pause after an error of the feed.
-const RETRY: Duration = Duration::from_millis(50);
 /// Time without a successful read, in addition to the poll interval, after which entries count as stale.
 const TOLERANCE: Duration = Duration::from_secs(1);
 /// Number of changes that a new server reads if it shares values in Redis.
 const HISTORY: usize = 20_000;
 
-/// Follows the change feed for the caches of a process. Cheap to clone.
+/// Passes the changes of the feed to the caches of a process, and tells them how fresh they are. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Follower(Arc<Inner>);
-
-#[derive(Debug)]
-struct Inner {
+pub struct Invalidator {
     store: Store,
+    follower: Follower,
     age: Arc<FeedAge>,
     first: Start,
-    /// Number of calls of [`Follower::catch_up`].
-    calls: AtomicU64,
-    called: Notify,
-    answered: watch::Sender<Answered>,
-}
-
-/// Calls of [`Follower::catch_up`] that have a result: those with a number up to these.
-#[derive(Clone, Copy, Debug, Default)]
-struct Answered {
-    tried: u64,
-    succeeded: u64,
 }
 
 /// Changes that a cache must apply.
@@ -49,19 +32,14 @@ pub enum Changes<'a> {
     One(&'a Entry),
 }
 
-/// The change feed could not be read in time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the change feed could not be read")]
-pub struct NotCaughtUp;
-
-impl Follower {
-    /// Creates a follower that has not started yet. Entries can be used for `stale_if_error` after the last successful read.
+impl Invalidator {
+    /// Creates an invalidator that has not started yet. Entries can be used for `stale_if_error` after the last successful read.
     #[must_use]
     pub fn new(store: &Store, stale_if_error: Duration) -> Self {
         Self::starting(store, stale_if_error, Start::Now)
     }
 
-    /// Creates a follower like [`Follower::new`] for caches that share values in Redis. It begins with the newest changes, so that a
+    /// Like [`Invalidator::new`], for caches that share values in Redis. It begins with the newest changes, so that a
     /// new server can use the values that were stored after the first of them.
     #[must_use]
     pub fn sharing(store: &Store, stale_if_error: Duration) -> Self {
@@ -70,75 +48,43 @@ impl Follower {
 
     fn starting(store: &Store, stale_if_error: Duration, first: Start) -> Self {
         let current_for = store.config().feed_poll + TOLERANCE;
-        Self(Arc::new(Inner {
+        Self {
             store: store.clone(),
+            follower: Follower::default(),
             age: Arc::new(FeedAge::new(current_for, stale_if_error)),
             first,
-            calls: AtomicU64::new(0),
-            called: Notify::new(),
-            answered: watch::Sender::default(),
-        }))
+        }
     }
 
     /// Time since the last successful read, for [`Cache::new`](crate::Cache::new).
     #[must_use]
     pub fn age(&self) -> Arc<FeedAge> {
-        Arc::clone(&self.0.age)
+        Arc::clone(&self.age)
     }
 
     /// Follows the feed and passes each change to `apply`. Returns only if the feed cannot be opened.
     ///
     /// # Errors
     /// Errors of the database at the start.
-    pub async fn follow(&self, apply: impl Fn(Changes<'_>)) -> Result<Infallible, StoreError> {
-        let inner = &*self.0;
-        let mut tail = inner.store.tail("cache", inner.first).await?;
-        inner.age.start_at(tail.transactions());
+    pub async fn follow(
+        &self,
+        apply: impl Fn(Changes<'_>) + Send,
+    ) -> Result<Infallible, StoreError> {
+        let tail = self.store.tail("cache", self.first).await?;
+        self.age.start_at(tail.transactions());
         apply(Changes::Any);
-        let _reset = ResetOnDrop(&inner.age);
-        // Last call before the read in progress, and its start. After an error, a read of several pages continues.
-        let mut reading = None;
-        loop {
-            let calls = inner.calls.load(Ordering::SeqCst);
-            let now = inner.store.clock().monotonic();
-            let (call, began) = *reading.get_or_insert((calls, now));
-            let Ok(polled) = tail.poll().await else {
-                // The tail has logged the error.
-                inner
-                    .answered
-                    .send_modify(|answered| answered.tried = calls);
-                tokio::time::sleep(RETRY).await;
-                continue;
-            };
-            if polled.lagged {
-                inner.age.start_at(tail.transactions());
-                apply(Changes::Any);
-            }
-            // Loads that a change causes begin after this read, so that their values contain its changes.
-            inner.age.move_to(tail.transactions());
-            for entry in &polled.entries {
-                apply(Changes::One(entry));
-            }
-            if polled.continues {
-                continue;
-            }
-            reading = None;
-            inner.age.confirm(began);
-            inner.answered.send_replace(Answered {
-                tried: call,
-                succeeded: call,
-            });
-            tokio::select! {
-                () = tail.wait() => {}
-                () = inner.called.notified() => {}
-            }
-        }
+        let mut caches = Caches {
+            age: &self.age,
+            apply,
+        };
+        Err(self.follower.follow(tail, &mut caches).await)
     }
 
     /// Waits for the first complete read of the feed. Before it, nothing is cached.
     pub async fn started(&self) {
-        let mut answered = self.0.answered.subscribe();
-        while !self.0.age.is_followed() && answered.changed().await.is_ok() {}
+        while !self.age.is_followed() {
+            let _the_age_shows_the_result = self.follower.catch_up(TIMEOUT).await;
+        }
     }
 
     /// Waits until the changes that are committed now are applied. One read of the feed serves all waiting callers. Returns
@@ -147,33 +93,47 @@ impl Follower {
     /// # Errors
     /// If the feed cannot be read in time.
     pub async fn catch_up(&self) -> Result<(), NotCaughtUp> {
-        let inner = &*self.0;
-        let began = inner.store.clock().monotonic();
-        if !inner.age.is_followed() {
+        if !self.age.is_followed() {
             return Ok(());
         }
-        let mut answered = inner.answered.subscribe();
-        let call = inner.calls.fetch_add(1, Ordering::SeqCst) + 1;
-        inner.called.notify_one();
-        let response = answered.wait_for(|answered| answered.tried >= call);
-        let response = tokio::time::timeout(TIMEOUT, response).await;
-        let is_successful = matches!(response, Ok(Ok(answered)) if answered.succeeded >= call);
-        let waited = inner.store.clock().monotonic().saturating_sub(began);
-        observe::caught_up(waited, is_successful);
-        if is_successful {
-            Ok(())
-        } else {
-            Err(NotCaughtUp)
+        let clock = self.store.clock();
+        let began = clock.monotonic();
+        let caught_up = self.follower.catch_up(TIMEOUT).await;
+        observe::caught_up(clock.monotonic().saturating_sub(began), caught_up.is_ok());
+        caught_up
+    }
+}
+
+struct Caches<'a, F> {
+    age: &'a FeedAge,
+    apply: F,
+}
+
+impl<F: Fn(Changes<'_>) + Send> Consumer for Caches<'_, F> {
+    type Error = StoreError;
+
+    async fn apply(&mut self, page: &Page) -> Result<(), StoreError> {
+        let transactions = page.position.transactions();
+        if page.has_gap {
+            self.age.start_at(transactions);
+            (self.apply)(Changes::Any);
         }
+        // Loads that a change causes begin after this read, so that their values contain its changes.
+        self.age.move_to(transactions);
+        for entry in &page.entries {
+            (self.apply)(Changes::One(entry));
+        }
+        if let Some(time) = page.fresh_as_of {
+            self.age.confirm(time);
+        }
+        Ok(())
     }
 }
 
 /// Makes the caches unusable when the feed is not followed any more.
-struct ResetOnDrop<'a>(&'a FeedAge);
-
-impl Drop for ResetOnDrop<'_> {
+impl<F> Drop for Caches<'_, F> {
     fn drop(&mut self) {
-        self.0.reset();
+        self.age.reset();
     }
 }
 
@@ -203,8 +163,8 @@ mod tests {
         append(&mut tx, vec![change]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let follower = Follower::starting(&store, Duration::ZERO, Start::Oldest);
-        let age = follower.age();
+        let invalidator = Invalidator::starting(&store, Duration::ZERO, Start::Oldest);
+        let age = invalidator.age();
         let (sender, mut applied) = mpsc::unbounded_channel();
         let apply = |changes: Changes<'_>| {
             if let Changes::One(entry) = changes {
@@ -213,7 +173,7 @@ mod tests {
             }
         };
         tokio::select! {
-            Err(error) = follower.follow(apply) => panic!("{error}"),
+            Err(error) = invalidator.follow(apply) => panic!("{error}"),
             is_contained = applied.recv() => assert_eq!(is_contained, Some(true)),
         }
     }

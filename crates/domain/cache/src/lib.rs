@@ -2,7 +2,7 @@
 
 mod cache;
 mod feed_age;
-mod follower;
+mod invalidator;
 mod model;
 mod observe;
 mod redis;
@@ -12,7 +12,7 @@ mod table;
 pub use self::redis::{Redis, RedisConfig};
 pub use cache::Cache;
 pub use feed_age::{FeedAge, FeedState};
-pub use follower::{Changes, Follower, NotCaughtUp};
+pub use invalidator::{Changes, Invalidator};
 pub use model::{CacheConfig, Cached, Need, Source};
 pub use shared::Codec;
 pub use stanchion_redis::{InvalidAddress, RedisAddress};

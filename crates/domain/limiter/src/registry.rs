@@ -14,10 +14,9 @@ pub(crate) mod tests;
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::feed::Start;
+use stanchion_store::feed::{Consumer, Follower, Page, Start};
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreError};
 use tokio::sync::Mutex;
 
@@ -29,8 +28,6 @@ pub use overrides::{MAX_OVERRIDES, Override};
 pub const TOPIC: &str = "limit";
 /// Largest number of stored limits.
 pub const MAX_STORED: usize = 1_000;
-/// Time after an error until the next attempt.
-const RETRY: Duration = Duration::from_millis(200);
 
 /// The tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -267,32 +264,30 @@ impl Registry {
     /// # Errors
     /// Those of the database when the feed cannot be opened.
     pub async fn follow(&self) -> Result<Infallible, StoreError> {
-        let mut tail = self.0.store.tail("limits", Start::Now).await?;
-        // Changes before this moment are not on the tail.
-        let mut stale = true;
-        loop {
-            let reloaded = match tail.poll().await {
-                Ok(polled) => {
-                    let mut entries = polled.entries.iter();
-                    stale |= polled.lagged || entries.any(|entry| entry.change.topic == TOPIC);
-                    if stale { self.reload().await } else { Ok(()) }
-                }
-                // The tail has logged the error.
-                Err(_) => {
-                    tokio::time::sleep(RETRY).await;
-                    continue;
-                }
-            };
-            match reloaded {
-                Ok(()) => {
-                    stale = false;
-                    tail.wait().await;
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "changes of limits cannot be read");
-                    tokio::time::sleep(RETRY).await;
-                }
-            }
+        let tail = self.0.store.tail("limits", Start::Now).await?;
+        let mut reloader = Reloader {
+            registry: self,
+            // Changes before this moment are not on the tail.
+            is_stale: true,
+        };
+        Err(Follower::default().follow(tail, &mut reloader).await)
+    }
+}
+
+struct Reloader<'a> {
+    registry: &'a Registry,
+    is_stale: bool,
+}
+
+impl Consumer for Reloader<'_> {
+    type Error = StoreError;
+
+    async fn apply(&mut self, page: &Page) -> Result<(), StoreError> {
+        let has_change = page.entries.iter().any(|entry| entry.change.topic == TOPIC);
+        if self.is_stale || page.has_gap || has_change {
+            self.registry.reload().await?;
         }
+        self.is_stale = false;
+        Ok(())
     }
 }

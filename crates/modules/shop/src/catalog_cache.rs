@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
-use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Follower, Need, Redis, Source};
+use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Invalidator, Need, Redis, Source};
 use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
 use stanchion_catalog::{
     Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort, Status,
@@ -175,7 +175,7 @@ type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 pub struct CatalogCache {
     catalog: Catalog,
     guard: Guard,
-    follower: Follower,
+    invalidator: Invalidator,
     products: Products,
     lists: Lists,
     /// Groups are apart from the lists, because stock levels outdate them too.
@@ -196,9 +196,9 @@ impl CatalogCache {
     ) -> Self {
         let store = &host.store;
         let stale_if_error = Duration::from_secs(config.stale_if_error_seconds);
-        let follower = match redis {
-            Some(_) => Follower::sharing(store, stale_if_error),
-            None => Follower::new(store, stale_if_error),
+        let invalidator = match redis {
+            Some(_) => Invalidator::sharing(store, stale_if_error),
+            None => Invalidator::new(store, stale_if_error),
         };
         let list_bytes = config.l1_bytes / LIST_SHARE;
         let cache = |name, max_bytes, max_outdated| CacheConfig {
@@ -209,7 +209,7 @@ impl CatalogCache {
             // The guard must be the first limit that a load meets, because only its queues are fair and shed load.
             max_loads: host.http.max_in_flight,
         };
-        let (clock, age) = (store.clock(), follower.age());
+        let (clock, age) = (store.clock(), invalidator.age());
         let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
         let [mut lists, groups] = ["lists", "groups"].map(|name| -> Lists {
             let config = cache(name, list_bytes / 2, Duration::from_millis(config.list_ms));
@@ -239,7 +239,7 @@ impl CatalogCache {
             groups,
             catalog,
             guard: host.guard.clone(),
-            follower,
+            invalidator,
             auditor: Arc::new(Auditor::new(store.clone())),
             write_through: config.policy == CachePolicy::Through,
         }
@@ -277,7 +277,7 @@ impl CatalogCache {
     /// Errors of the database at the start.
     pub async fn follow(&self) -> Result<Infallible, StoreError> {
         let (changed, to_load) = mpsc::channel(MAX_CHANGED);
-        let age = self.follower.age();
+        let age = self.invalidator.age();
         let forget = |id, transaction| {
             self.products.forget(&id, transaction);
             // The first read of the feed can contain old changes.
@@ -308,7 +308,7 @@ impl CatalogCache {
             Changes::One(_) => {}
         };
         tokio::select! {
-            result = self.follower.follow(apply) => result,
+            result = self.invalidator.follow(apply) => result,
             never = self.load_changed(to_load) => Ok(never),
         }
     }
@@ -319,7 +319,7 @@ impl CatalogCache {
     /// # Errors
     /// Errors of the database.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
-        self.follower.started().await;
+        self.invalidator.started().await;
         let mut query = ListQuery {
             statuses: vec![Status::Active],
             sort: Some(Sort::Popular),
@@ -419,7 +419,7 @@ impl CatalogCache {
     /// groups stay as stale copies.
     pub async fn apply_write(&self, written: impl Into<Written>) {
         let written = written.into();
-        if self.follower.catch_up().await.is_err() {
+        if self.invalidator.catch_up().await.is_err() {
             self.evict(&written);
         }
     }
@@ -427,7 +427,7 @@ impl CatalogCache {
     /// Applies all committed changes if the feed can be read. Call it before a write is rejected because of the present state of a
     /// product, so that the client can read this state.
     pub async fn catch_up(&self) {
-        let _cached_entries_stay_usable = self.follower.catch_up().await;
+        let _cached_entries_stay_usable = self.invalidator.catch_up().await;
     }
 
     /// Whether products can be read while the database is unavailable.

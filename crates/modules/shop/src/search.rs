@@ -1,18 +1,22 @@
 //! The search index of a server. A background task feeds it from the change feed, so that writes never wait for it.
 
 mod documents;
-mod follower;
+mod indexer;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::anyhow;
 use stanchion_catalog::CatalogError;
+use stanchion_guard::Class;
 use stanchion_search::{Analyzer, Query, Results, SearchError, Snapshot};
 use stanchion_store::Cursors;
-use tokio::sync::{Notify, oneshot, watch};
+use stanchion_store::feed::Follower;
+use stanchion_web::auth::Caller;
+use stanchion_web::problem::Problem;
+use tokio::sync::watch;
 
 pub(crate) use self::documents::{LEVELS, SearchVariant};
 use crate::error::ShopError;
@@ -25,6 +29,32 @@ const CURSOR_CONTEXT: &str = "stanchion 2026-12 search cursor check";
 const FIRST_INDEX: Duration = Duration::from_secs(3);
 /// Age from which the index counts as stale.
 const MAX_AGE: Duration = Duration::from_secs(1);
+/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a commit.
+const FEED_INTERVAL: Duration = Duration::from_millis(250);
+/// Longest wait for the index of a caller who requires the latest changes, and of one who only prefers them.
+const REQUIRED_WAIT: Duration = Duration::from_secs(10);
+const PREFERRED_WAIT: Duration = Duration::from_secs(1);
+
+/// How much a caller needs the latest changes in the results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Latest {
+    /// The caller takes the index as it is.
+    Optional,
+    /// The caller waits for a second, unless the index is already known to lag.
+    Preferred,
+    /// The caller gets an error instead of results that may lack a committed change.
+    Required,
+}
+
+/// A page of results.
+pub(crate) struct Found {
+    /// The state of the index that was searched.
+    pub(crate) index: Arc<Index>,
+    pub(crate) results: Results,
+    pub(crate) next_cursor: Option<String>,
+    /// Age of the index, if it is stale.
+    pub(crate) lag: Option<Duration>,
+}
 
 /// The search of a server. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -39,9 +69,7 @@ struct Inner {
     format: String,
     cursors: Cursors,
     state: watch::Sender<State>,
-    /// Callers of [`Search::catch_up`]. The follower drops them if it cannot read the feed.
-    waiting: Mutex<Vec<oneshot::Sender<()>>>,
-    called: Notify,
+    follower: Follower,
 }
 
 #[derive(Debug, Default)]
@@ -69,10 +97,6 @@ impl Inner {
         let now = self.products.host().clock.monotonic();
         now.saturating_sub(self.state.borrow().read_at)
     }
-
-    fn waiting(&self) -> MutexGuard<'_, Vec<oneshot::Sender<()>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Search {
@@ -97,8 +121,7 @@ impl Search {
                 read_at: store.clock().monotonic(),
                 ..State::default()
             }),
-            waiting: Mutex::default(),
-            called: Notify::new(),
+            follower: Follower::with_interval(FEED_INTERVAL),
         })))
     }
 
@@ -106,8 +129,8 @@ impl Search {
     pub async fn start(&self) {
         if self.0.settings.enabled {
             let background = &self.0.products.host().background;
-            background.run("search-index", Arc::clone(&self.0), follower::run);
-            background.run("search-lag", Arc::clone(&self.0), follower::measure_lag);
+            background.run("search-index", Arc::clone(&self.0), indexer::run);
+            background.run("search-lag", Arc::clone(&self.0), indexer::measure_lag);
             let _readiness_reports_the_rest = self.index().await;
         }
     }
@@ -131,23 +154,54 @@ impl Search {
     }
 
     /// Returns the age of the index if it is more than a second: during an outage of the database, a large import or a new build.
-    pub(crate) fn lag(&self) -> Option<Duration> {
+    fn lag(&self) -> Option<Duration> {
         Some(self.age()).filter(|age| *age > MAX_AGE)
     }
 
-    /// Waits until the index contains all changes that are committed now. One read of the feed serves all waiting callers.
-    pub(crate) async fn catch_up(&self, timeout: Duration) -> Result<(), ShopError> {
-        self.index().await?;
-        let (sender, caught_up) = oneshot::channel();
-        self.0.waiting().retain(|caller| !caller.is_closed());
-        self.0.waiting().push(sender);
-        self.0.called.notify_one();
-        let reason = match tokio::time::timeout(timeout, caught_up).await {
-            Ok(Ok(())) => return Ok(()),
-            Ok(Err(_)) => "the search index cannot read the latest changes from the database",
-            Err(_) => "the search index has not reached the latest changes in time",
+    /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of searches.
+    pub(crate) async fn search(
+        &self,
+        caller: &Caller,
+        latest: Latest,
+        query: Query,
+        cursor: Option<&str>,
+    ) -> Result<Found, Problem> {
+        match latest {
+            Latest::Required => self.wait_for_feed(REQUIRED_WAIT).await?,
+            Latest::Preferred if self.lag().is_none() => {
+                let _the_response_shows_a_lag = self.wait_for_feed(PREFERRED_WAIT).await;
+            }
+            Latest::Preferred | Latest::Optional => {}
+        }
+        // A search must not hold a slot while it waits for the first index.
+        let index = self.index().await?;
+        let guard = &self.0.products.host().guard;
+        let slot = guard.admit(Class::Searches, caller).await?;
+        let (results, next_cursor) = self.find(&index, query, cursor, slot).await?;
+        Ok(Found {
+            index,
+            results,
+            next_cursor,
+            lag: self.lag(),
+        })
+    }
+
+    /// Waits until the index contains all changes that are committed now, so that results may be cached. If it is known to lag, the call
+    /// fails at once, unless the latest changes are required.
+    pub(crate) async fn catch_up(&self, latest: Latest) -> Result<(), ShopError> {
+        let is_hopeless = latest != Latest::Required && self.lag().is_some();
+        let timeout = if is_hopeless {
+            Duration::ZERO
+        } else {
+            REQUIRED_WAIT
         };
-        Err(ShopError::SearchUnavailable(reason.to_owned()))
+        self.wait_for_feed(timeout).await
+    }
+
+    async fn wait_for_feed(&self, timeout: Duration) -> Result<(), ShopError> {
+        self.index().await?;
+        let caught_up = self.0.follower.catch_up(timeout).await;
+        caught_up.map_err(|error| ShopError::SearchUnavailable(format!("the search index {error}")))
     }
 
     /// Returns the present index.

@@ -1,6 +1,6 @@
 use serde::{Deserialize, Serialize};
 
-use super::position::Position;
+use super::position::{Position, Transactions};
 use super::tail::read;
 use super::{Entry, Read, Start, position_at};
 use crate::{Cursors, Store, StoreError};
@@ -11,7 +11,7 @@ const FINGERPRINT: [u8; 16] = [0; 16];
 
 /// Position of a client that reads the feed itself.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq, Serialize)]
-pub struct ClientPosition(Position);
+pub struct ClientPosition(pub(super) Position);
 
 impl ClientPosition {
     /// The position of a client that starts on a standby, where the feed cannot be read. [`Store::changes`] fails until the promotion,
@@ -22,6 +22,11 @@ impl ClientPosition {
     #[must_use]
     pub fn incarnation(&self) -> u64 {
         self.0.incarnation
+    }
+
+    /// Returns the transactions that were read. A page that is continued by another one does not change them.
+    pub fn transactions(&self) -> Transactions {
+        self.0.transactions()
     }
 }
 

@@ -4,7 +4,7 @@ use metrics::{counter, gauge};
 use tokio::sync::watch;
 
 use super::position::{Position, Start, Transactions};
-use super::{Entry, Read, poll_postgres, poll_sqlite};
+use super::{ClientPosition, Entry, Read, poll_postgres, poll_sqlite};
 use crate::store::{Backend, Store};
 use crate::{Reserved, StoreError};
 
@@ -21,7 +21,8 @@ pub struct Tail {
     hints: watch::Receiver<u64>,
     /// Start of the last successful poll.
     read_at: Duration,
-    is_failing: bool,
+    /// Whether the position was saved between two pages, so that the next page comes from an old snapshot.
+    has_old_snapshot: bool,
 }
 
 /// Result of a poll.
@@ -32,7 +33,7 @@ pub struct Polled {
     /// Whether changes may be missing, because entries were pruned unread, or the database was restored or failed over. The
     /// consumer must rebuild its state, and continues with the next change.
     pub lagged: bool,
-    /// Whether the page is full, so that the next poll continues this one. Otherwise all changes that were committed before the
+    /// Whether the next poll continues this one, usually because the page is full. Otherwise all changes that were committed before the
     /// first of these polls are delivered.
     pub continues: bool,
 }
@@ -50,6 +51,11 @@ impl Store {
             position => position?,
         };
         Ok(Tail::at(self, name, position))
+    }
+
+    /// Like [`Store::tail`], for a consumer that continues at a saved position.
+    pub fn tail_from(&self, name: &'static str, position: ClientPosition) -> Tail {
+        Tail::at(self, name, position.0)
     }
 }
 
@@ -71,11 +77,11 @@ impl Tail {
         Self {
             store: store.clone(),
             name,
+            has_old_snapshot: position.reading.is_some(),
             position,
             page: PAGE,
             hints,
             read_at: store.clock().monotonic(),
-            is_failing: false,
         }
     }
 
@@ -90,6 +96,19 @@ impl Tail {
     #[must_use]
     pub fn transactions(&self) -> Transactions {
         self.position.transactions()
+    }
+
+    /// Position after the last poll.
+    pub fn position(&self) -> ClientPosition {
+        ClientPosition(self.position.clone())
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.name
+    }
+
+    pub(super) fn now(&self) -> Duration {
+        self.store.clock().monotonic()
     }
 
     /// Waits for a hint or the poll interval, then polls once.
@@ -108,27 +127,16 @@ impl Tail {
         let _hint_or_timeout = tokio::time::timeout(wait, self.hints.changed()).await;
     }
 
-    /// Polls once, without waiting. The first of several errors is logged.
+    /// Polls once, without waiting.
     ///
     /// # Errors
     /// As for [`Tail::next`].
     pub async fn poll(&mut self) -> Result<Polled, StoreError> {
-        let started = self.store.clock().monotonic();
+        let started = self.now();
         let polled = self.read().await;
         match &polled {
-            Ok(_) => {
-                if std::mem::take(&mut self.is_failing) {
-                    tracing::info!(consumer = self.name, "the change feed can be read again");
-                }
-                self.read_at = started;
-            }
-            Err(error) => {
-                if !std::mem::replace(&mut self.is_failing, true) {
-                    tracing::warn!(consumer = self.name, %error, "cannot read the change feed");
-                }
-                let now = self.store.clock().monotonic();
-                self.set_lag(now.saturating_sub(self.read_at));
-            }
+            Ok(_) => self.read_at = started,
+            Err(_) => self.set_lag(self.now().saturating_sub(self.read_at)),
         }
         polled
     }
@@ -145,7 +153,7 @@ impl Tail {
             }
         };
         // After a full page there may be more entries. The next call must not wait for a hint.
-        let continues = entries.len() == self.page;
+        let continues = entries.len() == self.page || std::mem::take(&mut self.has_old_snapshot);
         if continues {
             self.hints.mark_changed();
         }

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_cache::{Changes, Follower};
+use stanchion_cache::{Changes, Invalidator};
 use stanchion_store::feed::{Change, Kind, append_sqlite};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError, TxKind};
 use stanchion_testkit::eventually;
@@ -48,9 +48,9 @@ type Task = JoinSet<Result<Infallible, StoreError>>;
 type Keys = Arc<Mutex<Vec<String>>>;
 
 /// Follows the feed and collects the changed keys.
-fn follow(follower: &Follower) -> (Task, Keys) {
+fn follow(invalidator: &Invalidator) -> (Task, Keys) {
     let keys = Arc::new(Mutex::new(Vec::new()));
-    let (follower, seen) = (follower.clone(), Arc::clone(&keys));
+    let (invalidator, seen) = (invalidator.clone(), Arc::clone(&keys));
     let mut task = JoinSet::new();
     task.spawn(async move {
         let apply = |changes: Changes<'_>| {
@@ -58,7 +58,7 @@ fn follow(follower: &Follower) -> (Task, Keys) {
                 seen.lock().unwrap().push(entry.change.key.clone());
             }
         };
-        follower.follow(apply).await
+        invalidator.follow(apply).await
     });
     (task, keys)
 }
@@ -67,16 +67,16 @@ fn follow(follower: &Follower) -> (Task, Keys) {
 async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
     let file = SqliteFile::temporary();
     let (here, elsewhere) = (open(&file).await, open(&file).await);
-    let follower = Follower::new(&here, Duration::ZERO);
-    let (_task, keys) = follow(&follower);
-    let age = follower.age();
+    let invalidator = Invalidator::new(&here, Duration::ZERO);
+    let (_task, keys) = follow(&invalidator);
+    let age = invalidator.age();
     eventually("a first read", SOON, || async { age.is_followed() }).await;
     // The first range has more than one page.
     let mut expected = 0;
     for count in [5_000, 1, 1] {
         change(&elsewhere, expected..expected + count).await;
         expected += count;
-        follower.catch_up().await.unwrap();
+        invalidator.catch_up().await.unwrap();
         assert_eq!(keys.lock().unwrap().len(), expected);
     }
 }
@@ -85,20 +85,20 @@ async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
 async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
     let file = SqliteFile::temporary();
     let store = open(&file).await;
-    let follower = Follower::new(&store, Duration::ZERO);
-    let (_task, keys) = follow(&follower);
-    let age = follower.age();
+    let invalidator = Invalidator::new(&store, Duration::ZERO);
+    let (_task, keys) = follow(&invalidator);
+    let age = invalidator.age();
     eventually("a first read", SOON, || async { age.is_followed() }).await;
     let next = Arc::new(AtomicUsize::new(0));
     let mut writers = JoinSet::new();
     for _ in 0..8 {
-        let (store, follower) = (store.clone(), follower.clone());
+        let (store, invalidator) = (store.clone(), invalidator.clone());
         let (keys, next) = (Arc::clone(&keys), Arc::clone(&next));
         writers.spawn(async move {
             for _ in 0..20 {
                 let key = next.fetch_add(1, Ordering::SeqCst);
                 change(&store, key..key + 1).await;
-                follower.catch_up().await.unwrap();
+                invalidator.catch_up().await.unwrap();
                 assert!(keys.lock().unwrap().contains(&key.to_string()));
             }
         });
@@ -107,14 +107,14 @@ async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
 }
 
 #[tokio::test]
-async fn entries_become_unusable_when_the_follower_ends() {
+async fn entries_become_unusable_when_the_invalidator_ends() {
     let file = SqliteFile::temporary();
     let store = open(&file).await;
-    let follower = Follower::new(&store, Duration::from_mins(5));
-    let (mut task, _) = follow(&follower);
-    let age = follower.age();
+    let invalidator = Invalidator::new(&store, Duration::from_mins(5));
+    let (mut task, _) = follow(&invalidator);
+    let age = invalidator.age();
     eventually("a first read", SOON, || async { age.is_followed() }).await;
     task.shutdown().await;
     assert!(!age.is_followed());
-    follower.catch_up().await.expect("no cache is in use");
+    invalidator.catch_up().await.expect("no cache is in use");
 }

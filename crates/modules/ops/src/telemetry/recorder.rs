@@ -95,7 +95,7 @@ fn create_rare_counters() {
     ] {
         metrics::counter!(name).increment(0);
     }
-    for consumer in ["keys", "limits"] {
+    for consumer in ["cache", "keys", "limits", "search"] {
         metrics::counter!("stanchion_feed_lagged_total", "consumer" => consumer).increment(0);
     }
     for outcome in ["ok", "failed"] {

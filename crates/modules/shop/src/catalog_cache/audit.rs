@@ -75,7 +75,7 @@ impl CatalogCache {
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
         let before = self.load(id, None).await.ok()?;
         // All changes up to `before` are applied now.
-        self.follower.catch_up().await.ok()?;
+        self.invalidator.catch_up().await.ok()?;
         let cached = self.products.peek(&id)?;
         let after = self.load(id, None).await.ok()?;
         (before == after).then_some(cached == after)

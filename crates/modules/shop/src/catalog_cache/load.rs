@@ -45,7 +45,7 @@ impl CatalogCache {
         let bypass = async || cache.bypass(load()).await.map_err(Arc::unwrap_or_clone);
         let need = match freshness.need() {
             Some(need) => need,
-            None if self.follower.catch_up().await.is_ok() => Need::Current,
+            None if self.invalidator.catch_up().await.is_ok() => Need::Current,
             None => match stale() {
                 Some(found) => return Ok(found),
                 None => return bypass().await,

@@ -1,13 +1,11 @@
 mod parameters;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use stanchion_guard::Class;
 use stanchion_search::{Hit, Results};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
@@ -19,12 +17,8 @@ use super::caching::{CacheHeaders, with_status};
 use super::visibility::sees_everything;
 use crate::availability::Availability;
 use crate::problems::{SearchProblems, to_problem};
-use crate::search::{Index, LEVELS, SearchVariant};
+use crate::search::{Index, LEVELS, Latest, SearchVariant};
 use crate::{Freshness, Shop, Source, json};
-
-/// Longest wait for the index of a caller who needs the latest changes, and of one who only prefers them.
-pub(super) const NEEDED: Duration = Duration::from_secs(10);
-const PREFERRED: Duration = Duration::from_secs(1);
 
 /// A page of a search.
 #[derive(Serialize, ToSchema)]
@@ -141,28 +135,25 @@ pub(crate) async fn search_products(
 ) -> Result<Response, Problem> {
     let parameters = SearchParameters::of_storefront(parameters)?;
     parameters.check_switches(&shop)?;
-    let search = &shop.search;
-    if needs_latest(&caller, &request) {
-        search.catch_up(NEEDED).await?;
-    } else if request.freshness.is_some() && search.lag().is_none() {
-        let _the_response_shows_a_lag = search.catch_up(PREFERRED).await;
-    }
-    // A search must not hold a slot while it waits for the first index.
-    let index = search.index().await?;
-    let slot = shop.host.guard.admit(Class::Searches, &caller).await?;
     let SearchParameters { query, cursor } = parameters;
-    let (results, next_cursor) = search.find(&index, query, cursor.as_deref(), slot).await?;
-    let body = json(&page(&index, &results, next_cursor)).map_err(to_problem)?;
-    let response = request.respond_uncached(&shop, body);
-    Ok(match search.lag() {
+    let (search, latest) = (&shop.search, need_for_latest(&caller, &request));
+    let found = search.search(&caller, latest, query, cursor.as_deref());
+    let found = found.await?;
+    let page = page(&found.index, &found.results, found.next_cursor);
+    let response = request.respond_uncached(&shop, json(&page).map_err(to_problem)?);
+    Ok(match found.lag {
         Some(age) => with_status(response, Source::Stale(age)),
         None => response,
     })
 }
 
-/// Whether a caller gets an error instead of results that may lack a committed change.
-pub(super) fn needs_latest(caller: &Caller, request: &CacheHeaders) -> bool {
-    sees_everything(caller) || request.freshness == Some(Freshness::Latest)
+pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
+    match request.freshness {
+        _ if sees_everything(caller) => Latest::Required,
+        Some(Freshness::Latest) => Latest::Required,
+        Some(_) => Latest::Preferred,
+        None => Latest::Optional,
+    }
 }
 
 fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>) -> SearchPage<'a> {

@@ -3,6 +3,7 @@
 //! The index is a cache of the database. After a gap in the feed, damage or a panic it is built again, while the old one keeps serving.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,17 +15,15 @@ use stanchion_catalog::Product;
 use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
+use stanchion_stock::Level;
 use stanchion_store::StoreError;
-use stanchion_store::feed::{Change, ClientPage, ClientPosition};
+use stanchion_store::feed::{ClientPosition, Consumer, Page};
 use tokio::time::sleep;
 
 use super::{Index, Inner, LEVELS, documents};
-use crate::availability::Availability;
 use crate::catalog_cache::{ALL, PURGE};
 use crate::error::ShopError;
 
-/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a commit.
-const INTERVAL: Duration = Duration::from_millis(250);
 /// Pause before a failed build is repeated.
 const RETRY: Duration = Duration::from_secs(1);
 /// Interval at which the position is saved although no product has changed, so that it is still in the feed at the next start.
@@ -48,6 +47,16 @@ enum Failure {
     Outdated(&'static str),
 }
 
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Database(error) => error.fmt(f),
+            Self::Index(error) => f.write_str(error),
+            Self::Outdated(reason) => f.write_str(reason),
+        }
+    }
+}
+
 impl<E: Into<ShopError>> From<E> for Failure {
     fn from(error: E) -> Self {
         Self::Database(error.into())
@@ -60,19 +69,19 @@ pub(super) async fn run(search: Arc<Inner>) {
         tracing::warn!(directory = %directory.display(), %error, "cannot lock the search directory; the index is kept in memory");
         Location::memory()
     }));
-    let mut opened = Follower::open(&search, &location).await;
+    let mut opened = Indexer::open(&search, &location).await;
     loop {
         let failure = match opened {
-            Ok(follower) => follower.follow().await,
+            Ok(indexer) => indexer.follow().await,
             Err(failure) => failure,
         };
         let reason = match failure {
             Failure::Database(error) => {
                 tracing::warn!(%error, "cannot read the products for the search index");
-                search.waiting().clear();
+                search.follower.fail_waiting_calls();
                 sleep(RETRY).await;
                 // An index on disk is still valid if the database has failed while it was opened.
-                opened = Follower::open(&search, &location).await;
+                opened = Indexer::open(&search, &location).await;
                 continue;
             }
             Failure::Index(error) => {
@@ -83,7 +92,7 @@ pub(super) async fn run(search: Arc<Inner>) {
         };
         tracing::info!(reason, "building the search index");
         counter!("stanchion_search_builds_total", "reason" => reason).increment(1);
-        opened = Follower::build(&search, &location).await;
+        opened = Indexer::build(&search, &location).await;
         if let Err(Failure::Index(error)) = &opened {
             tracing::warn!(
                 directory = %directory.display(),
@@ -96,7 +105,7 @@ pub(super) async fn run(search: Arc<Inner>) {
     }
 }
 
-/// Reports the age of the index. It is a task of its own, so that it also shows a follower that hangs.
+/// Reports the age of the index. It is a task of its own, so that it also shows an indexer that hangs.
 pub(super) async fn measure_lag(search: Arc<Inner>) {
     let lag = gauge!("stanchion_feed_lag_seconds", "consumer" => "search");
     loop {
@@ -114,14 +123,15 @@ async fn blocking<T: Send + 'static>(
     result.map_err(|error| Failure::Index(error.to_string()))
 }
 
-struct Follower<'a> {
+struct Indexer<'a> {
     search: &'a Inner,
     writer: Arc<Mutex<Writer>>,
-    /// All changes up to this position are applied.
-    position: ClientPosition,
+    /// Position in the feed at which the index was opened or built.
+    start: ClientPosition,
     labels: Arc<BTreeMap<String, String>>,
     is_damaged: Arc<AtomicBool>,
-    /// Monotonic time of the last commit.
+    /// Monotonic times at which the indexer has begun to follow the feed, and of the last commit.
+    following_since: Duration,
     saved_at: Duration,
     /// Dropped after `writer`, because fields are dropped in this order.
     _last_reference: LastReference,
@@ -141,7 +151,7 @@ impl Drop for LastReference {
     }
 }
 
-impl<'a> Follower<'a> {
+impl<'a> Indexer<'a> {
     /// Continues with the index on disk.
     async fn open(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
         let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
@@ -154,14 +164,14 @@ impl<'a> Follower<'a> {
             Some((writer, position, unreadable))
         });
         let (writer, position, unreadable) = usable.ok_or(Failure::Outdated("missing"))?;
-        let mut follower = Self::new(search, writer, position.clone());
+        let mut indexer = Self::new(search, writer, position.clone());
         // They are either reported again, or were repaired by hand while this server was not running.
         if !unreadable.is_empty() {
-            follower.replace(&unreadable).await?;
-            follower.commit(&position).await?;
+            indexer.replace(&unreadable).await?;
+            indexer.commit(&position).await?;
         }
-        follower.load_side_data().await?;
-        Ok(follower)
+        indexer.load_side_data().await?;
+        Ok(indexer)
     }
 
     /// Builds a new index. The changes during the build follow from the feed.
@@ -172,120 +182,72 @@ impl<'a> Follower<'a> {
         };
         let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
-        let mut follower = Self::new(search, writer, position.clone());
+        let mut indexer = Self::new(search, writer, position.clone());
         let (mut chunks, mut built) = (pin!(search.products.catalog().scan()), 0);
         while let Some(products) = chunks.try_next().await? {
             built += products.len();
             if built % PROGRESS < products.len() {
                 tracing::info!(products = built, "the search index is still being built");
             }
-            follower
+            indexer
                 .write(move |writer| documents::add(writer, &products))
                 .await?;
             search.state.send_modify(|state| state.built = built);
         }
-        follower.commit(&position).await?;
-        follower.load_side_data().await?;
+        indexer.commit(&position).await?;
+        indexer.load_side_data().await?;
         tracing::info!(products = built, "built the search index");
         // On a standby the index cannot catch up, so it is served as stale until the promotion.
         if position == ClientPosition::UNKNOWN {
-            follower.publish(None);
+            indexer.publish(None);
         }
-        Ok(follower)
+        Ok(indexer)
     }
 
-    fn new(search: &'a Inner, writer: Writer, position: ClientPosition) -> Self {
+    fn new(search: &'a Inner, writer: Writer, start: ClientPosition) -> Self {
+        let now = search.products.host().clock.monotonic();
         let writer = Arc::new(Mutex::new(writer));
         Self {
             search,
             _last_reference: LastReference(Some(Arc::clone(&writer))),
             writer,
-            position,
+            start,
             labels: Arc::default(),
             is_damaged: Arc::default(),
-            saved_at: search.products.host().clock.monotonic(),
+            following_since: now,
+            saved_at: now,
         }
     }
 
     /// Applies the feed until the index must be built again.
     async fn follow(mut self) -> Failure {
-        let (search, began) = (self.search, self.saved_at);
-        let (mut was_interrupted, mut is_failing) = (true, false);
-        loop {
-            let (waiting, read_at) = (std::mem::take(&mut *search.waiting()), self.now());
-            let mut result = self.read_to_the_end().await;
-            // An interrupted read continues with its old snapshot, which lacks changes that the waiting callers need.
-            if was_interrupted && result.is_ok() {
-                result = self.read_to_the_end().await;
-            }
-            was_interrupted = result.is_err();
-            match result {
-                Ok(()) => {
-                    self.publish(Some(read_at));
-                    waiting.into_iter().for_each(|caller| _ = caller.send(()));
-                }
-                // The index on disk can be days old, and a standby has no feed to update it.
-                Err(Failure::Database(ShopError::Store(StoreError::ReadOnly(_))))
-                    if search.state.borrow().index.is_none() =>
-                {
-                    return Failure::Outdated("standby");
-                }
-                Err(Failure::Database(error)) => {
-                    drop(waiting);
-                    if !is_failing {
-                        tracing::warn!(%error, "cannot read the products for the search index");
-                    }
-                }
-                Err(failure) => {
-                    search.waiting().extend(waiting);
-                    return failure;
-                }
-            }
-            is_failing = was_interrupted;
-            if self.is_damaged.load(Ordering::Relaxed) && self.now() > began + DAMAGE_INTERVAL {
-                return Failure::Outdated("damage");
-            }
-            let _called_or_due = tokio::time::timeout(INTERVAL, search.called.notified()).await;
+        self.following_since = self.saved_at;
+        let search = self.search;
+        let store = &search.products.host().store;
+        let tail = store.tail_from("search", self.start.clone()).page(PAGE);
+        match search.follower.follow(tail, &mut self).await {
+            Failure::Database(_) => Failure::Outdated("standby"),
+            failure => failure,
         }
     }
 
-    async fn read_to_the_end(&mut self) -> Result<(), Failure> {
-        loop {
-            let page = self
-                .search
-                .products
-                .host()
-                .store
-                .changes(&self.position, PAGE)
-                .await?;
-            let page = page.ok_or(Failure::Outdated("gap"))?;
-            let is_last = page.entries.len() < PAGE;
-            self.apply(page).await?;
-            if is_last {
-                return Ok(());
-            }
-            // The first index is used only when it has caught up, because it can be days old.
-            if self.search.state.borrow().index.is_some() {
-                self.publish(None);
-            }
-        }
+    fn has_published(&self) -> bool {
+        self.search.state.borrow().index.is_some()
     }
 
-    /// Applies a page of changes. It can be repeated after an error, because it writes the present state of each product.
-    async fn apply(&mut self, page: ClientPage) -> Result<(), Failure> {
+    /// Writes a page of changes to the index. It can be repeated after an error, because it writes the present state of each product.
+    async fn write_changes(&mut self, page: &Page) -> Result<(), Failure> {
         let (mut ids, mut levels) = (BTreeSet::new(), Vec::new());
         let (mut has_categories, mut has_popularity) = (false, false);
-        for Change {
-            topic, key, state, ..
-        } in page.entries.into_iter().map(|entry| entry.change)
-        {
-            match (&*topic, key.parse::<Uuid>()) {
+        for change in page.entries.iter().map(|entry| &entry.change) {
+            let key = &change.key;
+            match (&*change.topic, key.parse::<Uuid>()) {
                 (PURGE, _) if key == ALL => return Err(Failure::Outdated("purge")),
                 (PURGE, Ok(id)) if id.is_nil() => has_popularity = true,
                 (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
                 (CATEGORY_TOPIC, _) => has_categories = true,
                 (stanchion_stock::TOPIC, _) => {
-                    levels.push((key, Availability::of_state(state.as_deref())));
+                    levels.push((key.clone(), Level::of_change(change)));
                 }
                 _ => {}
             }
@@ -300,9 +262,8 @@ impl<'a> Follower<'a> {
         }
         self.set_availability(levels).await?;
         if !ids.is_empty() || self.now() > self.saved_at + SAVE_INTERVAL {
-            self.commit(&page.next).await?;
+            self.commit(&page.position).await?;
         }
-        self.position = page.next;
         Ok(())
     }
 
@@ -352,9 +313,7 @@ impl<'a> Follower<'a> {
                 return Ok(());
             };
             after.clone_from(&last.sku);
-            let levels = rows
-                .iter()
-                .map(|row| (row.sku.clone(), Availability::of(Some(row))));
+            let levels = rows.iter().map(|row| (row.sku.clone(), row.level()));
             self.set_availability(levels.collect()).await?;
         }
     }
@@ -384,14 +343,14 @@ impl<'a> Follower<'a> {
         .await
     }
 
-    async fn set_availability(&self, levels: Vec<(String, Availability)>) -> Result<(), Failure> {
+    async fn set_availability(&self, levels: Vec<(String, Level)>) -> Result<(), Failure> {
         if levels.is_empty() {
             return Ok(());
         }
         self.write(move |writer| {
-            for (sku, availability) in levels {
-                let level = LEVELS.iter().position(|level| *level == availability);
-                writer.set_availability(&sku, level.unwrap_or(0) as u8);
+            for (sku, level) in levels {
+                let rank = LEVELS.iter().position(|known| *known == level.into());
+                writer.set_availability(&sku, rank.unwrap_or(0) as u8);
             }
             Ok(())
         })
@@ -437,5 +396,34 @@ impl<'a> Follower<'a> {
 
     fn now(&self) -> Duration {
         self.search.products.host().clock.monotonic()
+    }
+}
+
+impl Consumer for Indexer<'_> {
+    type Error = Failure;
+
+    async fn apply(&mut self, page: &Page) -> Result<(), Failure> {
+        if page.has_gap {
+            return Err(Failure::Outdated("gap"));
+        }
+        self.write_changes(page).await?;
+        // The first index is used only when it has caught up, because it can be days old.
+        if page.fresh_as_of.is_some() || self.has_published() {
+            self.publish(page.fresh_as_of);
+        }
+        let may_rebuild = self.now() > self.following_since + DAMAGE_INTERVAL;
+        if may_rebuild && self.is_damaged.load(Ordering::Relaxed) {
+            return Err(Failure::Outdated("damage"));
+        }
+        Ok(())
+    }
+
+    fn is_fatal(&self, failure: &Failure) -> bool {
+        match failure {
+            // A standby has no feed that would bring the index on disk up to date.
+            Failure::Database(ShopError::Store(StoreError::ReadOnly(_))) => !self.has_published(),
+            Failure::Database(_) => false,
+            Failure::Index(_) | Failure::Outdated(_) => true,
+        }
     }
 }

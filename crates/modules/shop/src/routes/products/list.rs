@@ -16,8 +16,9 @@ use utoipa::ToSchema;
 use crate::problems::{SearchProblems, to_problem};
 use crate::routes::cached_list::{cached_list, freshness, respond};
 use crate::routes::caching::{CacheHeaders, with_status};
-use crate::routes::search::{NEEDED, SearchParameters, SortName, needs_latest};
+use crate::routes::search::{SearchParameters, SortName, need_for_latest};
 use crate::routes::visibility::sees;
+use crate::search::Latest;
 use crate::{ListKey, Shop, ShopError, Source, json};
 
 /// A page of products.
@@ -120,8 +121,8 @@ async fn search(
     request: &CacheHeaders,
     parameters: &SearchParameters,
 ) -> Result<Response, Problem> {
-    let accepts_lag = !needs_latest(caller, request);
-    let lag = shop.search.lag().filter(|_| accepts_lag);
+    let latest = need_for_latest(caller, request);
+    let accepts_lag = latest != Latest::Required;
     let cache = shop.products.cache();
     let read = || {
         let hits = read_hits(Arc::clone(shop), parameters.clone());
@@ -131,9 +132,7 @@ async fn search(
     let load = || {
         let (search, read) = (shop.search.clone(), read());
         async move {
-            search
-                .catch_up(lag.map_or(NEEDED, |_| Duration::ZERO))
-                .await?;
+            search.catch_up(latest).await?;
             read.await
         }
     };
