@@ -13,6 +13,7 @@ mod migrate;
 pub mod objects;
 pub mod observe;
 mod postgres;
+pub mod query;
 mod reserved;
 mod sqlite;
 mod statement;

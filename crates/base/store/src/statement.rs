@@ -97,7 +97,7 @@ impl Statement {
 }
 
 /// Removes the condition of a line; `None` for comments and for lines whose condition is false.
-fn kept(line: &'static str, features: &[&'static str]) -> Option<&'static str> {
+pub(crate) fn kept(line: &'static str, features: &[&'static str]) -> Option<&'static str> {
     let Some((text, conditions)) = line.split_once("--?") else {
         return (!line.trim_start().starts_with("--")).then_some(line);
     };

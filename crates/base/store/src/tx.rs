@@ -33,6 +33,10 @@ impl Tx {
         }
     }
 
+    pub(crate) fn store(&self) -> &Store {
+        &self.store
+    }
+
     /// The transaction of the database, for statements in it.
     pub fn kind(&mut self) -> &mut TxKind {
         &mut self.kind

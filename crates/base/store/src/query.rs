@@ -1,0 +1,321 @@
+//! One statement for both databases, for tables that are rarely used.
+//!
+//! Hot paths have a backend for each database, because their SQL differs in ways that matter. For a table of API keys it differs only in
+//! spelling. Such a statement is written once, for PostgreSQL:
+//!
+//! ```sql
+//! SELECT id FROM stanchion_web.keys WHERE expires_at > now() + $1
+//! ```
+//!
+//! SQLite has neither schemas nor a type for time, so it gets the names that our migrations use there, and the clock of the process:
+//!
+//! ```sql
+//! SELECT id FROM stanchion_web_keys WHERE expires_at_us > $now + $1
+//! ```
+//!
+//! Nothing else is translated. Where the dialects differ, end a line with `--? postgres` or `--? !postgres`, as in a
+//! [`Statement`](crate::Statement).
+
+use std::time::Duration;
+
+use rusqlite::Connection;
+use rusqlite::types::{FromSql, Value};
+use sqlx::postgres::types::PgInterval;
+use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::{Arguments as _, AssertSqlSafe, Decode, Encode, PgExecutor, Row as _, Type};
+use stanchion_kernel::Timestamp;
+
+use crate::statement::kept;
+use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
+
+/// Longest duration in microseconds, about 146,000 years. Adding it to the present time overflows in neither database.
+const MAX_DURATION_US: i64 = i64::MAX / 2;
+
+/// A statement with its values. Each method that runs it takes a function that converts a row, and returns all rows.
+#[must_use]
+pub struct Query {
+    name: &'static str,
+    sql: &'static str,
+    reserved: Option<Reserved>,
+    sqlite_values: Vec<Value>,
+    postgres_values: PgArguments,
+}
+
+/// A row of a [`Query`].
+pub enum Row<'a> {
+    /// A row of SQLite.
+    Sqlite(&'a rusqlite::Row<'a>),
+    /// A row of PostgreSQL.
+    Postgres(&'a PgRow),
+}
+
+type Convert<T> = fn(&Row<'_>) -> Result<T, StoreError>;
+
+impl Query {
+    /// Creates a query. Its duration is recorded under `name`.
+    pub fn new(name: &'static str, sql: &'static str) -> Self {
+        Self {
+            name,
+            sql,
+            reserved: None,
+            sqlite_values: Vec::new(),
+            postgres_values: PgArguments::default(),
+        }
+    }
+
+    /// Adds the next value: first `$1`, then `$2`.
+    ///
+    /// # Panics
+    /// If the value has more than 2 GiB.
+    pub fn bind<T>(self, value: T) -> Self
+    where
+        T: Clone + Into<Value> + for<'q> Encode<'q, sqlx::Postgres> + Type<sqlx::Postgres>,
+    {
+        self.bind_each(value.clone().into(), value)
+    }
+
+    /// Adds a duration, which the statement can add to a time.
+    pub fn bind_duration(self, duration: impl Into<Option<Duration>>) -> Self {
+        let micros = duration.into().map(|duration| {
+            i64::try_from(duration.as_micros())
+                .map_or(MAX_DURATION_US, |us| us.min(MAX_DURATION_US))
+        });
+        let interval = micros.map(|microseconds| PgInterval {
+            microseconds,
+            ..PgInterval::default()
+        });
+        self.bind_each(micros.into(), interval)
+    }
+
+    /// Adds a list of words: an array on PostgreSQL, and a text with spaces on SQLite.
+    pub fn bind_words(self, words: &[String]) -> Self {
+        self.bind_each(words.join(" ").into(), words)
+    }
+
+    fn bind_each<'q>(
+        mut self,
+        sqlite: Value,
+        postgres: impl Encode<'q, sqlx::Postgres> + Type<sqlx::Postgres>,
+    ) -> Self {
+        self.sqlite_values.push(sqlite);
+        let added = self.postgres_values.add(postgres);
+        added.expect("only a value of more than 2 GiB cannot be encoded");
+        self
+    }
+
+    /// Runs the query on a reserved connection, unless it is in a transaction.
+    pub fn reserved(mut self, work: Reserved) -> Self {
+        self.reserved = Some(work);
+        self
+    }
+
+    /// Runs a statement that changes nothing.
+    pub async fn read<T: Send + 'static>(
+        self,
+        store: &Store,
+        convert: Convert<T>,
+    ) -> Result<Vec<T>, StoreError> {
+        let name = self.name;
+        match self.backend(store) {
+            Backend::Sqlite(sqlite) => sqlite.read(name, self.on_sqlite(store, convert)).await,
+            Backend::Postgres(postgres) => {
+                let rows = postgres.timed(name, self.on_postgres(postgres.pool()));
+                convert_all(&rows.await?, convert)
+            }
+        }
+    }
+
+    /// Runs a statement and commits it. Consumers of the change feed get no hint.
+    ///
+    /// It takes no [write permit](crate::Postgres::write_permit), so that a lease or a mitigation gets through while other writes wait
+    /// for locks.
+    ///
+    /// # Errors
+    /// [`StoreError::CommitUnknown`] if the connection is lost. After any other error of the database nothing is stored.
+    pub async fn write<T: Send + 'static>(
+        self,
+        store: &Store,
+        convert: Convert<T>,
+    ) -> Result<Vec<T>, StoreError> {
+        let name = self.name;
+        match self.backend(store) {
+            Backend::Sqlite(sqlite) => {
+                let write = self.on_sqlite(store, convert);
+                sqlite.write_unhinted(name, write).await
+            }
+            Backend::Postgres(postgres) => {
+                let rows = postgres.timed(name, self.on_postgres(postgres.pool()));
+                convert_all(&rows.await.map_err(StoreError::of_commit)?, convert)
+            }
+        }
+    }
+
+    /// Like [`Query::write`], for a statement without rows.
+    pub async fn execute(self, store: &Store) -> Result<(), StoreError> {
+        self.write(store, |_| Ok(())).await.map(drop)
+    }
+
+    /// Runs a statement in a transaction.
+    pub async fn run_in<T: Send + 'static>(
+        self,
+        tx: &mut Tx,
+        convert: Convert<T>,
+    ) -> Result<Vec<T>, StoreError> {
+        let (name, store) = (self.name, tx.store().clone());
+        match (tx.kind(), store.backend()) {
+            (TxKind::Sqlite(tx, _), Backend::Sqlite(sqlite)) => {
+                let step = tx.run(self.on_sqlite(&store, convert));
+                sqlite.timed(name, step).await
+            }
+            (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
+                let rows = postgres.timed(name, self.on_postgres(&mut **tx));
+                convert_all(&rows.await?, convert)
+            }
+            _ => unreachable!("a transaction runs on the database of its store"),
+        }
+    }
+
+    fn backend(&self, store: &Store) -> Backend {
+        let backend = store.backend();
+        self.reserved
+            .map_or_else(|| backend.clone(), |work| backend.reserved(work))
+    }
+
+    fn on_sqlite<T>(
+        self,
+        store: &Store,
+        convert: Convert<T>,
+    ) -> impl FnOnce(&Connection) -> Result<Vec<T>, StoreError> + use<T> {
+        let (sql, now) = (for_sqlite(self.sql), store.clock().now().as_micros());
+        let numbered = (1..).map(|number| format!("${number}"));
+        let mut values = Vec::from_iter(numbered.zip(self.sqlite_values));
+        values.push(("$now".to_owned(), now.into()));
+        move |connection| {
+            let mut statement = connection.prepare_cached(&sql)?;
+            for (name, value) in values {
+                if let Some(index) = statement.parameter_index(&name)? {
+                    statement.raw_bind_parameter(index, value)?;
+                }
+            }
+            let rows = statement.raw_query();
+            rows.and_then(|row| convert(&Row::Sqlite(row))).collect()
+        }
+    }
+
+    async fn on_postgres(self, executor: impl PgExecutor<'_>) -> sqlx::Result<Vec<PgRow>> {
+        // The text is safe, because it is made of the lines of a constant.
+        let sql = AssertSqlSafe(for_postgres(self.sql));
+        let query = sqlx::query_with(sql, self.postgres_values);
+        query.fetch_all(executor).await
+    }
+}
+
+fn convert_all<T>(rows: &[PgRow], convert: Convert<T>) -> Result<Vec<T>, StoreError> {
+    rows.iter()
+        .map(|row| convert(&Row::Postgres(row)))
+        .collect()
+}
+
+impl Row<'_> {
+    /// Reads a column whose type has the same meaning in both databases.
+    pub fn get<T>(&self, column: &str) -> Result<T, StoreError>
+    where
+        T: FromSql + for<'r> Decode<'r, sqlx::Postgres> + Type<sqlx::Postgres>,
+    {
+        Ok(match self {
+            Self::Sqlite(row) => row.get(column)?,
+            Self::Postgres(row) => row.try_get(column)?,
+        })
+    }
+
+    /// Reads a column whose name ends in `_at`.
+    pub fn time(&self, column: &str) -> Result<Timestamp, StoreError> {
+        let time = self.optional_time(column)?;
+        time.ok_or_else(|| StoreError::Corrupt(format!("`{column}` is NULL")))
+    }
+
+    /// Like [`Row::time`], for a column that can be `NULL`.
+    pub fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, StoreError> {
+        Ok(match self {
+            Self::Sqlite(row) => row
+                .get::<_, Option<_>>(&*format!("{column}_us"))?
+                .map(Timestamp::from_micros),
+            Self::Postgres(row) => row.try_get::<Option<_>, _>(column)?.map(StoredTime::get),
+        })
+    }
+
+    /// Reads a text, and replaces bytes that are not UTF-8. SQLite stores such text without complaint.
+    pub fn lossy_text(&self, column: &str) -> Result<String, StoreError> {
+        let Self::Sqlite(row) = self else {
+            return self.get(column);
+        };
+        let bytes = row.get_ref(column)?.as_bytes();
+        Ok(String::from_utf8_lossy(bytes.map_err(rusqlite::Error::from)?).into_owned())
+    }
+
+    /// Reads a list that was stored with [`Query::bind_words`].
+    pub fn words(&self, column: &str) -> Result<Vec<String>, StoreError> {
+        Ok(match self {
+            Self::Sqlite(_) => {
+                let text: String = self.get(column)?;
+                text.split_whitespace().map(str::to_owned).collect()
+            }
+            Self::Postgres(row) => {
+                let words: Vec<Option<String>> = row.try_get(column)?;
+                words.into_iter().flatten().collect()
+            }
+        })
+    }
+}
+
+/// Returns the text that PostgreSQL gets, for a test of its query plan.
+pub fn for_postgres(sql: &'static str) -> String {
+    lines(sql, &["postgres"])
+}
+
+/// Returns the text that SQLite gets, for a test of its query plan.
+pub fn for_sqlite(sql: &'static str) -> String {
+    let sql = lines(sql, &[]).replace("now()", "$now");
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
+    let translate = |piece: &str| {
+        let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+        match separator {
+            "." if word.starts_with("stanchion_") => format!("{word}_"),
+            _ if word.ends_with("_at") => format!("{word}_us{separator}"),
+            _ => piece.to_owned(),
+        }
+    };
+    sql.split_inclusive(is_separator).map(translate).collect()
+}
+
+fn lines(sql: &'static str, features: &[&'static str]) -> String {
+    Vec::from_iter(sql.lines().filter_map(|line| kept(line, features))).join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SQL: &str = "\
+-- A comment.
+SELECT k.id, k.created_at, now() AS read_at FROM stanchion_web.keys AS k
+WHERE expires_at>now() + $1
+FOR SHARE --? postgres
+LIMIT 1 --? !postgres";
+
+    #[test]
+    fn sqlite_gets_its_own_names_and_the_time_of_the_process() {
+        assert_eq!(
+            for_sqlite(SQL),
+            "SELECT k.id, k.created_at_us, $now AS read_at_us FROM stanchion_web_keys AS k\nWHERE expires_at_us>$now + $1\nLIMIT 1"
+        );
+    }
+
+    #[test]
+    fn postgres_gets_the_text_as_it_is_written() {
+        assert_eq!(
+            for_postgres(SQL),
+            "SELECT k.id, k.created_at, now() AS read_at FROM stanchion_web.keys AS k\nWHERE expires_at>now() + $1\nFOR SHARE"
+        );
+    }
+}
