@@ -3,11 +3,9 @@
 mod access;
 mod api_key;
 mod bearer;
-mod caller;
 mod guesses;
 mod jwk_set;
 mod jwks;
-mod scope;
 mod token;
 
 use std::net::IpAddr;
@@ -25,11 +23,11 @@ use bearer::Bearer;
 use guesses::Guesses;
 use token::Tokens;
 
+pub use crate::caller::{Caller, Identity};
+pub use crate::scope::{Scope, ScopeSet, UnknownScope};
 pub use access::Access;
 pub use api_key::{ApiKey, NotAKey};
-pub use caller::{Caller, Identity};
 pub use jwks::JwksError;
-pub use scope::{Scope, ScopeSet, UnknownScope};
 
 /// Verifies API keys with the database, and tokens with the public keys of their issuer.
 #[derive(Clone, Debug)]

@@ -11,7 +11,7 @@ use stanchion_incident::Tag;
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::settings::millis;
 
-use crate::auth::{Caller, Identity};
+use crate::caller::{Caller, Identity};
 use crate::problem::{Problem, ProblemKind};
 
 /// Largest `Retry-After` of a disabled feature, because an operator can enable it at any time.

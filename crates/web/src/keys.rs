@@ -13,6 +13,7 @@ use stanchion_store::feed::{Change, Kind, Start, append};
 use stanchion_store::{Migration, Migrations, Store, StoreError};
 use subtle::ConstantTimeEq as _;
 
+use crate::scope::Scope;
 use cache::Cache;
 
 /// Schema of the API keys. It needs the schema of `stanchion-store`.
@@ -43,12 +44,12 @@ const REFRESH: Duration = Duration::from_millis(200);
 /// Largest number of keys that one statement lists or revokes.
 const MAX_DESCENDANTS: u32 = 1_000;
 /// Scope of the keys that each server loads before their first use.
-pub const OPERATOR_SCOPE: &str = "ops";
+pub const OPERATOR_SCOPE: &str = Scope::Ops.as_str();
 /// The same holds for senders of telemetry and of alerts.
 const OUTAGE_SCOPES: [&str; 3] = [
     OPERATOR_SCOPE,
-    crate::auth::Scope::TelemetryWrite.as_str(),
-    crate::auth::Scope::TelemetryPeer.as_str(),
+    Scope::TelemetryWrite.as_str(),
+    Scope::TelemetryPeer.as_str(),
 ];
 /// Largest number of these keys for each scope.
 const MAX_OPERATORS: u32 = 100;

@@ -10,7 +10,7 @@ use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::tower::{POLICY, STATE};
 use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
 
-use crate::auth::{Caller, Identity};
+use crate::caller::{Caller, Identity};
 use crate::problem::Problem;
 
 /// Number of list items for one token.
@@ -280,7 +280,7 @@ impl LimitHeaders {
 }
 
 /// Number of tokens for a request. A long page of a list costs more, because it takes more time.
-pub(crate) fn cost(url: &Uri) -> u64 {
+pub(crate) fn cost(url: &Uri, max_page_size: u32) -> u64 {
     if url.query().is_none() {
         return 1;
     }
@@ -291,7 +291,7 @@ pub(crate) fn cost(url: &Uri) -> u64 {
         parameters.find_map(|(name, value)| (name == "limit").then(|| value.parse().ok())?)
     });
     // The handler rejects a longer page with 400, which a 429 would hide.
-    let items = items.filter(|items| *items <= u64::from(crate::extract::MAX_LIMIT));
+    let items = items.filter(|items| *items <= u64::from(max_page_size));
     items.map_or(1, |items: u64| items.div_ceil(ITEMS_PER_TOKEN).max(1))
 }
 
@@ -313,6 +313,7 @@ fn shortened(key: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::extract::MAX_LIMIT;
 
     #[test]
     fn a_long_page_costs_more() {
@@ -326,7 +327,11 @@ mod tests {
             ("/?limit=x", 1),
             ("/?limit=9999", 1),
         ] {
-            assert_eq!(cost(&Uri::from_static(query)), expected, "{query:?}");
+            assert_eq!(
+                cost(&Uri::from_static(query), MAX_LIMIT),
+                expected,
+                "{query:?}"
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::auth::{Caller, Identity};
+use crate::caller::{Caller, Identity};
 use crate::problem::{Problem, ProblemKind};
 
 /// Number of slots that a caller may have for each one that stays free.

@@ -17,6 +17,7 @@ use super::state::Middleware;
 use crate::auth::{Access, Caller, Identity};
 use crate::authority::Authority;
 use crate::body;
+use crate::extract::MAX_LIMIT;
 use crate::limits::{self, ClientLimits, LimitHeaders, LimitResult};
 use crate::problem::{Problem, ProblemKind};
 use crate::route::RouteKind;
@@ -56,7 +57,7 @@ impl Middleware {
         if self.route.info.access == Access::Operator && !is_refused {
             return LimitResult::Allowed(LimitHeaders::default());
         }
-        let (limiter, cost) = (&self.shared.services.limiter, limits::cost(uri));
+        let (limiter, cost) = (&self.shared.services.limiter, limits::cost(uri, MAX_LIMIT));
         let mut check = std::pin::pin!(self.route.limits.check(limiter, caller, is_refused, cost));
         // A check in memory is not recorded as a call, because it takes less time than the record.
         if let Some(result) = futures_util::future::poll_immediate(&mut check).await {

@@ -1,3 +1,5 @@
+//! Permissions of API keys and tokens.
+
 use std::fmt;
 use std::str::FromStr;
 
@@ -80,7 +82,7 @@ impl Scope {
             Self::MetricsRead => "metrics:read",
             Self::TelemetryWrite => "telemetry:write",
             Self::TelemetryPeer => "telemetry:peer",
-            Self::Ops => crate::keys::OPERATOR_SCOPE,
+            Self::Ops => "ops",
         }
     }
 }

@@ -1,3 +1,5 @@
+//! The sender of a request, as authentication has identified it.
+
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -7,8 +9,8 @@ use axum::http::request::Parts;
 use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
 
-use super::ScopeSet;
 use crate::keys::{KeyCreator, KeyRecord};
+use crate::scope::ScopeSet;
 
 /// Sender of a request.
 #[derive(Clone, Debug)]
