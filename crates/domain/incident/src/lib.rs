@@ -2,7 +2,6 @@
 
 mod activity;
 pub mod backend;
-mod cause;
 mod conventions;
 mod detect;
 mod error;
@@ -27,7 +26,7 @@ pub use investigator::{
     ActiveMitigation, Alert, AlertOutcome, Command, Investigator, InvestigatorConfig,
 };
 pub use model::*;
-pub use runbook::{Question, investigate};
+pub use runbook::investigate;
 pub use slo::{BurnRate, Slo};
 pub use suggest::TrafficClass;
 pub use window::{Defect, Window, WindowConfig};

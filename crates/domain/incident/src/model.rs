@@ -1,9 +1,11 @@
-//! Telemetry, which is the input, and incidents, which are the output.
+//! Telemetry and questions, which are the input, and incidents, which are the output.
 
 mod cause_kind;
 mod incident;
+mod question;
 mod telemetry;
 
 pub use cause_kind::CauseKind;
 pub use incident::*;
+pub use question::Question;
 pub use telemetry::*;

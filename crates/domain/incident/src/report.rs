@@ -1,16 +1,13 @@
 //! Reports of an incident. All formats escape the strings from telemetry.
 
-mod charts;
 mod html;
 mod text;
-mod units;
 
 use stanchion_kernel::Timestamp;
 
 use crate::runbook::MIN_REPORTED;
 use crate::statistics::{number, percent};
 use crate::{Exemplar, Incident, IncidentChart, RunbookStep, SECOND};
-pub(crate) use charts::{charts, extend_charts};
 pub use html::html;
 pub use text::{markdown, plain};
 

@@ -1,8 +1,11 @@
 //! The runbook: compares an incident with its baseline.
 
+mod cause;
+mod charts;
 mod critical_path;
-mod groups;
+mod load;
 mod logs;
+mod measure;
 mod metrics;
 mod resources;
 mod scope;
@@ -17,40 +20,23 @@ use stanchion_kernel::{Timestamp, Uuid};
 use crate::detect::Symptom;
 use crate::signals::SWITCH;
 use crate::statistics::{percent, ratio};
-use crate::verify::Measure;
 use crate::window::{Trace, per_second};
 use crate::{
     CauseKind, Evidence, Incident, IncidentCause, IncidentImpact, IncidentStatus, Name, Operation,
-    Period, RunbookResult, RunbookStep, SECOND, Slo, Span, Window, cause, report,
+    Period, Question, RunbookResult, RunbookStep, SECOND, Slo, Span, Window,
 };
-pub(crate) use scope::{request_rate, slow_group};
-pub(crate) use traces::time_per_request;
+pub(crate) use charts::{charts, extend_charts};
+pub(crate) use measure::Measure;
+pub(crate) use scope::slow_group;
 
 /// Smallest score that a step reports as a change.
 pub(crate) const MIN_REPORTED: f64 = 0.5;
 /// Factor for the evidence of a service that the endpoint does not call.
 const UNRELATED: f64 = 0.2;
+/// Certainty of a kind that has one likely alternative.
+const AMBIGUOUS: f64 = 0.55;
 /// Smallest number of traces on each side of the onset from which they show the symptoms.
 pub(crate) const MIN_TRACES: usize = 10;
-
-/// Subject of an investigation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Question {
-    /// Slow endpoint; `None` for all requests.
-    pub endpoint: Option<Operation>,
-    /// Period with normal behavior.
-    pub baseline: Period,
-    /// Period from the onset.
-    pub incident: Period,
-    /// Whether the onset is the best of several that were tried. A cause then needs more evidence.
-    pub is_searched: bool,
-}
-
-impl Question {
-    pub(crate) fn periods(&self) -> [&Period; 2] {
-        [&self.baseline, &self.incident]
-    }
-}
 
 /// Independent source of evidence. Only the strongest observation of each source counts for a cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,7 +229,7 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
         checks: Vec::new(),
         impact: impact(context, slo).unwrap_or_default(),
         timeline: Vec::new(),
-        charts: report::charts(window, question, &ranking.measures),
+        charts: charts(window, question, &ranking.measures),
         exemplar: analysis.paths.exemplar(window),
     };
     (incident, ranking.measures)

@@ -105,3 +105,12 @@ pub(crate) fn millis(micros: f64) -> String {
 pub(crate) fn percent(share: f64) -> String {
     format!("{:.0} %", share * 100.0 + 0.0)
 }
+
+/// Formats a value with a unit, which may be empty. Long times are in seconds.
+pub(crate) fn quantity(value: f64, unit: &str) -> String {
+    match unit {
+        "" => number(value),
+        "ms" if value >= 10_000.0 => format!("{} s", number(value / 1e3)),
+        _ => format!("{} {unit}", number(value)),
+    }
+}

@@ -11,8 +11,7 @@ use crate::sketch::Sketch;
 use crate::statistics::median;
 use crate::window::per_second;
 use crate::{
-    CauseKind, IncidentCause, InvestigatorConfig, Name, Operation, Period, Suggestion,
-    SuggestionKind, Tag, Window,
+    CauseKind, IncidentCause, Name, Operation, Period, Suggestion, SuggestionKind, Tag, Window,
 };
 use reach::Reach;
 
@@ -51,13 +50,17 @@ type Choice = (SuggestionKind, String, f64);
 pub(crate) fn suggest(
     context: &Context<'_>,
     cause: &IncidentCause,
-    config: &InvestigatorConfig,
+    service: &Name,
+    classes: &[TrafficClass],
+    ttl_seconds: u32,
 ) -> Option<Suggestion> {
-    let (service, ttl_seconds) = (&config.service, config.ttl_seconds);
-    let reach = Reach::new(context, config);
+    let reach = Reach::new(context, service, classes);
     let choice = match cause.kind {
         CauseKind::GreedyClient => callers::limit(&reach, &[&cause.subject]),
-        kind => narrow(&reach, choose(context, config, kind, &cause.subject)?),
+        kind => narrow(
+            &reach,
+            choose(context, service, classes, kind, &cause.subject)?,
+        ),
     };
     let affected_share = reach.affected_share(&choice);
     let (kind, target, rate) = choice;
@@ -108,14 +111,14 @@ fn narrow(reach: &Reach<'_>, broad: Choice) -> Choice {
 /// Returns the mitigation for a cause that does not name a caller.
 fn choose(
     context: &Context<'_>,
-    config: &InvestigatorConfig,
+    service: &Name,
+    classes: &[TrafficClass],
     kind: CauseKind,
     subject: &str,
 ) -> Option<Choice> {
     use CauseKind::*;
-    let service = &config.service;
     let is_sale = |route: &str| {
-        let mut sales = config.classes.iter().filter(|class| class.name == SALES);
+        let mut sales = classes.iter().filter(|class| class.name == SALES);
         sales.any(|class| class.routes.iter().any(|it| it == route))
     };
     let slow_route = || {
@@ -124,7 +127,7 @@ fn choose(
         Some(shed("route", &route.name, rates(context, route)[0] / 2.0))
     };
     let no_sale = |(_, target, _): &Choice| !is_sale(target.trim_start_matches("route:"));
-    let has_only_sales = (config.classes.iter()).all(|it| {
+    let has_only_sales = classes.iter().all(|it| {
         it.name == SALES || it.rate(context.window, service, &context.question.incident) <= 1.0
     });
     let disable = |feature: &str| {
@@ -146,7 +149,7 @@ fn choose(
         LockPileUp | Queueing => feature().or_else(|| slow_route().filter(no_sale)),
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_streams(context, service))
-            .or_else(|| shed_class(context, config, kind))
+            .or_else(|| shed_class(context, service, classes, kind))
             .or_else(|| slow_route().filter(|it| has_only_sales || no_sale(it))),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
         | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient => None,
@@ -167,12 +170,13 @@ fn shed_streams(context: &Context<'_>, service: &Name) -> Option<Choice> {
 /// Limits a class other than sales to half of its usual rate: the least important one with a real load, or else the busiest one.
 fn shed_class(
     context: &Context<'_>,
-    config: &InvestigatorConfig,
+    service: &Name,
+    classes: &[TrafficClass],
     kind: CauseKind,
 ) -> Option<Choice> {
-    let (service, incident) = (&config.service, &context.question.incident);
+    let incident = &context.question.incident;
     let needs_database = matches!(kind, CauseKind::PoolExhaustion | CauseKind::IoSaturation);
-    let classes = config.classes.iter().filter(|class| {
+    let classes = classes.iter().filter(|class| {
         class.name != SALES
             && !(needs_database && class.name == SEARCHES)
             && class.rate(context.window, service, incident) > 1.0
@@ -222,7 +226,7 @@ mod tests {
     /// Returns the target for slow sales, if each class has one route with these requests per second, and with the numbers of exports
     /// before and after the onset.
     fn target(kind: CauseKind, rates: [i64; 5], exports: [i8; 2]) -> Option<String> {
-        let mut config = InvestigatorConfig::new("shop");
+        let mut classes = Vec::new();
         let mut window = Window::new(WindowConfig::default());
         for (name, rate) in [SALES, "reads", "lists", SEARCHES, "bulk"]
             .into_iter()
@@ -230,8 +234,8 @@ mod tests {
         {
             let route = Operation::new("shop", &format!("GET /{name}"));
             let (name, routes) = (name.to_owned(), vec![route.name.to_string()]);
-            config.classes.push(TrafficClass { name, routes });
-            let trace = |n| (config.classes.len() * 10_000) as u128 + n as u128;
+            classes.push(TrafficClass { name, routes });
+            let trace = |n| (classes.len() * 10_000) as u128 + n as u128;
             let span = |n| Span::request(trace(n), route.clone(), n * SECOND / rate, 900);
             window.add((0..20 * rate).map(span).collect());
         }
@@ -249,7 +253,8 @@ mod tests {
             incident: 10 * SECOND..20 * SECOND,
             is_searched: false,
         };
-        Some(choose(&Context::new(&window, &question), &config, kind, "")?.1)
+        let context = Context::new(&window, &question);
+        Some(choose(&context, &"shop".into(), &classes, kind, "")?.1)
     }
 
     #[test]

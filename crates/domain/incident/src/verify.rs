@@ -1,16 +1,12 @@
 //! Conditions of a recovery.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::detect::{MIN_ERRORS, Symptom};
-use crate::runbook::{Context, request_rate, time_per_request};
+use crate::runbook::{Context, Measure};
 use crate::signals::BACKLOG;
 use crate::statistics::{median, millis, number, percent, ratio};
-use crate::window::per_second;
-use crate::{
-    Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Tag, Window,
-};
+use crate::{Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Window};
 
 /// Number and length of the consecutive intervals in which the p95 must be normal.
 const INTERVALS: Micros = 3;
@@ -23,59 +19,6 @@ pub(crate) const MIN_RISE: f64 = 1.5;
 const MIN_GOODPUT: f64 = 0.95;
 /// Number of waiting jobs above the baseline that counts as drained.
 const SPARE_JOBS: f64 = 20.0;
-
-/// Quantity that shows a cause.
-#[derive(Clone, Debug)]
-pub(crate) enum Measure {
-    Series(SeriesKey),
-    /// Requests per second to a service, optionally with a tag.
-    Requests(Name, Option<(Tag, Name)>),
-    /// Milliseconds of an operation for each request to an endpoint.
-    Time(Option<Operation>, Operation),
-    /// Lines per second of a log template.
-    Lines(u32),
-}
-
-impl Measure {
-    /// Returns the mean in a period; `None` for a series without recent points.
-    fn value(&self, window: &Window, period: &Period) -> Option<f64> {
-        Some(match self {
-            Self::Series(key) => {
-                let series = window.series.get(key)?;
-                let values = series.values(period);
-                if values.is_empty() {
-                    // Many exporters send one point each minute.
-                    return series.values(&(period.end - 90 * SECOND..period.end)).pop();
-                }
-                values.iter().sum::<f64>() / values.len() as f64
-            }
-            Self::Requests(service, group) => request_rate(window, service, group.as_ref(), period),
-            Self::Time(endpoint, operation) => {
-                time_per_request(window, endpoint.as_ref(), operation, period)
-            }
-            Self::Lines(id) => window
-                .templates
-                .by_id
-                .get(id)
-                .map_or(0.0, |template| per_second(template.count(period), period)),
-        })
-    }
-}
-
-impl fmt::Display for Measure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Series(key) if key.labels.is_empty() => {
-                write!(f, "{} in {}", key.metric, key.service)
-            }
-            Self::Series(key) => write!(f, "{} of {} in {}", key.metric, key.labels, key.service),
-            Self::Requests(_, None) => f.write_str("request rate"),
-            Self::Requests(_, Some((_, value))) => write!(f, "request rate of {value}"),
-            Self::Time(_, operation) => write!(f, "time per request in {}", operation.name),
-            Self::Lines(_) => f.write_str("rate of the log line"),
-        }
-    }
-}
 
 /// Highest normal values of an endpoint.
 #[derive(Debug)]
@@ -161,7 +104,7 @@ impl Baseline {
         Self {
             endpoint: endpoint.clone(),
             limits: Limits::new(window, question, endpoint, (1.5 * p95).max(p95 + min_shift)),
-            goodput: goodput(window, &endpoint.service, &usual),
+            goodput: window.goodput(&endpoint.service, &usual),
             backlogs: backlogs(window, &endpoint.service, &usual),
             cause: cause.and_then(values),
         }
@@ -183,7 +126,7 @@ impl Baseline {
         let (period, service) = (end - VERIFICATION..end, &self.endpoint.service);
         let levels = levels(window, &self.endpoint, &period);
         let p95 = levels.iter().copied().fold(0.0, f64::max);
-        let goodput = goodput(window, service, &period);
+        let goodput = window.goodput(service, &period);
         let queues = backlogs(window, service, &(end - INTERVAL..end)).into_iter();
         let backlog = queues
             .map(|(queue, jobs)| jobs - 1.5 * self.backlogs.get(&queue).unwrap_or(&0.0))
@@ -229,12 +172,6 @@ fn intervals(period: &Period) -> impl Iterator<Item = Period> {
 fn levels(window: &Window, endpoint: &Operation, period: &Period) -> Vec<f64> {
     let levels = intervals(period).map(|interval| window.latency(endpoint, &interval).p95());
     levels.collect()
-}
-
-/// Returns the successful requests per second.
-pub(crate) fn goodput(window: &Window, service: &Name, period: &Period) -> f64 {
-    let successes = window.requests(service, period).successes_within(f64::MAX);
-    per_second(successes, period)
 }
 
 /// Returns the length of each job queue.

@@ -378,6 +378,12 @@ impl Window {
         sum(self.routes(service).map(|(_, it)| it), period)
     }
 
+    /// Returns the successful requests per second of a service.
+    pub(crate) fn goodput(&self, service: &Name, period: &Period) -> f64 {
+        let successes = self.requests(service, period).successes_within(f64::MAX);
+        per_second(successes, period)
+    }
+
     /// Lists the endpoints of a service, without its queues.
     pub(crate) fn routes(&self, service: &Name) -> impl Iterator<Item = (&Operation, &Endpoint)> {
         self.endpoints_of(service)

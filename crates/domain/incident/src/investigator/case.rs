@@ -4,10 +4,10 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use super::{ActiveMitigation, Command, InvestigatorConfig};
 use crate::detect::Symptom;
-use crate::runbook::{self, Context};
+use crate::runbook::{self, Context, Measure};
 use crate::sketch::Sketch;
 use crate::suggest::suggest;
-use crate::verify::{Baseline, Health, Limits, Measure, VERIFICATION};
+use crate::verify::{Baseline, Health, Limits, VERIFICATION};
 use crate::{
     Detector, Incident, IncidentEvent, IncidentStatus, Micros, Name, Operation, Period, Question,
     RecoveryCheck, SECOND, Suggestion, SuggestionKind, Window, report,
@@ -78,7 +78,15 @@ fn examine(
         .cause
         .iter()
         .find(|it| it.service == *config.service);
-    incident.suggestion = own_cause.and_then(|cause| suggest(&context, cause, config));
+    incident.suggestion = own_cause.and_then(|cause| {
+        suggest(
+            &context,
+            cause,
+            &config.service,
+            &config.classes,
+            config.ttl_seconds,
+        )
+    });
     incident.status = IncidentStatus::Open;
     let min_shift = config
         .detector
@@ -224,8 +232,8 @@ impl Case {
             incident: self.question.incident.start..end,
             ..self.question.clone()
         };
-        let charts = report::charts(window, &whole, &self.measures);
-        report::extend_charts(&mut self.incident.charts, charts);
+        let charts = runbook::charts(window, &whole, &self.measures);
+        runbook::extend_charts(&mut self.incident.charts, charts);
         self.update_status(&health, &delay);
         self.judge_trial(&health, now)
             .or_else(|| self.mitigate(config, &health, &delay))

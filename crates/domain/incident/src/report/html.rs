@@ -1,6 +1,5 @@
-use super::units::quantity;
 use super::{Block, blocks};
-use crate::statistics::{number, ratio};
+use crate::statistics::{number, quantity, ratio};
 use crate::{Exemplar, Incident, IncidentChart, SECOND};
 
 const STYLE: &str = include_str!("style.css");

@@ -2,9 +2,8 @@
 
 use foldhash::{HashMap, HashSet};
 
-use super::{Context, Observation, Source};
+use super::{Context, Measure, Observation, Source};
 use crate::statistics::{Share, number, temper};
-use crate::verify::Measure;
 use crate::window::{Template, Trace, per_second};
 use crate::{CauseKind, Evidence, Operation, RunbookStep, Span};
 

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Context, Observation, Source};
+use super::cause::NONE;
+use super::{Context, Measure, Observation, Source};
 use crate::CauseKind::{self, *};
-use crate::cause::NONE;
 use crate::conventions::Quantity::{self, Latency, Outcomes};
 use crate::conventions::locality;
 use crate::signals::{SWITCH, Signal, has_word};
 use crate::statistics::{median, quantile, ratio};
-use crate::verify::Measure;
 use crate::window::Series;
 use crate::{Evidence, Micros, Name, Period, Question, RunbookStep, SECOND, SeriesKey};
 

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::load::request_rate;
 use super::metrics::{LOCATION_ONLY, Shift, observation};
-use super::symptoms::AMBIGUOUS;
 use super::traces::Paths;
-use super::{Context, Observation, request_rate};
+use super::{AMBIGUOUS, Context, Observation};
 use crate::conventions::Quantity::{self, *};
 use crate::signals::has_word;
 use crate::statistics::{median, quantile, ramp, ratio};

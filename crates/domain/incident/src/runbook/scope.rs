@@ -1,13 +1,13 @@
 //! Affected requests, and changes of the traffic.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::{Context, Observation, Source, traceql};
+use super::load::{Loads, request_rate};
+use super::{Context, Measure, Observation, Source, traceql};
 use crate::CauseKind::{self, *};
 use crate::statistics::{millis, number, percent, ratio};
-use crate::verify::Measure;
-use crate::window::{Trace, per_second};
-use crate::{Evidence, Name, Outcome, Period, RunbookStep, Span, SpanKind, Tag, Window};
+use crate::window::per_second;
+use crate::{Evidence, Name, RunbookStep, Span, Tag};
 
 /// Smallest growth of a group, relative to the growth of the other requests.
 const MIN_GROWTH: f64 = 3.0;
@@ -15,76 +15,6 @@ const MIN_GROWTH: f64 = 3.0;
 const MIN_SHARE: f64 = 0.4;
 /// Score of a deployment. It is small, because most deployments before an incident are unrelated.
 const DEPLOYMENT_PRIOR: f64 = 0.5;
-
-/// Number and total duration of requests.
-#[derive(Clone, Copy, Default)]
-struct Load {
-    requests: f64,
-    time: f64,
-}
-
-/// Load of admitted requests, in total and by tag.
-#[derive(Default)]
-struct Loads<'a> {
-    total: Load,
-    /// Number of traces, which retries and repeated calls do not increase.
-    traces: f64,
-    groups: BTreeMap<&'a (Tag, Name), Load>,
-}
-
-impl<'a> Loads<'a> {
-    fn new(traces: &[&'a Trace], is_included: impl Fn(&Span) -> bool) -> Self {
-        let mut loads = Self::default();
-        for trace in traces {
-            let requests = trace.spans.iter().filter(|span| {
-                span.kind == SpanKind::Request && span.outcome != Outcome::Rejection
-            });
-            for (place, span) in requests.filter(|span| is_included(span)).enumerate() {
-                let weight = trace.weight * f64::from(span.weight);
-                loads.traces += if place == 0 { weight } else { 0.0 };
-                let add = |load: &mut Load| {
-                    load.requests += weight;
-                    load.time += weight * span.duration as f64;
-                };
-                add(&mut loads.total);
-                span.tags
-                    .iter()
-                    .for_each(|tag| add(loads.groups.entry(tag).or_default()));
-            }
-        }
-        loads
-    }
-
-    fn of_service(window: &'a Window, service: &Name, period: &Period) -> Self {
-        Self::new(&window.traces.within(period), |span| {
-            span.operation.service == *service
-        })
-    }
-
-    fn requests(&self, group: &(Tag, Name)) -> f64 {
-        self.groups.get(group).map_or(0.0, |load| load.requests)
-    }
-}
-
-/// Returns the admitted requests per second of a service, or of one group of its requests.
-pub(crate) fn request_rate(
-    window: &Window,
-    service: &Name,
-    group: Option<&(Tag, Name)>,
-    period: &Period,
-) -> f64 {
-    let requests = match group {
-        Some(group) => Loads::of_service(window, service, period).requests(group),
-        None => window.requests(service, period).admitted(),
-    };
-    per_second(requests, period)
-}
-
-/// Returns the mean number of requests in progress in a service, by Little's law.
-pub(super) fn concurrency(window: &Window, service: &Name, period: &Period) -> f64 {
-    let time = Loads::of_service(window, service, period).total.time;
-    per_second(time / 1e6, period)
-}
 
 pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
     let traces = context.traces.iter().flatten();

@@ -1,27 +1,27 @@
 //! Charges the added time and the failures to services. Waiting belongs to the service that is waited for.
 
+mod groups;
+
 use super::resources::Resources;
 use super::traces::{CHANGED, Change, Part, Paths, Role, Usage};
-use super::{Context, Observation, Source, groups, scope, traceql};
+use super::{AMBIGUOUS, Context, Measure, Observation, Source, load, traceql};
 use crate::CauseKind::{self, *};
 use crate::statistics::{millis, number, percent, quantile, ratio};
-use crate::verify::Measure;
 use crate::{Evidence, Name, Operation, RunbookStep, SpanKind};
 
 /// Smallest share in the added time, and smallest score, of a further cause.
 const INDEPENDENT_SHARE: f64 = 0.15;
 const INDEPENDENT_SCORE: f64 = 5.0;
-/// Certainty of a kind that has one likely alternative, and of one whose usual alternatives the metrics exclude.
-pub(super) const AMBIGUOUS: f64 = 0.55;
+/// Certainty of a kind whose usual alternatives the metrics exclude.
 const LIKELY: f64 = 0.85;
 /// Certainty of a kind that nothing measures, and whose alternatives the metrics exclude only in part.
 const BY_EXCLUSION: f64 = 0.7;
 
 /// An observation with the affected requests of the incident.
-pub(super) struct Symptom<'a> {
-    pub(super) seen: Observation,
-    pub(super) change: &'a Change<'a>,
-    pub(super) affected: Vec<usize>,
+struct Symptom<'a> {
+    seen: Observation,
+    change: &'a Change<'a>,
+    affected: Vec<usize>,
 }
 
 struct Symptoms<'a> {
@@ -142,7 +142,7 @@ impl<'a> Symptoms<'a> {
         // The workers of the callee can only be occupied if it usually has a request in progress.
         let is_occupied = || {
             let periods = self.context.question.periods();
-            let [old, new] = periods.map(|it| scope::concurrency(self.context.window, callee, it));
+            let [old, new] = periods.map(|it| load::concurrency(self.context.window, callee, it));
             new >= (2.0 * old).max(0.7)
         };
         match [callee, caller]

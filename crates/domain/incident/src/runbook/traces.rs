@@ -195,7 +195,7 @@ fn weighted_quantile(values: impl Iterator<Item = (f64, f64)>, quantile: f64) ->
 }
 
 /// Returns the mean time of an operation on the critical path of an endpoint, in milliseconds.
-pub(crate) fn time_per_request(
+pub(super) fn time_per_request(
     window: &Window,
     endpoint: Option<&Operation>,
     operation: &Operation,

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{Choice, SALES};
+use super::{Choice, SALES, TrafficClass};
 use crate::runbook::Context;
 use crate::statistics::ratio;
 use crate::window::per_second;
-use crate::{
-    InvestigatorConfig, Micros, Outcome, Period, SECOND, Span, SpanKind, SuggestionKind, Tag,
-};
+use crate::{Micros, Name, Outcome, Period, SECOND, Span, SpanKind, SuggestionKind, Tag};
 
 /// Time by which a load can precede the onset of its symptom, as while a queue fills. It does not count as usual traffic.
 const LEAD: Micros = 16 * SECOND;
@@ -55,18 +53,18 @@ pub(super) struct Reach<'a> {
 }
 
 impl<'a> Reach<'a> {
-    pub(super) fn new(context: &Context<'a>, config: &'a InvestigatorConfig) -> Self {
+    pub(super) fn new(context: &Context<'a>, service: &Name, classes: &'a [TrafficClass]) -> Self {
         let samples = |period: &Period| {
             let mut samples = Vec::new();
             for trace in context.window.traces.within(period) {
                 let requests = trace.spans.iter().filter(|span| {
                     span.kind == SpanKind::Request
                         && span.outcome != Outcome::Rejection
-                        && span.operation.service == config.service
+                        && span.operation.service == *service
                 });
                 samples.extend(requests.map(|span| Sample {
                     span,
-                    class: class_of(config, &span.operation.name),
+                    class: class_of(classes, &span.operation.name),
                     rate: per_second(trace.weight * f64::from(span.weight), period),
                 }));
             }
@@ -107,9 +105,10 @@ impl<'a> Reach<'a> {
     }
 }
 
-fn class_of<'a>(config: &'a InvestigatorConfig, route: &str) -> &'a str {
-    let mut classes = config.classes.iter();
-    let class = classes.find(|class| class.routes.iter().any(|it| it == route));
+fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
+    let class = classes
+        .iter()
+        .find(|class| class.routes.iter().any(|it| it == route));
     class.map_or("", |class| &class.name)
 }
 

@@ -1,11 +1,10 @@
-use std::error::Error;
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use serde_json::error::Category;
 
-use super::table;
+use super::table::{self, Failure};
 use crate::ingest::otlp;
 use crate::{Batch, FileError, Micros};
 
@@ -16,8 +15,6 @@ const MAX_DEPTH: u32 = 2;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 pub(super) const UNKNOWN_FORMAT: &str = "unknown format: expected uncompressed JSON of OTLP, Jaeger or Tempo, or CSV with a column `time`";
-
-pub(super) type Failure = Box<dyn Error>;
 
 /// Content of the files that have been read.
 #[derive(Default)]

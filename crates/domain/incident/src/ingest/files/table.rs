@@ -1,14 +1,17 @@
 //! CSV with a column `time` and one column for each metric.
 
+use std::error::Error;
 use std::io::Read;
 
 use csv::StringRecord;
 
-use super::loader::Failure;
 use crate::{Batch, Micros, Point, SeriesKey, Value};
 
 /// Largest number of spans, points and log lines of a batch with tables.
 const MAX_ITEMS: usize = 20_000_000;
+
+/// Reason why a file cannot be read.
+pub(super) type Failure = Box<dyn Error>;
 
 /// Adds the points of a table to `batch`. Returns `false` if it has no column `time`.
 pub(super) fn read(reader: &mut dyn Read, batch: &mut Batch) -> Result<bool, Failure> {

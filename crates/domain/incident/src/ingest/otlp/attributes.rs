@@ -1,7 +1,6 @@
 //! The attributes of a span that the window keeps.
 
-use super::decode::{scalar, text, value};
-use super::messages::KeyValue;
+use super::messages::{AnyValue, KeyValue};
 use crate::signals::has_word;
 use crate::window::without_ids;
 use crate::{Name, Tag};
@@ -46,6 +45,23 @@ pub(super) fn comparable(attributes: &[KeyValue], tag: Tag) -> impl Iterator<Ite
         (is_short && !value.contains(['@', '='])).then(|| (tag, format!("{key}={value}").into()))
     };
     attributes.iter().filter_map(tag).take(MAX_ATTRIBUTES)
+}
+
+pub(super) fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
+    attributes.iter().find(|it| it.key == key)?.value.as_ref()
+}
+
+pub(super) fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {
+    value(attributes, key)?.string_value.as_deref()
+}
+
+pub(super) fn scalar(value: &AnyValue) -> Option<String> {
+    value
+        .string_value
+        .clone()
+        .or(value.int_value.map(|number| number.to_string()))
+        .or(value.double_value.map(|number| number.to_string()))
+        .or(value.bool_value.map(|flag| flag.to_string()))
 }
 
 fn is_private(key: &str) -> bool {

@@ -1,6 +1,6 @@
 //! Converts OTLP messages by the semantic conventions of OpenTelemetry.
 
-use super::attributes::{call, comparable, statement};
+use super::attributes::{call, comparable, scalar, statement, text, value};
 use super::messages::{self, *};
 use super::{REJECTED, WAIT, WEIGHT};
 use crate::conventions::{Quantity, scale};
@@ -241,14 +241,6 @@ fn of_delta(value: Value, nanos: u64) -> Value {
     }
 }
 
-pub(super) fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
-    attributes.iter().find(|it| it.key == key)?.value.as_ref()
-}
-
-pub(super) fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {
-    value(attributes, key)?.string_value.as_deref()
-}
-
 fn weight(attributes: &[KeyValue]) -> f32 {
     value(attributes, WEIGHT)
         .and_then(|value| value.double_value)
@@ -263,15 +255,6 @@ fn labels(attributes: &[KeyValue]) -> Name {
         .iter()
         .filter_map(|it| scalar(it.value.as_ref()?));
     Vec::from_iter(values).join(",").into()
-}
-
-pub(super) fn scalar(value: &AnyValue) -> Option<String> {
-    value
-        .string_value
-        .clone()
-        .or(value.int_value.map(|number| number.to_string()))
-        .or(value.double_value.map(|number| number.to_string()))
-        .or(value.bool_value.map(|flag| flag.to_string()))
 }
 
 /// Returns the bytes of an id; zeros if it has a wrong length.

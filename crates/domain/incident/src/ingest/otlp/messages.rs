@@ -1,8 +1,8 @@
 //! The fields of OTLP that the window uses. Decoders skip all others.
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
-use super::scalars::{enumeration, hex, nullable, number, optional};
+use super::scalars::{hex, nullable, number, optional, text};
 
 /// Declares messages for protobuf and JSON.
 macro_rules! messages {
@@ -140,4 +140,19 @@ messages! {
         #[prost(string, tag = 2)] error_message: String,
     }
     Status { #[prost(string, tag = 2)] message: String, }
+}
+
+/// Reads the value of an enumeration. The specification requires numbers, but some exporters write names.
+fn enumeration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i32, D::Error> {
+    Ok(match text(deserializer)?.as_str() {
+        "SPAN_KIND_INTERNAL" => KIND_INTERNAL,
+        "SPAN_KIND_SERVER" => KIND_SERVER,
+        "SPAN_KIND_CLIENT" => KIND_CLIENT,
+        "SPAN_KIND_PRODUCER" => KIND_PRODUCER,
+        "SPAN_KIND_CONSUMER" => KIND_CONSUMER,
+        "STATUS_CODE_ERROR" => STATUS_ERROR,
+        "AGGREGATION_TEMPORALITY_DELTA" => DELTA,
+        "SEVERITY_NUMBER_WARN" | "SEVERITY_NUMBER_ERROR" | "SEVERITY_NUMBER_FATAL" => SEVERITY_WARN,
+        other => other.parse().unwrap_or_default(),
+    })
 }

@@ -7,10 +7,8 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use super::messages::*;
-
 /// Reads a scalar with or without quotes. `null` is an empty text.
-fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+pub(super) fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     let value = Option::<Box<RawValue>>::deserialize(deserializer)?;
     Ok(value
         .map(|value| value.get().trim_matches('"').to_owned())
@@ -36,21 +34,6 @@ pub(super) fn number<'de, D: Deserializer<'de>, T: FromStr + Default>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     optional(deserializer).map(Option::unwrap_or_default)
-}
-
-/// Reads the value of an enumeration. The specification requires numbers, but some exporters write names.
-pub(super) fn enumeration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i32, D::Error> {
-    Ok(match text(deserializer)?.as_str() {
-        "SPAN_KIND_INTERNAL" => KIND_INTERNAL,
-        "SPAN_KIND_SERVER" => KIND_SERVER,
-        "SPAN_KIND_CLIENT" => KIND_CLIENT,
-        "SPAN_KIND_PRODUCER" => KIND_PRODUCER,
-        "SPAN_KIND_CONSUMER" => KIND_CONSUMER,
-        "STATUS_CODE_ERROR" => STATUS_ERROR,
-        "AGGREGATION_TEMPORALITY_DELTA" => DELTA,
-        "SEVERITY_NUMBER_WARN" | "SEVERITY_NUMBER_ERROR" | "SEVERITY_NUMBER_FATAL" => SEVERITY_WARN,
-        other => other.parse().unwrap_or_default(),
-    })
 }
 
 /// Reads an id. The specification requires hexadecimal digits, but Tempo writes Base64, which has padding for both lengths of ids.

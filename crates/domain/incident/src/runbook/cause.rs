@@ -5,12 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::runbook::Observation;
-use crate::verify::Measure;
+use super::{Measure, Observation};
 use crate::{CauseKind, IncidentCause, Name};
 
 /// Score of "none of these".
-pub(crate) const NONE: f64 = 2.5;
+pub(super) const NONE: f64 = 2.5;
 /// Additional score of "none of these" for a searched onset. It is a Bonferroni correction for four tests, because neighboring onsets
 /// share most of their data.
 const SEARCH: f64 = 1.4;
@@ -19,7 +18,7 @@ const SUFFICIENT: f64 = 4.0;
 /// Highest confidence, because the true cause can be outside the telemetry.
 const MAX_CONFIDENCE: f64 = 0.97;
 const MAX_CANDIDATES: usize = 10;
-pub(crate) const MAX_CAUSES: usize = 3;
+pub(super) const MAX_CAUSES: usize = 3;
 
 /// A kind of cause in a service.
 struct Scored<'a> {
@@ -30,16 +29,16 @@ struct Scored<'a> {
     support: Vec<&'a Observation>,
 }
 
-pub(crate) struct Ranking {
-    pub(crate) causes: Vec<IncidentCause>,
-    pub(crate) candidates: Vec<IncidentCause>,
-    pub(crate) services: Vec<String>,
-    pub(crate) measures: Vec<Measure>,
-    pub(crate) score: f64,
+pub(super) struct Ranking {
+    pub(super) causes: Vec<IncidentCause>,
+    pub(super) candidates: Vec<IncidentCause>,
+    pub(super) services: Vec<String>,
+    pub(super) measures: Vec<Measure>,
+    pub(super) score: f64,
 }
 
 /// Ranks the causes of observations, which must be sorted by descending score. `quality` is a factor for all confidences.
-pub(crate) fn rank(observations: &[Observation], quality: f64, is_searched: bool) -> Ranking {
+pub(super) fn rank(observations: &[Observation], quality: f64, is_searched: bool) -> Ranking {
     let scored = scores(observations);
     let none = NONE + if is_searched { SEARCH } else { 0.0 };
     let causes = independent(&scored, observations, none);

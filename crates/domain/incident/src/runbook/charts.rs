@@ -1,5 +1,7 @@
+//! Data points for the charts of an incident.
+
+use super::Measure;
 use crate::detect::Symptom;
-use crate::verify::{Measure, goodput};
 use crate::window::{SLOT, floor};
 use crate::{IncidentChart, Micros, Question, SECOND, Window};
 
@@ -49,7 +51,7 @@ pub(crate) fn charts(
         });
         let title = format!("Error ratio of {}", endpoint.name);
         let errors = chart(title, ("%", 1.0), errors.collect());
-        let rates = starts.map(|at| (at, goodput(window, &endpoint.service, &(at..at + step))));
+        let rates = starts.map(|at| (at, window.goodput(&endpoint.service, &(at..at + step))));
         charts.push(chart(
             "Successful requests".to_owned(),
             ("req/s", 1.0),

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::symptoms::Symptom;
-use super::traces::{CHANGED, Change, Paths, Request, Role};
-use super::{Context, Observation};
+use super::Symptom;
 use crate::CauseKind::{self, *};
+use crate::runbook::traces::{CHANGED, Change, Paths, Request, Role};
+use crate::runbook::{Context, Observation};
 use crate::statistics::{Share, millis, percent, quantile, temper};
 use crate::{Micros, Name, RunbookStep, Span, SpanKind, Tag};
 
