@@ -1,4 +1,18 @@
-//! Rate limits of routes: selects the limits and buckets of a request.
+//! Selects the rate limits and buckets that apply to a request.
+//!
+//! A route can have several limits, and they depend on the caller. For example, anonymous visitors of `GET /v1/products` may have one
+//! bucket for each address, while the shop's backend has a larger one for its API key. [`RouteLimit`] describes one such limit. Each
+//! route sorts its limits into those for anonymous and for authenticated callers once, and a request takes its cost from all of its
+//! buckets or from none.
+//!
+//! The difficulty is that the limits depend on authentication, which needs a limit itself. Looking up an unknown API key takes a
+//! database query, so a client that sends random keys could load the database before any limit applies. Checking the anonymous limit
+//! first would be wrong too: visitors behind the backend's address could use it up, and lock out a valid API key.
+//!
+//! The authenticator therefore skips the lookup only if the client's network has recently sent an unknown API key and its anonymous
+//! limit is exhausted. `ClientLimits` checks the latter without taking tokens. A request with refused credentials and no identity is
+//! then charged as an anonymous one. It must also pass a strict companion of each limit that fails open, so that the client gets no
+//! new burst of guesses when the limiter's backend loses its buckets.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -1,4 +1,22 @@
-//! Change points of the p95 and of the error ratio.
+//! Detects lasting changes in an endpoint's latency and error ratio, and finds their onset.
+//!
+//! A fixed threshold does not fit every endpoint, and it cannot tell a pause from an outage. Suppose that an endpoint usually has a
+//! p95 of 30 ms. One slow checkpoint raises it to 300 ms for a few seconds, which should not open an incident. A bad query plan
+//! raises it to 90 ms and keeps it there, which should. The runbook also needs to know when that began, because it compares the
+//! telemetry before and after the onset.
+//!
+//! For latency, the detector works in three steps:
+//!
+//! 1. It merges the window's time slots into samples with a minimum number of requests, so that a quiet endpoint gets longer samples
+//!    than a busy one.
+//! 2. It finds the split that best divides the samples into a low and a high p95. This is the candidate for the onset.
+//! 3. It confirms the split. The p95 must have doubled and risen by [`Detector::min_shift`], which means 60 ms in the example. About
+//!    four fifths of the later samples must reach that level, and so must the median of the last three. A G-test on the share of slow
+//!    requests then rules out chance. The query plan passes these checks, and the checkpoint is too short for them.
+//!
+//! Failures need not change the p95, and latency that flaps between normal and slow never stays high. If there is no lasting shift,
+//! the detector therefore looks for a change point in the share of failed requests, and then in the share of very slow ones. That
+//! rise must last for [`MIN_DURATION`] and show in each third of the time since its onset, so that a single burst does not count.
 
 mod silence;
 mod symptom;

@@ -1,7 +1,20 @@
-//! Fusion of evidence.
+//! Ranks the possible causes of an incident by their evidence.
 //!
-//! The score of a cause is the sum of its strongest observations from metrics, traces and logs. A cause with enough evidence of its
-//! own also gets the score of its strongest symptom, so that it ranks before that symptom.
+//! The strongest signal is often a symptom. Suppose that transactions pile up behind a lock. The traces show a slow statement with a
+//! score of 6, and the metrics show lock waits with a score of 4. Sorting by score would blame the statement, and send the operator
+//! to a query plan that has not changed.
+//!
+//! A cause therefore inherits the score of the strongest symptom that it can explain in the same service (see
+//! [`CauseKind::explains`]). The lock pile-up scores 4 + 6 = 10 and ranks first. To keep a weak signal from taking the credit, the
+//! inherited share grows with the square of the cause's own score, and is complete at [`SUFFICIENT`]. Lock waits with a score of 1
+//! would inherit only a sixteenth, and the slow statement would stay on top.
+//!
+//! Scores are log-likelihood ratios, so independent evidence adds up. Ten metrics that rise together are not ten independent
+//! findings, however. A cause's own score counts only its strongest observation from each source: metrics, traces and logs.
+//!
+//! Finally, the scores become confidences. Each candidate competes with the others and with "none of these", which has the fixed
+//! score [`NONE`]. If no candidate beats it, the incident has no known cause. Two services can also fail at once, so another service
+//! with a large symptom of its own is reported as a further cause, and does not lower the confidence of the first.
 
 use std::collections::BTreeMap;
 
