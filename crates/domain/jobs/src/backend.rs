@@ -19,11 +19,12 @@ use std::time::Duration;
 use stanchion_kernel::Entropy;
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreError};
 
+pub use crate::rescue::RescueRules;
 pub(crate) use ending::is_rejection;
 pub use job_store::{
     Cancelled, Filter, JobStore, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, Requeue,
-    Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, ScheduleRow,
-    Selection, SkipReason, TOPIC, Throughput,
+    Requeued, RescueScope, Rescued, Retention, RunningAttempt, Sample, ScheduleRow, Selection,
+    SkipReason, TOPIC, Throughput,
 };
 pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict};
 pub use sqlite::cancel_offline;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::backend::RescueRules;
 use crate::failure::{ErrorChain, Failure};
 use crate::model::{JobResult, Outcome, Policy, Reason};
+use crate::rescue::RescueRules;
 
 /// End of an attempt.
 #[derive(Debug)]

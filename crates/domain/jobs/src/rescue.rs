@@ -1,8 +1,36 @@
 //! Next step for a job whose lease has expired. Pure.
 
-use crate::backend::RescueRules;
+use std::time::Duration;
+
 use crate::model::{Policy, Reason};
 use crate::states::Event;
+
+/// Limits for the rescue of jobs, in addition to the policy of each job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RescueRules {
+    /// Number of crashes that handlers may report for an input before it is quarantined, 2 or more. A suspected input has one
+    /// crash, also after a requeue.
+    pub crashes_to_quarantine: u32,
+    /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
+    /// and the holders keep their leases.
+    pub patience: Duration,
+}
+
+impl RescueRules {
+    /// Whether the search for expired leases was fast enough.
+    pub(crate) fn is_in_time(&self, began: Duration, ended: Duration) -> bool {
+        ended.saturating_sub(began) <= self.patience
+    }
+}
+
+impl Default for RescueRules {
+    fn default() -> Self {
+        Self {
+            crashes_to_quarantine: 2,
+            patience: Duration::MAX,
+        }
+    }
+}
 
 /// A job whose lease has expired.
 #[derive(Clone, Debug, PartialEq, Eq)]

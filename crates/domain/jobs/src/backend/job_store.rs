@@ -12,6 +12,7 @@ use crate::model::{
     Args, Claimed, Enqueued, Fence, InputHash, JobId, JobRow, Kind, NewJob, Policy, Priority,
     QueueName, Reason, Settlement, Worker,
 };
+use crate::rescue::RescueRules;
 use crate::states::State;
 
 /// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of the last attempt.
@@ -292,33 +293,6 @@ pub struct RunningAttempt {
     pub started_at: Option<Timestamp>,
     /// Duration of the lease.
     pub lease: Duration,
-}
-
-/// Limits for the rescue of jobs, in addition to the policy of each job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RescueRules {
-    /// Number of crashes that handlers may report for an input before it is quarantined, 2 or more. A suspected input has one
-    /// crash, also after a requeue.
-    pub crashes_to_quarantine: u32,
-    /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
-    /// and the holders keep their leases.
-    pub patience: Duration,
-}
-
-impl RescueRules {
-    /// Whether the search for expired leases was fast enough.
-    pub(super) fn is_in_time(&self, began: Duration, ended: Duration) -> bool {
-        ended.saturating_sub(began) <= self.patience
-    }
-}
-
-impl Default for RescueRules {
-    fn default() -> Self {
-        Self {
-            crashes_to_quarantine: 2,
-            patience: Duration::MAX,
-        }
-    }
 }
 
 /// Expired leases that a rescue may end. The default is all.

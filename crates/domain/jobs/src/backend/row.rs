@@ -10,14 +10,14 @@ use stanchion_store::{StoreError, StoredTime};
 
 use super::ending::Ending;
 use super::jitter;
-use super::job_store::{RescueRules, Rescued, RunningAttempt, Sample, ScheduleRow, Throughput};
+use super::job_store::{Rescued, RunningAttempt, Sample, ScheduleRow, Throughput};
 use super::requeue::DeadLetter;
 use crate::error::corrupt;
 use crate::model::{
     Args, Backoff, Fence, InputHash, JobId, JobResult, JobRow, Kind, LeaseId, Policy, Priority,
     Progress, QueueName, Reason, Traceparent, Worker,
 };
-use crate::rescue::{LostLease, after_lost_lease};
+use crate::rescue::{LostLease, RescueRules, after_lost_lease};
 use crate::states::State;
 
 /// A row of either database. Columns are read by their position.
