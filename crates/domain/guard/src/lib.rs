@@ -3,6 +3,7 @@
 mod backend;
 mod error;
 mod gradient;
+mod last_minute;
 mod mitigations;
 mod model;
 mod shedder;

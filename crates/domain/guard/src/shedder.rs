@@ -14,7 +14,7 @@ use foldhash::quality::RandomState;
 use metrics::{Counter, counter};
 use stanchion_kernel::Clock;
 
-use crate::traffic::LastMinute;
+use crate::last_minute::LastMinute;
 use crate::{Class, GradientConfig, Overloaded};
 use backlog::Waits;
 use class_queue::{ClassQueue, Ticket};

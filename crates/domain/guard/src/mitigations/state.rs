@@ -8,7 +8,7 @@ use std::time::Duration;
 use stanchion_kernel::Uuid;
 
 use crate::backend::Applied;
-use crate::traffic::LastMinute;
+use crate::last_minute::LastMinute;
 use crate::{Action, Effect, Entry, GuardError, Mitigation, Origin, Scope, Switch, SwitchState};
 
 const MAX_ACTIVE: usize = 100;
