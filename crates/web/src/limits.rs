@@ -1,4 +1,18 @@
-//! Rate limits of routes: selects the limits and buckets of a request.
+//! Selects the rate limits and buckets that apply to a request.
+//!
+//! A route can have several limits, and they depend on the caller. For example, anonymous visitors of `GET /v1/products` may have one
+//! bucket for each address, while the shop's backend has a larger one for its API key. [`RouteLimit`] describes one such limit. Each
+//! route sorts its limits into those for anonymous and for authenticated callers once, and a request takes its cost from all of its
+//! buckets or from none.
+//!
+//! The difficulty is that the limits depend on authentication, which needs a limit itself. Looking up an unknown API key takes a
+//! database query, so a client that sends random keys could load the database before any limit applies. Checking the anonymous limit
+//! first would be wrong too: visitors behind the backend's address could use it up, and lock out a valid API key.
+//!
+//! The authenticator therefore skips the lookup only if the client's network has recently sent an unknown API key and its anonymous
+//! limit is exhausted. `ClientLimits` checks the latter without taking tokens. A request with refused credentials and no identity is
+//! then charged as an anonymous one. It must also pass a strict companion of each limit that fails open, so that the client gets no
+//! new burst of guesses when the limiter's backend loses its buckets.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -10,7 +24,7 @@ use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::tower::{POLICY, STATE};
 use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
 
-use crate::auth::{Caller, Identity};
+use crate::caller::{Caller, Identity};
 use crate::problem::Problem;
 
 /// Number of list items for one token.
@@ -280,7 +294,7 @@ impl LimitHeaders {
 }
 
 /// Number of tokens for a request. A long page of a list costs more, because it takes more time.
-pub(crate) fn cost(url: &Uri) -> u64 {
+pub(crate) fn cost(url: &Uri, max_page_size: u32) -> u64 {
     if url.query().is_none() {
         return 1;
     }
@@ -291,7 +305,7 @@ pub(crate) fn cost(url: &Uri) -> u64 {
         parameters.find_map(|(name, value)| (name == "limit").then(|| value.parse().ok())?)
     });
     // The handler rejects a longer page with 400, which a 429 would hide.
-    let items = items.filter(|items| *items <= u64::from(crate::extract::MAX_LIMIT));
+    let items = items.filter(|items| *items <= u64::from(max_page_size));
     items.map_or(1, |items: u64| items.div_ceil(ITEMS_PER_TOKEN).max(1))
 }
 
@@ -313,6 +327,7 @@ fn shortened(key: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::extract::MAX_LIMIT;
 
     #[test]
     fn a_long_page_costs_more() {
@@ -326,7 +341,11 @@ mod tests {
             ("/?limit=x", 1),
             ("/?limit=9999", 1),
         ] {
-            assert_eq!(cost(&Uri::from_static(query)), expected, "{query:?}");
+            assert_eq!(
+                cost(&Uri::from_static(query), MAX_LIMIT),
+                expected,
+                "{query:?}"
+            );
         }
     }
 

@@ -1,16 +1,28 @@
-//! Fusion of evidence.
+//! Ranks the possible causes of an incident by their evidence.
 //!
-//! The score of a cause is the sum of its strongest observations from metrics, traces and logs. A cause with enough evidence of its
-//! own also gets the score of its strongest symptom, so that it ranks before that symptom.
+//! The strongest signal is often a symptom. Suppose that transactions pile up behind a lock. The traces show a slow statement with a
+//! score of 6, and the metrics show lock waits with a score of 4. Sorting by score would blame the statement, and send the operator
+//! to a query plan that has not changed.
+//!
+//! A cause therefore inherits the score of the strongest symptom that it can explain in the same service (see
+//! [`CauseKind::explains`]). The lock pile-up scores 4 + 6 = 10 and ranks first. To keep a weak signal from taking the credit, the
+//! inherited share grows with the square of the cause's own score, and is complete at [`SUFFICIENT`]. Lock waits with a score of 1
+//! would inherit only a sixteenth, and the slow statement would stay on top.
+//!
+//! Scores are log-likelihood ratios, so independent evidence adds up. Ten metrics that rise together are not ten independent
+//! findings, however. A cause's own score counts only its strongest observation from each source: metrics, traces and logs.
+//!
+//! Finally, the scores become confidences. Each candidate competes with the others and with "none of these", which has the fixed
+//! score [`NONE`]. If no candidate beats it, the incident has no known cause. Two services can also fail at once, so another service
+//! with a large symptom of its own is reported as a further cause, and does not lower the confidence of the first.
 
 use std::collections::BTreeMap;
 
-use crate::runbook::Observation;
-use crate::verify::Measure;
+use super::{Measure, Observation};
 use crate::{CauseKind, IncidentCause, Name};
 
 /// Score of "none of these".
-pub(crate) const NONE: f64 = 2.5;
+pub(super) const NONE: f64 = 2.5;
 /// Additional score of "none of these" for a searched onset. It is a Bonferroni correction for four tests, because neighboring onsets
 /// share most of their data.
 const SEARCH: f64 = 1.4;
@@ -19,7 +31,7 @@ const SUFFICIENT: f64 = 4.0;
 /// Highest confidence, because the true cause can be outside the telemetry.
 const MAX_CONFIDENCE: f64 = 0.97;
 const MAX_CANDIDATES: usize = 10;
-pub(crate) const MAX_CAUSES: usize = 3;
+pub(super) const MAX_CAUSES: usize = 3;
 
 /// A kind of cause in a service.
 struct Scored<'a> {
@@ -30,16 +42,16 @@ struct Scored<'a> {
     support: Vec<&'a Observation>,
 }
 
-pub(crate) struct Ranking {
-    pub(crate) causes: Vec<IncidentCause>,
-    pub(crate) candidates: Vec<IncidentCause>,
-    pub(crate) services: Vec<String>,
-    pub(crate) measures: Vec<Measure>,
-    pub(crate) score: f64,
+pub(super) struct Ranking {
+    pub(super) causes: Vec<IncidentCause>,
+    pub(super) candidates: Vec<IncidentCause>,
+    pub(super) services: Vec<String>,
+    pub(super) measures: Vec<Measure>,
+    pub(super) score: f64,
 }
 
 /// Ranks the causes of observations, which must be sorted by descending score. `quality` is a factor for all confidences.
-pub(crate) fn rank(observations: &[Observation], quality: f64, is_searched: bool) -> Ranking {
+pub(super) fn rank(observations: &[Observation], quality: f64, is_searched: bool) -> Ranking {
     let scored = scores(observations);
     let none = NONE + if is_searched { SEARCH } else { 0.0 };
     let causes = independent(&scored, observations, none);
