@@ -1,0 +1,133 @@
+//! Test server and request helpers for stock and reservations.
+
+use reqwest::{Method, Response, StatusCode};
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, header, id_of};
+
+/// A server with three products, and a key with all scopes for stock.
+pub(super) struct Shop {
+    pub(super) world: World,
+    pub(super) key: String,
+}
+
+impl FromWorld for Shop {
+    async fn from_world(world: World) -> Self {
+        let scopes = [Scope::CatalogWrite, Scope::StockRead, Scope::StockWrite];
+        let key = world.key(&scopes).await;
+        for (sku, status) in [("LAMP", "active"), ("VASE", "active"), ("OLD", "archived")] {
+            world.product(&key, sku, status).await;
+        }
+        Self { world, key }
+    }
+}
+
+impl Shop {
+    pub(super) async fn get(&self, path: &str) -> Response {
+        self.world.get_as(&self.key, path).fetch().await
+    }
+
+    pub(super) async fn post(&self, path: &str, key: Option<&str>, body: Value) -> Response {
+        let request = self.world.post_as(&self.key, path);
+        let request = match key {
+            Some(key) => request.header("idempotency-key", key),
+            None => request,
+        };
+        request.json(&body).fetch().await
+    }
+
+    pub(super) async fn receive(&self, sku: &str, units: i64) -> Value {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let response = self.post(&path, None, json!({"delta": units, "reason": "delivery"}));
+        response.ok().await
+    }
+
+    pub(super) async fn reserve(&self, key: Option<&str>, lines: Value) -> Response {
+        let body = json!({"lines": lines, "ttl_seconds": 60});
+        self.post("/v1/reservations", key, body).await
+    }
+
+    /// Sends a `PATCH`. Its body is also its idempotency key.
+    pub(super) async fn patch(&self, path: &str, body: Value) -> Response {
+        let request = self.world.request(Method::PATCH, path);
+        let request = request.bearer_auth(&self.key).header("if-match", "*");
+        let key = stanchion_web::conditional::body_hash(body.to_string().as_bytes());
+        request
+            .header("idempotency-key", key.to_string())
+            .json(&body)
+            .fetch()
+            .await
+    }
+
+    /// Applies a merge patch to the product with this SKU.
+    pub(super) async fn edit_product(&self, sku: &str, patch: Value) -> Response {
+        let found = self.get(&format!("/v1/products?sku={sku}")).ok().await;
+        self.patch(
+            &format!("/v1/products/{}", id_of(&found["items"][0])),
+            patch,
+        )
+        .await
+    }
+
+    /// Sends NDJSON, and returns the lines of the response.
+    pub(super) async fn post_ndjson(&self, path: &str, lines: &[Value]) -> Value {
+        let body: Vec<String> = lines.iter().map(Value::to_string).collect();
+        let request = self.world.post_as(&self.key, path).body(body.join("\n"));
+        let text = request
+            .header("content-type", "application/x-ndjson")
+            .read_text()
+            .await;
+        text.lines()
+            .map(|line| line.parse::<Value>().unwrap())
+            .collect()
+    }
+
+    /// Sends `commit` or `release` for the whole reservation at `path`.
+    pub(super) async fn settle(&self, path: &str, action: &str) -> Response {
+        let path = format!("{path}/{action}");
+        self.post(&path, None, json!({})).await
+    }
+
+    /// Reserves units of one SKU, and returns the path of the reservation.
+    pub(super) async fn create_reservation(&self, sku: &str, quantity: i64) -> String {
+        let response = self.reserve(None, one_line(sku, quantity)).await;
+        assert_eq!(response.status(), StatusCode::CREATED);
+        let location = header(&response, "location");
+        let made: Value = response.json().await.unwrap();
+        assert_eq!(made["state"], "held");
+        assert_eq!(location, format!("/v1/reservations/{}", id_of(&made)));
+        location
+    }
+
+    /// Reads a list in pages of one item, and returns one field of each item.
+    pub(super) async fn list_field(&self, path: &str, field: &str) -> Value {
+        let (mut all, mut cursor) = (Vec::new(), String::new());
+        loop {
+            let page = self.get(&format!("{path}&limit=1{cursor}")).ok().await;
+            all.extend(
+                page["items"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|item| item[field].clone()),
+            );
+            match page["next_cursor"].as_str() {
+                Some(next) => cursor = format!("&cursor={next}"),
+                None => return all.into(),
+            }
+        }
+    }
+
+    /// Returns a SKU's units on hand, reserved and available.
+    pub(super) async fn quantities(&self, sku: &str) -> (i64, i64, i64) {
+        let stock = self.get(&format!("/v1/stock/{sku}")).ok().await;
+        let field = |name: &str| stock[name].as_i64().unwrap();
+        (field("on_hand"), field("reserved"), field("available"))
+    }
+}
+
+/// Lines of a reservation for one SKU.
+pub(super) fn one_line(sku: &str, quantity: i64) -> Value {
+    json!([{"sku": sku, "quantity": quantity}])
+}
