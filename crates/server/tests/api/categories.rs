@@ -57,8 +57,6 @@ async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
     let rejected = problem(send(Method::PATCH, "Home", wrong).await, "validation").await;
     assert_eq!(rejected["errors"].as_array().unwrap().len(), 4);
     problem(send(Method::PATCH, "none", json!({})).await, "not-found").await;
-    let used = send(Method::DELETE, "Home", json!({})).await;
-    problem(used, "category-in-use").await;
     let to_top = send(Method::PATCH, "lamps", json!({"parent": null}));
     to_top.ok().await;
     let deleted = send(Method::DELETE, "Home%2FLight", json!({})).await;

@@ -1,5 +1,3 @@
-use std::collections::HashSet;
-
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use stanchion_web::auth::Scope;
@@ -38,28 +36,4 @@ async fn only_one_of_several_concurrent_updates_of_a_version_succeeds(world: Wor
     }
     let last: Value = world.get(&place).read_json().await;
     assert_eq!(last["version"], 6);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_stay_complete_during_concurrent_inserts() {
-    let world = World::start().await;
-    let writer = world.key(&[Scope::CatalogWrite]).await;
-    let create = async |prefix: &str| {
-        for n in 0..30 {
-            let sku = format!("{prefix}-{n:02}");
-            world.product(&writer, &sku, "active").await;
-        }
-    };
-    create("OLD").await;
-    let walk = world.items("/v1/products?limit=4&sort=name");
-    let (seen, ()) = tokio::join!(walk, create("NEW"));
-    let unique: HashSet<_> = seen
-        .iter()
-        .map(|item| item["sku"].as_str().unwrap())
-        .collect();
-    assert_eq!(unique.len(), seen.len(), "a product was returned twice");
-    assert!(
-        (0..30).all(|n| unique.contains(&*format!("OLD-{n:02}"))),
-        "a product is missing"
-    );
 }

@@ -178,9 +178,4 @@ async fn groups_are_listed_in_pages(Shop { world, key }: Shop) {
     let public = Value::from(world.items("/v1/groups?limit=1").await);
     assert_eq!(each(&public, "/slug"), json!(["cap", "футболка"]));
     assert_eq!(each(&public, "/variant_count"), json!([1, 2]));
-    problem(
-        world.get("/v1/groups?cursor=x").fetch().await,
-        "invalid-cursor",
-    )
-    .await;
 }

@@ -4,6 +4,7 @@ mod bad_input;
 mod bulk;
 mod client;
 mod dead_letters;
+mod problems;
 mod producers;
 mod suspected;
 mod work;

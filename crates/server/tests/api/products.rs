@@ -6,7 +6,9 @@ use stanchion_shop::CatalogCache;
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, SOON, World, header, problem, product};
+use crate::world::{
+    Fetch as _, Pending as _, SOON, World, assert_problems, header, id_of, merged, problem, product,
+};
 
 on_both_databases! {
     a_product_is_created_updated_and_deleted
@@ -93,6 +95,38 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
     assert_eq!(deleted.status(), StatusCode::NO_CONTENT);
     problem(subject.world.get(&subject.place).fetch().await, "not-found").await;
     problem(subject.change(Method::DELETE, "*", None).await, "not-found").await;
+}
+
+#[tokio::test]
+async fn each_catalog_error_has_its_status_and_problem_type() {
+    let world = World::start().await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (lamp, tag) = world.product(&writer, "LAMP", "active").await;
+    let path = format!("/v1/products/{}", id_of(&lamp));
+    let request = |method: Method, path: &str| world.request(method, path).bearer_auth(&writer);
+    let create = |body: Value| request(Method::POST, "/v1/products").json(&body);
+    let rename = |name: &str| request(Method::PATCH, &path).json(&json!({"name": name}));
+    let options = json!({"slug": "tee", "options": ["color"]});
+    let variant = |sku: &str| merged(product(sku, "active"), &options);
+    create(variant("A")).fetch().created().await;
+    rename("New").header("if-match", &tag).fetch().ok().await;
+    let stale = rename("Newer").header("if-match", &tag);
+    let missing = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
+    let delete_category = request(Method::DELETE, "/v1/categories/lamps");
+    assert_problems(vec![
+        (world.get(missing), 404, "not-found"),
+        (world.get("/v1/products?cursor=x"), 400, "invalid-cursor"),
+        (create(product("LAMP", "active")), 409, "sku-taken"),
+        (create(variant("B")), 409, "options-taken"),
+        (rename("").header("if-match", "*"), 422, "validation"),
+        (rename("Newer"), 428, "precondition-required"),
+        (stale, 412, "precondition-failed"),
+        (world.get("/v1/categories/none"), 404, "not-found"),
+        (delete_category, 409, "category-in-use"),
+        (world.get("/v1/groups/none"), 404, "not-found"),
+        (world.get("/v1/groups?cursor=x"), 400, "invalid-cursor"),
+    ])
+    .await;
 }
 
 async fn a_retry_with_its_key_returns_the_first_response(world: World) {

@@ -14,7 +14,8 @@ use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::{Callers, Per, RouteLimit};
 
 use crate::world::{
-    Fetch as _, FromWorld, Options, Pending as _, SOON, World, header, merged, problem,
+    Fetch as _, FromWorld, Options, Pending as _, SOON, World, assert_problems, header, merged,
+    problem,
 };
 
 const PER_CLIENT: Per = Per::Client { ipv6_prefix: 64 };
@@ -209,7 +210,7 @@ async fn errors_of_a_new_limit_are_listed_by_field() {
 }
 
 #[tokio::test]
-async fn a_limit_from_the_configuration_is_read_only() {
+async fn a_limit_from_the_configuration_is_listed_without_an_etag() {
     let server = LimitedServer::browsing(3).await;
     let read = server.send(Method::GET, "/v1/limits/browsing").await;
     assert!(!read.headers().contains_key("etag"));
@@ -218,9 +219,34 @@ async fn a_limit_from_the_configuration_is_read_only() {
     assert_eq!(read["burst"], 3);
     let listed = server.send(Method::GET, "/v1/limits").ok().await;
     assert_eq!(listed["items"], json!([read]));
-    problem(server.put("browsing", small()).await, "limit-is-fixed").await;
-    let removed = server.send(Method::DELETE, "/v1/limits/browsing").await;
-    problem(removed, "limit-is-fixed").await;
+}
+
+#[tokio::test]
+async fn each_error_has_its_status_and_problem_type() {
+    let server = LimitedServer::browsing(3).await;
+    let request = |method: Method, path: &str| {
+        let request = server.world.request(method, &format!("/v1/limits/{path}"));
+        request.bearer_auth(&server.admin)
+    };
+    let put = |name: &str| request(Method::PUT, name).json(&small());
+    let check = |limit: &str, cost: i64| {
+        let body = json!({"limit": limit, "key": "k", "cost": cost});
+        request(Method::POST, "check?enforce").json(&body)
+    };
+    put("a").fetch().created().await;
+    check("a", 3).fetch().ok().await;
+    let update_missing = put("none").header("if-match", "*");
+    assert_problems(vec![
+        (request(Method::GET, "none"), 404, "not-found"),
+        (put("browsing"), 409, "limit-is-fixed"),
+        (request(Method::DELETE, "browsing"), 409, "limit-is-fixed"),
+        (update_missing, 412, "precondition-failed"),
+        (check("none", 1), 404, "not-found"),
+        (check("a", -1), 422, "validation"),
+        (check("a", 4), 422, "cost-above-burst"),
+        (check("a", 1), 429, "quota-exceeded"),
+    ])
+    .await;
 }
 
 #[tokio::test]

@@ -370,6 +370,15 @@ pub(crate) async fn problem(response: Response, name: &str) -> Value {
     problem
 }
 
+/// Sends the requests in order, and checks that each gets a problem with its status and type.
+pub(crate) async fn assert_problems(table: Vec<(RequestBuilder, u16, &str)>) {
+    for (row, (request, status, name)) in table.into_iter().enumerate() {
+        let response = request.fetch().await;
+        assert_eq!(response.status(), status, "row {row}: {}", response.url());
+        problem(response, name).await;
+    }
+}
+
 async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr) {
     let loopback = "127.0.0.1:0".parse().unwrap();
     let listener = Listener::bind(loopback, http).await.unwrap();

@@ -133,9 +133,6 @@ async fn an_invalid_fence_changes_nothing(client: Client) {
         let body = merged(fence(&job), &reason);
         problem(client.report(&job, "fail", body).await, "validation").await;
     }
-    let request = client.world.get("/v1/jobs?cursor=x");
-    let response = request.bearer_auth(&client.admin).fetch().await;
-    problem(response, "invalid-cursor").await;
     assert_eq!(client.job(id_of(&job)).await["state"], "running");
     client.complete(&job).await;
 }

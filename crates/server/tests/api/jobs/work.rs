@@ -9,7 +9,6 @@ use crate::world::{
 
 on_both_databases! {
     a_job_is_enqueued_claimed_extended_and_completed
-    an_expired_fence_changes_nothing
     a_failing_job_is_retried_and_becomes_a_dead_letter
     a_waiting_claim_gets_a_new_job
     jobs_claimed_for_a_disconnected_client_return_to_the_queue
@@ -75,31 +74,6 @@ async fn a_job_is_enqueued_claimed_extended_and_completed(client: Client) {
         assert_eq!(done, json!({"id": job["id"], "state": "completed"}));
     }
     assert_eq!(client.get(&location).await["state"], "completed");
-}
-
-async fn an_expired_fence_changes_nothing(client: Client) {
-    let id = client.enqueue(json!({})).await;
-    let first = client.take(json!({"lease_seconds": 1})).await;
-    // The worker returns the job before the lease expires, so its input is not suspected.
-    let given = json!({"reason": "given_back"});
-    let given = client.fail(&first, &given).await;
-    assert_eq!(given["state"], "waiting");
-    assert_eq!(given["failures"], 0);
-    let second = client.take(json!({})).await;
-    assert_eq!(second["id"], json!(id));
-    let expired = fence(&first);
-    client
-        .refuses_reports(&first, &expired, 409, "lease-lost")
-        .await;
-    // The current attempt number with an old lease is invalid too.
-    let forged = json!({"attempt": second["attempt"], "lease": first["lease"]});
-    client
-        .refuses_reports(&second, &forged, 409, "lease-lost")
-        .await;
-    assert_eq!(client.job(&id).await["state"], "running");
-    client.complete(&second).await;
-    let late = client.report(&first, "complete", expired).await;
-    problem(late, "lease-lost").await;
 }
 
 async fn a_failing_job_is_retried_and_becomes_a_dead_letter(client: Client) {

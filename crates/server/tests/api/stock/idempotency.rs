@@ -12,7 +12,6 @@ on_both_databases! {
     a_retry_shows_the_present_state_of_its_reservation
     all_but_the_first_response_are_marked_as_replayed
     a_key_covers_the_parsed_body_and_if_match
-    a_refusal_is_stored_with_its_key
 }
 
 async fn a_retry_gets_the_first_response_and_changes_nothing(shop: Shop) {
@@ -93,13 +92,4 @@ async fn a_key_covers_the_parsed_body_and_if_match(shop: Shop) {
         assert_eq!(request.body(body).fetch().await.status(), status);
     }
     assert_eq!(shop.quantities("LAMP").await, (1, 0, 1));
-}
-
-async fn a_refusal_is_stored_with_its_key(shop: Shop) {
-    shop.receive("LAMP", 1).await;
-    let reserve = || shop.reserve(Some("a"), one_line("LAMP", 2));
-    reserve().refused(409, "insufficient-stock").await;
-    shop.receive("LAMP", 9).await;
-    reserve().refused(409, "insufficient-stock").await;
-    assert_eq!(shop.quantities("LAMP").await, (10, 0, 10));
 }

@@ -4,12 +4,51 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use super::shop::Shop;
-use crate::world::{Fetch as _, Pending as _, problem};
+use super::shop::{Shop, one_line};
+use crate::world::{Fetch as _, Pending as _, assert_problems, problem};
 
 on_both_databases! {
+    each_error_has_its_status_and_problem_type
     invalid_requests_are_rejected
     a_refused_reservation_changes_nothing
+}
+
+async fn each_error_has_its_status_and_problem_type(shop: Shop) {
+    shop.receive("LAMP", 5).await;
+    let held = shop.create_reservation("LAMP", 2).await;
+    let sold = shop.create_reservation("LAMP", 2).await;
+    shop.settle(&sold, "commit").ok().await;
+    let missing = "/v1/reservations/00000000-0000-7000-8000-000000000000";
+    let get = |path: &str| shop.world.get_as(&shop.key, path);
+    let post = |path: &str, body: Value| shop.world.post_as(&shop.key, path).json(&body);
+    let adjust = |sku: &str, delta: i64| {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        post(&path, json!({"delta": delta}))
+    };
+    let lamps = |quantity: i64| json!({"lines": one_line("LAMP", quantity)});
+    let commit = |path: &str, body: Value| post(&format!("{path}/commit"), body);
+    let release = |path: &str| post(&format!("{path}/release"), json!({}));
+    let stale = adjust("LAMP", 1).header("if-match", "\"1.1\"");
+    let reserve = |quantity: i64| post("/v1/reservations", lamps(quantity));
+    assert_problems(vec![
+        (get("/v1/stock/NONE"), 404, "not-found"),
+        (adjust("NONE", 1), 422, "unknown-sku"),
+        (adjust("LAMP", 0), 422, "validation"),
+        (adjust("LAMP", i64::MAX), 422, "validation"),
+        (adjust("LAMP", -4), 409, "stock-out-of-bounds"),
+        (stale, 412, "precondition-failed"),
+        (reserve(2), 409, "insufficient-stock"),
+        (get(missing), 404, "not-found"),
+        (commit(missing, json!({})), 404, "not-found"),
+        (commit(&held, lamps(3)), 422, "more-than-reserved"),
+        (release(&sold), 409, "reservation-settled"),
+    ])
+    .await;
+    let null = commit(&held, json!({"lines": null}));
+    null.fetch().invalid_at("/lines").await;
+    let late = release(&sold).read_json().await;
+    assert_eq!(late["reservation"]["state"], "committed");
+    assert_eq!(shop.quantities("LAMP").await, (3, 2, 1));
 }
 
 async fn invalid_requests_are_rejected(shop: Shop) {
@@ -38,16 +77,6 @@ async fn invalid_requests_are_rejected(shop: Shop) {
     for body in [lamp(json!("1")), lamp(json!(1.5)), lamp(json!(1e30))] {
         let refused = shop.post("/v1/reservations", None, body).await;
         assert_eq!(refused.status(), StatusCode::UNPROCESSABLE_ENTITY);
-    }
-    for (delta, status) in [
-        (0, "validation"),
-        (i64::MAX, "validation"),
-        (-4, "stock-out-of-bounds"),
-    ] {
-        let refused = shop
-            .post("/v1/stock/LAMP/adjustments", None, json!({"delta": delta}))
-            .await;
-        problem(refused, status).await;
     }
     assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
 }
@@ -78,10 +107,5 @@ async fn a_refused_reservation_changes_nothing(shop: Shop) {
             json!(expected)
         );
     }
-    let unknown = shop
-        .post("/v1/stock/NONE/adjustments", None, json!({"delta": 1}))
-        .await;
-    problem(unknown, "unknown-sku").await;
-    problem(shop.get("/v1/stock/NONE").await, "not-found").await;
     assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
 }

@@ -7,13 +7,10 @@ use stanchion_stock::Adjust;
 use stanchion_testkit::{Postgres, eventually};
 
 use super::shop::{Shop, one_line};
-use crate::world::{
-    Fetch as _, FromWorld as _, Options, Pending as _, SOON, World, id_of, open, problem,
-};
+use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, World, id_of, open};
 
 on_both_databases! {
     units_are_received_reserved_sold_and_released
-    a_reservation_is_settled_once
     a_cart_changes_by_the_difference_or_not_at_all
 }
 
@@ -40,30 +37,13 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (7, 0, 7));
     let shown = shop.get(&returned).ok().await;
     assert_eq!(shown["state"], "released");
-    assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
-}
-
-async fn a_reservation_is_settled_once(shop: Shop) {
-    shop.receive("LAMP", 3).await;
-    let held = shop.create_reservation("LAMP", 2).await;
-    let too_many = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
-    let refused = shop.post(&format!("{held}/commit"), None, too_many).await;
-    problem(refused, "more-than-reserved").await;
-    let commit = format!("{held}/commit");
-    let null = shop.post(&commit, None, json!({"lines": null}));
-    null.invalid_at("/lines").await;
+    // A commit without a body sells all units, and can be repeated.
+    let commit = format!("{}/commit", shop.create_reservation("LAMP", 2).await);
     for _ in 0..2 {
-        // The request has no body.
-        let request = shop.world.post_as(&shop.key, &format!("{held}/commit"));
-        request.fetch().ok().await;
+        shop.world.post_as(&shop.key, &commit).fetch().ok().await;
     }
-    let late = shop.settle(&held, "release");
-    let late = late.refused(409, "reservation-settled").await;
-    assert_eq!(late["reservation"]["state"], "committed");
-    let none = "/v1/reservations/00000000-0000-7000-8000-000000000000";
-    problem(shop.get(none).await, "not-found").await;
-    problem(shop.settle(none, "commit").await, "not-found").await;
-    assert_eq!(shop.quantities("LAMP").await, (1, 0, 1));
+    assert_eq!(shop.quantities("LAMP").await, (5, 0, 5));
+    assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
 }
 
 async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
