@@ -192,7 +192,9 @@ async fn read_only_ends_an_import_that_has_begun() {
 
 #[tokio::test]
 async fn stale_reads_keep_old_lists_for_readers_only() {
-    let world = World::start().await;
+    let mut options = Options::default();
+    options.cache.list_ms = 100;
+    let world = World::with(options).await;
     let key = world.key(&Scope::ALL).await;
     eventually("the list is cached", SOON, || {
         is_cached(&world, "/v1/products")
@@ -208,7 +210,7 @@ async fn stale_reads_keep_old_lists_for_readers_only() {
     world.product(&key, "NEW", "active").await;
     hold(
         "the list is older than `list_ms`",
-        Duration::from_millis(1_100),
+        Duration::from_millis(200),
     )
     .await;
     let list = || world.get("/v1/products");

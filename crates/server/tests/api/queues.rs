@@ -42,11 +42,11 @@ async fn the_keda_trigger_of_the_handbook_reads_the_number_of_workers() {
         response[field("valueLocation")].as_f64().unwrap()
     };
     let producer = world.key(&[Scope::JobsWork]).await;
-    for n in 0..60 {
-        let job = json!({"kind": "greet", "queue": "mail", "args": {"name": n}});
-        let request = world.post_as(&producer, "/v1/jobs").json(&job);
-        assert_eq!(request.status().await, StatusCode::CREATED);
-    }
+    let job = |n: u32| json!({"kind": "greet", "queue": "mail", "args": {"name": n}});
+    let jobs: Vec<Value> = (0..60).map(job).collect();
+    let request = world.post_as(&producer, "/v1/jobs/bulk");
+    let request = request.json(&json!({"jobs": jobs}));
+    assert_eq!(request.status().await, StatusCode::OK);
     // 60 jobs of an assumed second each, in 60 seconds, by workers that run 4 at the same time.
     assert_eq!(workers_wanted().await, 0.25);
 }

@@ -86,7 +86,8 @@ async fn dead_letters_are_listed_and_requeued(client: Client) {
     }
 
     request["dry_run"] = json!(false);
-    request["per_second"] = json!(2);
+    // Less than the number of dead letters, so that the replay needs a second batch.
+    request["per_second"] = json!(4);
     let begun = client.post_as_admin(path, request).await;
     assert_eq!(begun.status(), StatusCode::ACCEPTED);
     eventually("all jobs are requeued", SOON, || async {
