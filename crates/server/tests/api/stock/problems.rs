@@ -1,0 +1,111 @@
+//! Rejected requests and their problem responses.
+
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use super::shop::{Shop, one_line};
+use crate::world::{Fetch as _, Pending as _, assert_problems, problem};
+
+on_both_databases! {
+    each_error_has_its_status_and_problem_type
+    invalid_requests_are_rejected
+    a_refused_reservation_changes_nothing
+}
+
+async fn each_error_has_its_status_and_problem_type(shop: Shop) {
+    shop.receive("LAMP", 5).await;
+    let held = shop.create_reservation("LAMP", 2).await;
+    let sold = shop.create_reservation("LAMP", 2).await;
+    shop.settle(&sold, "commit").ok().await;
+    let missing = "/v1/reservations/00000000-0000-7000-8000-000000000000";
+    let get = |path: &str| shop.world.get_as(&shop.key, path);
+    let post = |path: &str, body: Value| shop.world.post_as(&shop.key, path).json(&body);
+    let adjust = |sku: &str, delta: i64| {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        post(&path, json!({"delta": delta}))
+    };
+    let lamps = |quantity: i64| json!({"lines": one_line("LAMP", quantity)});
+    let commit = |path: &str, body: Value| post(&format!("{path}/commit"), body);
+    let release = |path: &str| post(&format!("{path}/release"), json!({}));
+    let stale = adjust("LAMP", 1).header("if-match", "\"1.1\"");
+    let reserve = |quantity: i64| post("/v1/reservations", lamps(quantity));
+    assert_problems(vec![
+        (get("/v1/stock/NONE"), 404, "not-found"),
+        (adjust("NONE", 1), 422, "unknown-sku"),
+        (adjust("LAMP", 0), 422, "validation"),
+        (adjust("LAMP", i64::MAX), 422, "validation"),
+        (adjust("LAMP", -4), 409, "stock-out-of-bounds"),
+        (stale, 412, "precondition-failed"),
+        (reserve(2), 409, "insufficient-stock"),
+        (get(missing), 404, "not-found"),
+        (commit(missing, json!({})), 404, "not-found"),
+        (commit(&held, lamps(3)), 422, "more-than-reserved"),
+        (release(&sold), 409, "reservation-settled"),
+    ])
+    .await;
+    let null = commit(&held, json!({"lines": null}));
+    null.fetch().invalid_at("/lines").await;
+    let late = release(&sold).read_json().await;
+    assert_eq!(late["reservation"]["state"], "committed");
+    assert_eq!(shop.quantities("LAMP").await, (3, 2, 1));
+}
+
+async fn invalid_requests_are_rejected(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let many: Vec<Value> = (0..10_000)
+        .map(|n| json!({"sku": format!("S{n}"), "quantity": 1}))
+        .collect();
+    let lamp = |quantity: Value| json!({"lines": [{"sku": "LAMP", "quantity": quantity}]});
+    let one = json!({"sku": "LAMP", "quantity": 1});
+    let lasting = |seconds: u64| json!({"lines": [one], "ttl_seconds": seconds});
+    let bodies = [
+        (lamp(json!(0)), "/lines/0"),
+        (lamp(json!(-1)), "/lines/0"),
+        (lamp(json!(i64::MAX)), "/lines/0"),
+        (json!({"lines": []}), "/lines"),
+        (json!({"lines": many}), "/lines"),
+        (json!({"lines": [one], "reference": ""}), "/reference"),
+        (lasting(0), "/ttl_seconds"),
+        (lasting(3_153_600_000), "/ttl_seconds"),
+        (json!({"lines": [one, one]}), "/lines/1"),
+    ];
+    for (body, pointer) in bodies {
+        let response = shop.post("/v1/reservations", None, body);
+        response.invalid_at(pointer).await;
+    }
+    for body in [lamp(json!("1")), lamp(json!(1.5)), lamp(json!(1e30))] {
+        let refused = shop.post("/v1/reservations", None, body).await;
+        assert_eq!(refused.status(), StatusCode::UNPROCESSABLE_ENTITY);
+    }
+    assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
+}
+
+async fn a_refused_reservation_changes_nothing(shop: Shop) {
+    shop.receive("LAMP", 3).await;
+    let lines = json!([{"sku": "LAMP", "quantity": 1}, {"sku": "VASE", "quantity": 4}]);
+    let refused = problem(shop.reserve(None, lines).await, "insufficient-stock").await;
+    let entry = |sku, available, reason| json!({"sku": sku, "requested": 4, "available": available, "reason": reason});
+    assert_eq!(
+        refused["lines"],
+        json!([entry("VASE", 0, "insufficient_stock")])
+    );
+    shop.world.product(&shop.key, "NEW", "draft").await;
+    let seller = shop.world.key(&[Scope::StockWrite]).await;
+    let lines = ["LAMP", "NEW", "NONE", "OLD"].map(|sku| json!({"sku": sku, "quantity": 4}));
+    for (key, draft) in [(&shop.key, "not_for_sale"), (&seller, "unknown_sku")] {
+        let request = shop.world.post_as(key, "/v1/reservations");
+        let refused = request.json(&json!({"lines": lines})).fetch();
+        let expected = [
+            entry("LAMP", 3, "insufficient_stock"),
+            entry("NEW", 0, draft),
+            entry("NONE", 0, "unknown_sku"),
+            entry("OLD", 0, "not_for_sale"),
+        ];
+        assert_eq!(
+            refused.refused(409, "insufficient-stock").await["lines"],
+            json!(expected)
+        );
+    }
+    assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
+}
