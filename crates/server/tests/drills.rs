@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use stanchion_testkit::{Process, Running, TempDir, free_port};
+use stanchion_testkit::{Process, Server, TempDir, free_port};
 
 const DEADLINE: Duration = Duration::from_mins(4);
 
@@ -14,7 +14,7 @@ struct Demo {
 }
 
 impl Demo {
-    async fn start(variables: &[(&str, &str)]) -> (Self, Running) {
+    async fn start(variables: &[(&str, &str)]) -> (Self, Server) {
         let mut demo = Self {
             directory: TempDir::new().expect("a directory"),
             listen: format!("127.0.0.1:{}", free_port()),
@@ -24,13 +24,10 @@ impl Demo {
         (demo, server)
     }
 
-    async fn serve(&mut self, variables: &[(&str, &str)]) -> Running {
-        let server = self
-            .command("stanchion serve --demo")
-            .envs(variables.iter().copied())
-            .start();
-        let line = server.wait_for_line("admin key", DEADLINE).await;
-        self.key = line.split_whitespace().nth(2).expect("a key").to_owned();
+    async fn serve(&mut self, variables: &[(&str, &str)]) -> Server {
+        let command = self.command("stanchion serve --demo");
+        let server = Server::start(command.envs(variables.iter().copied())).await;
+        self.key = server.demo_key().await;
         server
     }
 
@@ -132,8 +129,8 @@ async fn slow_three_faults_are_found_mitigated_and_reported() {
     };
     let (incident, (), ()) = tokio::join!(by_hand, shed, limited);
 
-    server.interrupt();
-    server.wait(DEADLINE).await;
+    server.running.interrupt();
+    server.running.wait(DEADLINE).await;
     let _server = slow.serve(&[]).await;
     let stored = slow
         .run(&format!("stanchion investigate --id {}", incident["id"]))

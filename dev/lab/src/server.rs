@@ -1,10 +1,11 @@
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use stanchion_testkit::{Process, Running};
+use stanchion_testkit::Process;
 use tempfile::TempDir;
 
 use crate::connection::request;
@@ -18,10 +19,17 @@ pub(crate) struct Binary {
 
 /// A running server. It ends when this value is dropped.
 pub(crate) struct Server {
-    running: Running,
-    pub base: String,
+    process: stanchion_testkit::Server,
     /// Keeps the directory until the server has ended.
     _images: Arc<TempDir>,
+}
+
+impl Deref for Server {
+    type Target = stanchion_testkit::Server;
+
+    fn deref(&self) -> &Self::Target {
+        &self.process
+    }
 }
 
 /// Timeout for the start of a server, which includes the first build of its search index.
@@ -117,12 +125,11 @@ impl Binary {
         let listen = format!("127.0.0.1:{port}");
         let arguments = [&["serve", "--listen", &listen], more].concat();
         let command = self.command(database, &arguments);
-        let running = command.envs(variables.iter().copied()).start();
-        let base = format!("http://{listen}");
+        let command = command.envs(variables.iter().copied());
+        let process = stanchion_testkit::Server::start(command).await;
         wait_until_up(&listen, "/readyz").await?;
         Ok(Server {
-            running,
-            base,
+            process,
             _images: Arc::clone(&self.images),
         })
     }
@@ -135,12 +142,8 @@ impl Binary {
 
     /// Creates an API key with these scopes and returns its secret.
     pub(crate) async fn create_key(&self, database: &str, scopes: &str) -> anyhow::Result<String> {
-        let arguments = [
-            "key", "create", "--name", "lab", "--scopes", scopes, "--json",
-        ];
-        let printed = self.run(database, &arguments).await?;
-        let response: serde_json::Value = serde_json::from_str(&printed)?;
-        Ok(response["key"].as_str().context("a key")?.to_owned())
+        let command = self.command(database, &[]);
+        Ok(stanchion_testkit::Server::create_key(command, scopes).await)
     }
 }
 
@@ -175,12 +178,6 @@ impl Server {
         Ok(names.map(value))
     }
 
-    /// Returns the admin key of a demo server.
-    pub(crate) async fn demo_key(&self) -> anyhow::Result<String> {
-        let line = self.running.wait_for_line("admin key", START).await;
-        Ok(line.split_whitespace().nth(2).context("no key")?.to_owned())
-    }
-
     /// Sends JSON with an API key, like [`Server::send`].
     pub(crate) async fn call(
         &self,
@@ -201,11 +198,6 @@ impl Server {
         ensure!(response.starts_with("HTTP/1.0 2"), "{start}: {response}");
         let (_, body) = response.split_once("\r\n\r\n").context("no body")?;
         Ok(body.to_owned())
-    }
-
-    /// Host and port.
-    pub(crate) fn address(&self) -> &str {
-        self.base.trim_start_matches("http://")
     }
 }
 

@@ -19,6 +19,7 @@ mod process;
 mod proxy;
 mod redis;
 pub mod relevance;
+mod server;
 mod sqlite;
 mod waiting;
 
@@ -38,6 +39,7 @@ pub use postgres::{Database, Plan, Postgres, PostgresOptions, full_scan};
 pub use process::{Process, Running};
 pub use proxy::{Direction, Proxy};
 pub use redis::{Redis, RedisCluster, RedisOptions, Sentinels, SentinelsOptions};
+pub use server::Server;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;

@@ -26,6 +26,17 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     command
 }
 
+/// Builds a binary of testkit in the build directory `target`, and returns its command with piped input and output.
+///
+/// We run testkit instead of importing it, so that `cargo xtask` does not have to compile its SQLite, TLS and HTTP dependencies.
+pub(crate) fn testkit(target: &Path, name: &str) -> anyhow::Result<Command> {
+    let mut build = cargo("test --locked --quiet --no-run --package stanchion-testkit");
+    run(&mut build)?;
+    let mut command = Command::new(target.join("debug").join(name));
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    Ok(command)
+}
+
 /// Keeps a developer's own settings for Stanchion, databases and clouds away from a command that runs tests or examples.
 ///
 /// The proxy stays for downloads, but tools such as curl and Python must not send their requests for our private servers there.

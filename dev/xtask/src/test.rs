@@ -5,7 +5,7 @@ mod needs;
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Child;
 
 use anyhow::Context as _;
 
@@ -144,12 +144,7 @@ struct SharedPostgres {
 
 impl SharedPostgres {
     fn start(target: &Path) -> anyhow::Result<Self> {
-        let mut build = shell::cargo("test --locked --quiet --no-run --package stanchion-testkit");
-        shell::run(&mut build)?;
-        let mut process = Command::new(target.join("debug/private-postgres"))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()?;
+        let mut process = shell::testkit(target, "private-postgres")?.spawn()?;
         let output = BufReader::new(process.stdout.take().context("no output")?);
         let directory = output
             .lines()

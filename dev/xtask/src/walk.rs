@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{fs, iter};
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 
 use self::server::{Server, free_address};
 use crate::dist::{self, Release};
@@ -50,8 +50,9 @@ struct Walk {
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    let walk = Walk::prepare(options)?;
-    let server = Server::start(&walk.binary, &walk.empty)?;
+    let metadata = Metadata::load()?;
+    let walk = Walk::prepare(options, &metadata)?;
+    let server = Server::start(&metadata.target_directory, &walk.binary, &walk.empty)?;
     for page in pages()? {
         walk.page(&page, &server)?;
     }
@@ -75,11 +76,11 @@ fn pages() -> anyhow::Result<Vec<String>> {
 }
 
 impl Walk {
-    fn prepare(options: &Options) -> anyhow::Result<Self> {
-        let (metadata, directory) = (Metadata::load()?, tempfile::tempdir()?);
+    fn prepare(options: &Options, metadata: &Metadata) -> anyhow::Result<Self> {
+        let directory = tempfile::tempdir()?;
         let unpacked = match options.archive {
-            true => unpack(&Release::of(&metadata)?, directory.path())?,
-            false => copy_debug_binary(&metadata, directory.path())?,
+            true => unpack(&Release::of(metadata)?, directory.path())?,
+            false => copy_debug_binary(metadata, directory.path())?,
         };
         let empty = directory.path().join("empty");
         fs::create_dir(&empty)?;
@@ -147,10 +148,8 @@ impl Walk {
             .context("cannot start bash")?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         eprintln!("{text}");
-        if !output.status.success() {
-            let (status, log) = (output.status, server.output());
-            bail!("run {run}, {name}: {status}\noutput of the server:\n{log}");
-        }
+        let status = output.status;
+        ensure!(status.success(), "run {run}, {name}: {status}");
         Ok(text)
     }
 }

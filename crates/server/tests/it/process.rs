@@ -5,8 +5,7 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use serde_json::Value;
-use stanchion_testkit::{Process, Running, TempDir};
+use stanchion_testkit::{Process, Running, Server, TempDir};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
@@ -93,9 +92,7 @@ pub(crate) async fn terminate(running: &Running) {
 
 /// Creates an API key with these scopes.
 pub(crate) async fn new_key(process: Process, scopes: &str) -> String {
-    let process = process.args(["key", "create", "--name", "t", "--json", "--scopes", scopes]);
-    let made: Value = serde_json::from_str(&succeed(process).await).expect("JSON");
-    made["key"].as_str().expect("a key").to_owned()
+    Server::create_key(process, scopes).await
 }
 
 /// Runs a command, expects exit code 1 and returns its standard error.

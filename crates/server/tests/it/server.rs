@@ -1,21 +1,29 @@
 //! A running server and its client.
 
+use std::ops::Deref;
 use std::path::Path;
 use std::sync::Mutex;
 
 use reqwest::{Client, Method, RequestBuilder, Response};
 use serde_json::{Value, json};
-use stanchion_testkit::{Process, Running, eventually, http_client};
+use stanchion_testkit::{Process, eventually, http_client};
 use stanchion_web::auth::Scope;
 
 use crate::process::{Arguments as _, DEADLINE, assert_exit, new_key, stanchion};
 
 pub(crate) struct Server {
-    pub(crate) running: Running,
-    pub(crate) base: String,
+    process: stanchion_testkit::Server,
     /// The admin key, if the server was started with one.
     pub(crate) key: String,
     client: Client,
+}
+
+impl Deref for Server {
+    type Target = stanchion_testkit::Server;
+
+    fn deref(&self) -> &Self::Target {
+        &self.process
+    }
 }
 
 /// `serve` in `directory` on a free port.
@@ -26,15 +34,8 @@ pub(crate) fn serve(directory: &Path) -> Process {
 impl Server {
     /// Starts `process` and waits until it has printed its address.
     pub(crate) async fn start(process: Process) -> Self {
-        let running = process.start();
-        let greeting = running.wait_for_line("Stanchion ", DEADLINE).await;
-        let base = greeting.rsplit(' ').next().expect("a URL");
-        let base = base.replace("0.0.0.0", "127.0.0.1");
-        let shown = running.wait_for_line("database   ", DEADLINE).await;
-        assert!(!shown.is_empty());
         Self {
-            running,
-            base,
+            process: stanchion_testkit::Server::start(process).await,
             key: String::new(),
             client: http_client(),
         }
@@ -56,11 +57,7 @@ impl Server {
     /// Starts a process that creates an admin key, and waits for the key.
     pub(crate) async fn start_demo(process: Process) -> Self {
         let mut server = Self::start(process).await;
-        let line = server.running.wait_for_line("admin key", DEADLINE).await;
-        let key = line
-            .split_whitespace()
-            .find(|word| word.starts_with("stn_"));
-        key.expect("a key").clone_into(&mut server.key);
+        server.key = server.demo_key().await;
         server
     }
 
@@ -169,11 +166,6 @@ impl Server {
     pub(crate) async fn wait_for_status(&self, path: &str, status: u16) {
         let has_status = async || self.status(path).await == status;
         eventually(&format!("{status} for {path}"), DEADLINE, has_status).await;
-    }
-
-    /// Waits for a line of output that contains `text`, and returns it.
-    pub(crate) async fn logs(&self, text: &str) -> String {
-        self.running.wait_for_line(text, DEADLINE).await
     }
 
     /// Waits until the metrics contain `text`.

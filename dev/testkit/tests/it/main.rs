@@ -6,6 +6,7 @@ mod postgres_pgbouncer;
 mod process;
 mod proxy;
 mod redis;
+mod server;
 mod waiting;
 
 fn is_alive(pid: u32) -> bool {

@@ -38,7 +38,7 @@ impl Shop {
         ];
         let variables = [&defaults, variables].concat();
         let server = binary.serve_with(database, &["--demo"], &variables).await?;
-        let key = server.demo_key().await?;
+        let key = server.demo_key().await;
         let list = "/v1/products?limit=20&sort=name&status=active";
         let page = server.call("GET", list, &key, "").await?;
         let product = |item: &Value| {

@@ -1,0 +1,83 @@
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::{Process, Running};
+
+/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
+const DEADLINE: Duration = Duration::from_mins(4);
+
+/// A running `stanchion serve`. It is killed when this value is dropped.
+///
+/// The methods panic with the process's output if it ends unexpectedly, or if a step takes more than four minutes.
+#[derive(Debug)]
+pub struct Server {
+    /// The process, for its output and for signals.
+    pub running: Running,
+    /// URL of the API, such as `http://127.0.0.1:8080`.
+    pub base: String,
+}
+
+impl Server {
+    /// Starts `process`, which must run `stanchion serve`, and waits until it listens.
+    ///
+    /// The URL comes from the server's greeting, so the process may listen on port 0.
+    ///
+    /// # Panics
+    /// If the process prints no greeting.
+    pub async fn start(process: Process) -> Self {
+        let running = process.start();
+        let greeting = running.wait_for_line("Stanchion ", DEADLINE).await;
+        let base = greeting.rsplit(' ').next().expect("a URL");
+        let base = base.replace("0.0.0.0", "127.0.0.1");
+        running.wait_for_line("database   ", DEADLINE).await;
+        Self { running, base }
+    }
+
+    /// Creates an API key with comma-separated `scopes`, and returns its secret. `process` is the binary with its database settings and
+    /// no arguments.
+    ///
+    /// # Panics
+    /// If the command fails.
+    pub async fn create_key(process: Process, scopes: &str) -> String {
+        let process = process.args(["key", "create", "--name", "t", "--json", "--scopes", scopes]);
+        let running = process.start();
+        wait_for_success(&running).await;
+        let created: Value = serde_json::from_str(&running.stdout()).expect("JSON");
+        created["key"].as_str().expect("a key").to_owned()
+    }
+
+    /// Host and port of the API.
+    #[must_use]
+    pub fn address(&self) -> &str {
+        self.base.rsplit('/').next().unwrap_or_default()
+    }
+
+    /// Returns the admin key that a server with `--demo` prints.
+    ///
+    /// # Panics
+    /// If the server prints none.
+    pub async fn demo_key(&self) -> String {
+        let line = self.logs("admin key").await;
+        let mut words = line.split_whitespace();
+        let key = words.find(|word| word.starts_with("stn_"));
+        key.expect("a key").to_owned()
+    }
+
+    /// Waits for a line of output that contains `text`, and returns it.
+    pub async fn logs(&self, text: &str) -> String {
+        self.running.wait_for_line(text, DEADLINE).await
+    }
+
+    /// Stops the server with SIGTERM and expects exit code 0.
+    pub async fn terminate(&self) {
+        self.running.terminate();
+        wait_for_success(&self.running).await;
+    }
+}
+
+async fn wait_for_success(running: &Running) {
+    let status = running.wait(DEADLINE).await;
+    let output = running.stdout() + &running.stderr();
+    assert!(status.success(), "{status}\n{output}");
+}
