@@ -22,6 +22,7 @@ pub(crate) mod restore;
 pub(crate) mod serve;
 mod servers;
 pub(crate) mod signals;
+mod table;
 pub(crate) mod work;
 
 use std::io::Write;

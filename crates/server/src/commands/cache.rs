@@ -8,7 +8,7 @@ use stanchion_shop::CatalogCache;
 use stanchion_web::HttpConfig;
 
 use super::serve::{own_url, reachable};
-use super::{Session, print, print_json};
+use super::{Session, print, print_json, table};
 use crate::database;
 
 /// Show and empty the caches of running servers
@@ -58,7 +58,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             if arguments.json {
                 print_json(&found)?;
             } else {
-                print(table(&found))?;
+                table::print(found.iter().map(|(name, cache)| row(name, cache)))?;
             }
         }
         Action::Purge { id, .. } => {
@@ -127,18 +127,15 @@ fn statistics(exposition: &str) -> Map<String, Value> {
     caches
 }
 
-fn table(caches: &Map<String, Value>) -> String {
-    let mut lines = Vec::new();
-    for (name, cache) in caches {
-        let reads = |result: &str| cache["reads"][result].as_f64().unwrap_or_default();
-        let cached = reads("hit") + reads("shared") + reads("outdated") + reads("stale");
-        let all = cached + reads("miss") + reads("bypass");
-        let share = if all > 0.0 { 100.0 * cached / all } else { 0.0 };
-        let size = |name: &str| cache[name].as_f64().unwrap_or_default();
-        let (entries, bytes) = (size("entries"), size("bytes"));
-        lines.push(format!(
-            "{name:<10} {entries:.0} entries, {bytes:.0} bytes, {all:.0} reads, {share:.1}% from the cache"
-        ));
-    }
-    lines.join("\n")
+fn row(name: &str, cache: &Value) -> [String; 2] {
+    let reads = |result: &str| cache["reads"][result].as_f64().unwrap_or_default();
+    let cached = reads("hit") + reads("shared") + reads("outdated") + reads("stale");
+    let all = cached + reads("miss") + reads("bypass");
+    let share = if all > 0.0 { 100.0 * cached / all } else { 0.0 };
+    let size = |name: &str| cache[name].as_f64().unwrap_or_default();
+    let (entries, bytes) = (size("entries"), size("bytes"));
+    let summary = format!(
+        "{entries:.0} entries, {bytes:.0} bytes, {all:.0} reads, {share:.1}% from the cache"
+    );
+    [name.to_owned(), summary]
 }

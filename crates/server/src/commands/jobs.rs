@@ -10,7 +10,7 @@ use stanchion_jobs::{
     Args, InputHash, JobId, JobRow, Jobs, Kind, MAX_PAGE, QueueName, Reason, Traceparent,
 };
 
-use super::{Session, print, print_json, printable};
+use super::{Session, print, print_json, printable, table};
 use crate::database;
 
 /// List and cancel jobs, and requeue dead letters
@@ -144,12 +144,12 @@ async fn list(jobs: &Jobs, filter: &Filter, limit: u32, json: bool) -> anyhow::R
             .jobs(filter.clone(), before, left.min(200))
             .await?;
         left -= u32::try_from(page.jobs.len()).unwrap_or(left).min(left);
-        for row in &page.jobs {
-            if json {
+        if json {
+            for row in &page.jobs {
                 print_json(&view(row)?)?;
-            } else {
-                print(line(row))?;
             }
+        } else {
+            table::print(page.jobs.iter().map(cells))?;
         }
         before = page.next;
         if before.is_none() {
@@ -163,7 +163,7 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
     if json {
         return print_json(&view(row)?);
     }
-    print(line(row))?;
+    table::print([cells(row)])?;
     print(format_args!("  input     {}", row.input))?;
     print(format_args!("  args      {}", row.args.as_str()))?;
     print(format_args!("  enqueued  {}", row.created_at))?;
@@ -285,17 +285,13 @@ fn describe(reason: &SkipReason) -> String {
     }
 }
 
-fn line(row: &JobRow) -> String {
+fn cells(row: &JobRow) -> [String; 3] {
     let end = row.last_reason().map_or("", Reason::as_str);
-    format!(
-        "{}  {:<9}  {}/{}  {}  attempt {}  {end}",
-        row.id,
-        row.state.as_str(),
-        row.queue,
-        row.priority,
-        row.kind,
-        row.attempt
-    )
+    let details = format!(
+        "{}/{}  {}  attempt {}  {end}",
+        row.queue, row.priority, row.kind, row.attempt
+    );
+    [row.id.to_string(), row.state.as_str().to_owned(), details]
 }
 
 /// JSON form of a job. The arguments and the result stay text, because `Value` rounds numbers.

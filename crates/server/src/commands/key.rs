@@ -9,7 +9,7 @@ use stanchion_store::Store;
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
-use super::{Session, print, print_json, printable};
+use super::{Session, print, print_json, table};
 use crate::{database, secret};
 
 /// Create, list and revoke API keys
@@ -89,14 +89,12 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             };
             create(&keys, new, arguments.json).await?;
         }
-        Action::List => {
+        Action::List if arguments.json => {
             for record in all(&keys).await? {
-                match arguments.json {
-                    true => print_json(&view(&record))?,
-                    false => print(row(&record))?,
-                }
+                print_json(&view(&record))?;
             }
         }
+        Action::List => table::print(all(&keys).await?.iter().map(row))?,
         Action::AdoptSecret { revoke_keys } => {
             adopt_secret(&store, &keys, revoke_keys, arguments.json).await?;
         }
@@ -149,10 +147,7 @@ async fn revoke(keys: &Keys, id: Uuid, descendants: bool, json: bool) -> anyhow:
     if !valid.is_empty() {
         print("These keys, which it has created, are valid; `--descendants` revokes them too:")?;
     }
-    for record in &valid {
-        print(row(record))?;
-    }
-    Ok(())
+    Ok(table::print(valid.iter().map(row))?)
 }
 
 /// Revokes the keys first, so that an interrupted change can be repeated.
@@ -204,7 +199,7 @@ fn view(record: &KeyRecord) -> Value {
     })
 }
 
-fn row(record: &KeyRecord) -> String {
+fn row(record: &KeyRecord) -> [String; 4] {
     let state = match (record.revoked_at, record.expires_at) {
         (Some(at), _) => format!("revoked {at}"),
         (None, Some(at)) => format!("expires {at}"),
@@ -212,12 +207,12 @@ fn row(record: &KeyRecord) -> String {
     };
     let creator = record.created_by.as_ref();
     let creator = creator.map_or_else(String::new, |creator| format!("  created by {creator}"));
-    let (name, creator) = (printable(&record.name), printable(&creator));
-    format!(
-        "{}  {name:<20}  {}  {state}{creator}",
-        record.id,
-        record.scopes.join(",")
-    )
+    [
+        record.id.to_string(),
+        record.name.clone(),
+        record.scopes.join(","),
+        state + &creator,
+    ]
 }
 
 fn parse_name(text: &str) -> Result<String, &'static str> {

@@ -9,7 +9,7 @@ use stanchion_catalog::backend::unreadable_in_file;
 use stanchion_store::objects::{IfAlive, ObjectsError};
 
 use super::backup::{MAX_UNREADABLE, Report};
-use super::{Session, print, print_json, printable};
+use super::{Session, print_json, table};
 use crate::backup::{Archive, SCHEMA, Target};
 use crate::database::{self, IfMissing};
 use crate::secret;
@@ -99,15 +99,20 @@ fn note_pause(session: &Session) {
 }
 
 fn print_revived(revived: &[Revived], arguments: &Arguments) -> anyhow::Result<()> {
+    if arguments.json {
+        revived.iter().try_for_each(print_json)?;
+    } else {
+        table::print(revived.iter().map(|item| {
+            let state = if item.ended { "ended" } else { "valid again" };
+            [
+                format!("{state}: {}", item.state),
+                format!("{}  {}", item.name, item.description),
+            ]
+        }))?;
+    }
     let mut kinds = Vec::new();
     for item in revived {
-        let state = if item.ended { "ended" } else { "valid again" };
-        let (kind, name, description) = (&*item.state, &item.name, &item.description);
-        let line = format!("{state}: {kind:<13} {name}  {description}");
-        match arguments.json {
-            true => print_json(item)?,
-            false => print(printable(&line))?,
-        }
+        let kind = &*item.state;
         if !item.ended && End::from_str(kind, false).is_ok() {
             kinds.push(kind);
         }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use serde_json::Value;
 
 use crate::commands::servers::Response;
-use crate::commands::{print, print_json, printable};
+use crate::commands::{print, print_json, printable, table};
 
 /// Prints all responses with `lines`, or as JSON without it. The exit code is 1 if any server has failed.
 pub(super) fn print_all(
@@ -85,13 +85,14 @@ pub(super) fn mitigations(body: &Value) -> Vec<String> {
 }
 
 pub(super) fn switches(body: &Value) -> Vec<String> {
-    each(body, "items", |item| {
-        let line = format!("{:<16} {}", text(&item["name"]), value(item));
-        match &item["mitigation"] {
-            Value::Null => line,
-            name => format!("{line} by the mitigation {}", text(name)),
-        }
-    })
+    let items = body["items"].as_array().into_iter().flatten();
+    table::lines(items.map(|item| {
+        let state = match &item["mitigation"] {
+            Value::Null => value(item).to_owned(),
+            name => format!("{} by the mitigation {}", value(item), text(name)),
+        };
+        [text(&item["name"]), state]
+    }))
 }
 
 pub(super) fn history(body: &Value) -> Vec<String> {
