@@ -1,19 +1,20 @@
 //! The fingerprint of `auth.secret`. A process with another secret would reject all API keys, and create keys that no other one accepts.
 
 use rusqlite::{Connection, OptionalExtension as _};
-use stanchion_store::{Backend, Store, StoreError};
+use stanchion_store::query::{Query, for_sqlite};
+use stanchion_store::{Store, StoreError};
 
 use crate::backup::ArchiveError;
 
-const READ_SQLITE: &str = include_str!("secret/read_sqlite.sql");
-const READ_POSTGRES: &str = include_str!("secret/read_postgres.sql");
-const WRITE_SQLITE: &str = include_str!("secret/write_sqlite.sql");
-const WRITE_POSTGRES: &str = include_str!("secret/write_postgres.sql");
+/// Only a modified backup has a fingerprint without an instance.
+const READ: &str =
+    "SELECT fingerprint, (SELECT secret FROM stanchion_store.instance WHERE one) AS secret
+    FROM stanchion_server.secret WHERE id = 1";
 /// Purpose of the derived key that is the fingerprint. It reveals neither the secret nor other derived keys.
 const CONTEXT: &str = "stanchion 2026-12 fingerprint of the secret";
 
 /// The fingerprint, and the random secret that a process without `auth.secret` uses.
-type Row = (Vec<u8>, Vec<u8>);
+type Row = (Vec<u8>, Option<Vec<u8>>);
 
 /// Stores the fingerprint at the first use of a database, and checks it. Of several first uses at the same time, one decides.
 pub(crate) async fn claim(store: &Store) -> anyhow::Result<()> {
@@ -35,13 +36,10 @@ pub(crate) async fn check(store: &Store) -> anyhow::Result<()> {
 
 /// Whether this process has the secret of the database; `None` before its first use.
 pub(crate) async fn matches(store: &Store) -> Result<Option<bool>, StoreError> {
-    let row = match store.backend() {
-        Backend::Sqlite(sqlite) => sqlite.read("secret", read_file).await?,
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_as(READ_POSTGRES).fetch_optional(postgres.pool());
-            postgres.timed("secret", read).await?
-        }
-    };
+    let read = Query::new("secret", READ).read(store, |row| {
+        Ok((row.get("fingerprint")?, row.get("secret")?))
+    });
+    let row = read.await?.pop();
     Ok(row.map(|row| is_same(&row, store.config().secret.as_deref())))
 }
 
@@ -68,26 +66,17 @@ fn mismatch(configured: Option<&[u8]>, place: &str) -> String {
 /// Stores the fingerprint of this process. An existing one is kept without `replace`.
 pub(crate) async fn write(store: &Store, replace: bool) -> Result<(), StoreError> {
     let fingerprint = store.instance().derive_key(CONTEXT);
-    match store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let write = move |connection: &Connection| -> Result<usize, StoreError> {
-                Ok(connection.execute(WRITE_SQLITE, (fingerprint, replace))?)
-            };
-            sqlite.write_unhinted("secret", write).await.map(drop)
-        }
-        Backend::Postgres(postgres) => {
-            let write = sqlx::query(WRITE_POSTGRES).bind(fingerprint).bind(replace);
-            let written = write.execute(postgres.pool()).await;
-            written.map(drop).map_err(StoreError::of_commit)
-        }
-    }
+    let sql = "INSERT INTO stanchion_server.secret (id, fingerprint) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET fingerprint = $1 WHERE $2";
+    let write = Query::new("secret", sql).bind(fingerprint.to_vec());
+    write.bind(replace).execute(store).await
 }
 
 fn read_file(connection: &Connection) -> Result<Option<Row>, StoreError> {
-    let row = connection.query_row(READ_SQLITE, [], |row| row.try_into());
+    let row = connection.query_row(&for_sqlite(READ), [], |row| row.try_into());
     Ok(row.optional()?)
 }
 
 fn is_same((fingerprint, random): &Row, configured: Option<&[u8]>) -> bool {
-    *fingerprint == blake3::derive_key(CONTEXT, configured.unwrap_or(random))
+    let secret = configured.or(random.as_deref()).unwrap_or_default();
+    *fingerprint == blake3::derive_key(CONTEXT, secret)
 }

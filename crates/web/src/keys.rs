@@ -277,7 +277,7 @@ impl Keys {
         }
         let id = self.ids.next();
         let mut tx = self.store.begin().await?;
-        let record = rows::insert(&mut tx, id, self.hash(&secret), &new).await?;
+        let record = rows::insert(&mut tx, id, self.hash(&secret), new).await?;
         let record = record.ok_or(CreateKeyError::InvalidCreator)?;
         append(&mut tx, vec![change(id, Kind::Created)]).await?;
         tx.commit().await?;

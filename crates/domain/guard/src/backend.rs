@@ -6,7 +6,8 @@ use std::time::Duration;
 use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
-use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
+use stanchion_store::query::{Query, Row};
+use stanchion_store::{Migration, Migrations, Reserved, Store, StoreError};
 
 use crate::Entry;
 
@@ -28,9 +29,18 @@ pub const MIGRATIONS: Migrations = Migrations {
 /// Id of the newest applied entry by subject.
 pub(crate) type Applied = BTreeMap<String, Uuid>;
 
-/// Returns the database with a reserved connection, because mitigations are needed most while the pool is exhausted.
-fn reserved(store: &Store) -> Backend {
-    store.backend().reserved(Reserved::Feed)
+/// Ended entries are read for ten more minutes, so that servers can confirm them and give the next entry a greater id.
+const CURRENT: &str = "SELECT e.entry, e.ends_at, now() AS read_at FROM stanchion_guard.entries AS e
+    WHERE e.ends_at > now() - interval '10 minutes' --? postgres
+    WHERE e.ends_at > now() - 600000000 --? !postgres
+        AND NOT EXISTS (SELECT 1 FROM stanchion_guard.entries AS newer WHERE newer.subject = e.subject AND newer.id > e.id)
+    ORDER BY e.ends_at DESC LIMIT 2000";
+const HISTORY: &str =
+    "SELECT entry FROM stanchion_guard.entries WHERE id < $1 ORDER BY id DESC LIMIT $2";
+
+/// Creates a query on a reserved connection, because mitigations are needed most while the pool is exhausted.
+fn query(name: &'static str, sql: &'static str) -> Query {
+    Query::new(name, sql).reserved(Reserved::Feed)
 }
 
 /// Appends an entry whose effect ends after `remaining`. A repeated call changes nothing.
@@ -39,76 +49,38 @@ pub(crate) async fn append(
     entry: &Entry,
     remaining: Duration,
 ) -> Result<(), StoreError> {
-    let (id, subject, json) = (entry.id, entry.action.subject(), to_json(entry));
-    match &reserved(store) {
-        Backend::Sqlite(sqlite) => {
-            let ends_at = store.clock().now().saturating_add(remaining).as_micros();
-            let append = move |connection: &Connection| -> Result<(), StoreError> {
-                let row = (id.as_bytes(), subject, json, ends_at);
-                connection.execute(include_str!("backend/sqlite/append.sql"), row)?;
-                Ok(())
-            };
-            sqlite.write_unhinted("guard_append", append).await
-        }
-        Backend::Postgres(postgres) => {
-            let append = sqlx::query(include_str!("backend/postgres/append.sql"));
-            let append = append
-                .bind(id)
-                .bind(subject)
-                .bind(json)
-                .bind(remaining.as_secs_f64());
-            // The statement takes no write permit, because writes that wait for locks can hold all of them.
-            postgres
-                .timed("guard_append", append.execute(postgres.pool()))
-                .await?;
-            Ok(())
-        }
-    }
+    let sql = "INSERT INTO stanchion_guard.entries (id, subject, entry, ends_at) VALUES ($1, $2, $3, now() + $4)
+        ON CONFLICT (id) DO NOTHING";
+    let append = query("guard_append", sql)
+        .bind(entry.id)
+        .bind(entry.action.subject())
+        .bind(to_json(entry))
+        .bind_duration(remaining);
+    append.execute(store).await
 }
 
 /// Appends an entry to a SQLite file that no server uses, such as a backup that is being restored. It overrides all earlier entries,
 /// also if their clock was ahead.
-///
-/// # Errors
-/// Errors of the database.
 pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), StoreError> {
-    let newest = include_str!("backend/sqlite/newest.sql");
-    let newest: Option<[u8; 16]> = connection.query_row(newest, [], |row| row.get(0))?;
-    let after = newest.map_or(0, |id| u128::from_be_bytes(id).saturating_add(1));
+    let newest = "SELECT max(id) FROM stanchion_guard_entries";
+    let newest: Option<Uuid> = connection.query_row(newest, [], |row| row.get(0))?;
+    let after = newest.map_or(0, |id| id.as_u128().saturating_add(1));
     entry.id = entry.id.max(Uuid::from_u128(after));
     let ends_at = entry.at.saturating_add(entry.action.lifetime()).as_micros();
-    let row = (
-        entry.id.as_bytes(),
-        entry.action.subject(),
-        to_json(&entry),
-        ends_at,
-    );
-    connection.execute(include_str!("backend/sqlite/append.sql"), row)?;
+    connection.execute(
+        "INSERT INTO stanchion_guard_entries (id, subject, entry, ends_at_us) VALUES (?1, ?2, ?3, ?4) ON CONFLICT (id) DO NOTHING",
+        (entry.id, entry.action.subject(), to_json(&entry), ends_at),
+    )?;
     Ok(())
 }
 
 /// Reads the newest entry of each subject with its remaining time. Entries with switches of a newer release are skipped.
 pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, StoreError> {
-    let rows: Vec<(String, i64)> = match &reserved(store) {
-        Backend::Sqlite(sqlite) => {
-            let now = [store.clock().now().as_micros()];
-            let read = move |connection: &Connection| {
-                rows(connection, include_str!("backend/sqlite/current.sql"), now)
-            };
-            sqlite.read("guard_current", read).await?
-        }
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_as(include_str!("backend/postgres/current.sql"));
-            postgres
-                .timed("guard_current", read.fetch_all(postgres.pool()))
-                .await?
-        }
-    };
-    let entry = |(json, remaining_us): (String, i64)| {
-        let remaining = Duration::from_micros(remaining_us.try_into().unwrap_or_default());
-        Some((serde_json::from_str(&json).ok()?, remaining))
-    };
-    Ok(rows.into_iter().filter_map(entry).collect())
+    let current = query("guard_current", CURRENT).read(store, |row| {
+        let remaining = row.time("ends_at")?.since(row.time("read_at")?);
+        Ok(entry(row)?.map(|entry| (entry, remaining)))
+    });
+    Ok(current.await?.into_iter().flatten().collect())
 }
 
 /// Reads entries, newest first. Those with switches of a newer release are skipped.
@@ -117,24 +89,13 @@ pub(crate) async fn history(
     before: Uuid,
     limit: u32,
 ) -> Result<Vec<Entry>, StoreError> {
-    let rows: Vec<(String,)> = match &reserved(store) {
-        Backend::Sqlite(sqlite) => {
-            let page = (*before.as_bytes(), limit);
-            let read = move |connection: &Connection| {
-                rows(connection, include_str!("backend/sqlite/history.sql"), page)
-            };
-            sqlite.read("guard_history", read).await?
-        }
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_as(include_str!("backend/postgres/history.sql"));
-            let read = read.bind(before).bind(i64::from(limit));
-            postgres
-                .timed("guard_history", read.fetch_all(postgres.pool()))
-                .await?
-        }
-    };
-    let entries = rows.iter().map(|(json,)| serde_json::from_str(json));
-    Ok(entries.flatten().collect())
+    let history = query("guard_history", HISTORY).bind(before);
+    let entries = history.bind(i64::from(limit)).read(store, entry).await?;
+    Ok(entries.into_iter().flatten().collect())
+}
+
+fn entry(row: &Row<'_>) -> Result<Option<Entry>, StoreError> {
+    Ok(serde_json::from_str(&row.get::<String>("entry")?).ok())
 }
 
 /// Registers a server for `lifetime`, and deletes expired registrations.
@@ -144,68 +105,66 @@ pub(crate) async fn register(
     applied: &Applied,
     lifetime: Duration,
 ) -> Result<(), StoreError> {
-    let (server, applied) = (server.to_owned(), to_json(applied));
-    match &reserved(store) {
-        Backend::Sqlite(sqlite) => {
-            let now = store.clock().now();
-            let register = move |connection: &Connection| -> Result<(), StoreError> {
-                let row = (server, applied, now.saturating_add(lifetime).as_micros());
-                connection.execute(include_str!("backend/sqlite/register.sql"), row)?;
-                connection.execute(include_str!("backend/sqlite/expire.sql"), [now.as_micros()])?;
-                Ok(())
-            };
-            sqlite.write_unhinted("guard_register", register).await
-        }
-        Backend::Postgres(postgres) => {
-            let register = sqlx::query(include_str!("backend/postgres/register.sql"));
-            let register = register
-                .bind(server)
-                .bind(applied)
-                .bind(lifetime.as_secs_f64());
-            postgres
-                .timed("guard_register", register.execute(postgres.pool()))
-                .await?;
-            Ok(())
-        }
-    }
+    let register = "INSERT INTO stanchion_guard.servers (name, applied, expires_at) VALUES ($1, $2, now() + $3)
+        ON CONFLICT (name) DO UPDATE SET applied = excluded.applied, expires_at = excluded.expires_at";
+    let register = query("guard_register", register)
+        .bind(server.to_owned())
+        .bind(to_json(applied))
+        .bind_duration(lifetime);
+    register.execute(store).await?;
+    let expire = "DELETE FROM stanchion_guard.servers WHERE name IN (
+        SELECT name FROM stanchion_guard.servers WHERE expires_at <= now()
+        FOR UPDATE SKIP LOCKED --? postgres
+    )";
+    query("guard_expire", expire).execute(store).await
 }
 
 /// Lists up to 1,000 registered servers by name.
 pub(crate) async fn servers(store: &Store) -> Result<Vec<(String, Applied)>, StoreError> {
-    let rows: Vec<(String, String)> = match &reserved(store) {
-        Backend::Sqlite(sqlite) => {
-            let now = [store.clock().now().as_micros()];
-            let read = move |connection: &Connection| {
-                rows(connection, include_str!("backend/sqlite/servers.sql"), now)
-            };
-            sqlite.read("guard_servers", read).await?
-        }
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_as(include_str!("backend/postgres/servers.sql"));
-            postgres
-                .timed("guard_servers", read.fetch_all(postgres.pool()))
-                .await?
-        }
-    };
-    let server = |(name, applied): (String, String)| {
-        (name, serde_json::from_str(&applied).unwrap_or_default())
-    };
-    Ok(rows.into_iter().map(server).collect())
+    let sql = "SELECT name, applied FROM stanchion_guard.servers WHERE expires_at > now() ORDER BY name LIMIT 1000";
+    let servers = query("guard_servers", sql).read(store, |row| {
+        let applied = serde_json::from_str(&row.get::<String>("applied")?);
+        Ok((row.get("name")?, applied.unwrap_or_default()))
+    });
+    servers.await
 }
 
 pub(crate) fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("all keys are strings")
 }
 
-fn rows<T>(
-    connection: &Connection,
-    sql: &str,
-    values: impl rusqlite::Params,
-) -> Result<Vec<T>, StoreError>
-where
-    T: for<'a> TryFrom<&'a rusqlite::Row<'a>, Error = rusqlite::Error>,
-{
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(values, |row| T::try_from(row))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+#[cfg(test)]
+mod tests {
+    use stanchion_store::query::{for_postgres, for_sqlite};
+    use stanchion_testkit::{Plan, Postgres, SqliteFile};
+
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
+    async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
+        let database = Postgres::shared().await.empty_database().await;
+        let store = Store::connect(database.url()).await.unwrap();
+        store.prepare(MIGRATIONS, true).await.unwrap();
+        let fill = "INSERT INTO stanchion_guard.entries \
+            SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
+        database.psql(fill).await;
+        for sql in [CURRENT, HISTORY] {
+            let plan = database.plan(&for_postgres(sql), Plan::Generic).await;
+            assert!(
+                plan.contains("Index") && !plan.contains("Seq Scan"),
+                "{plan}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
+        let file = SqliteFile::temporary();
+        file.execute(MIGRATIONS.sqlite[0].sql);
+        for sql in [CURRENT, HISTORY] {
+            let plan = file.plan(&for_sqlite(sql));
+            assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");
+        }
+    }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
+use stanchion_store::query::Query;
 use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
 use crate::Incident;
@@ -26,6 +27,8 @@ pub const MIGRATIONS: Migrations = Migrations {
 
 /// Topic of incidents in the change feed. Their states are `opened` and `resolved`.
 pub const TOPIC: &str = "incident";
+
+const LIST: &str = "SELECT id, incident FROM stanchion_incident.incidents WHERE id <= $1 ORDER BY id DESC LIMIT $2";
 
 /// Creates or replaces an incident, announces its start and its end once, and deletes incidents that are older than the newest 1,000.
 ///
@@ -97,31 +100,12 @@ pub async fn list(
     newest: Uuid,
     limit: u32,
 ) -> Result<Vec<(Uuid, Option<Incident>)>, StoreError> {
-    let rows: Vec<(Uuid, String)> = match store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let read = move |connection: &Connection| -> Result<_, StoreError> {
-                let mut statement =
-                    connection.prepare_cached(include_str!("backend/sqlite/list.sql"))?;
-                let rows = statement.query_map((newest.as_bytes(), limit), |row| {
-                    Ok((Uuid::from_bytes(row.get(0)?), row.get(1)?))
-                })?;
-                Ok(rows.collect::<Result<_, _>>()?)
-            };
-            sqlite.read("incident_list", read).await?
-        }
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_as(include_str!("backend/postgres/list.sql"))
-                .bind(newest)
-                .bind(i64::from(limit));
-            postgres
-                .timed("incident_list", read.fetch_all(postgres.pool()))
-                .await?
-        }
-    };
-    Ok(rows
-        .into_iter()
-        .map(|(id, json)| (id, serde_json::from_str(&json).ok()))
-        .collect())
+    let list = Query::new("incident_list", LIST).bind(newest);
+    let list = list.bind(i64::from(limit)).read(store, |row| {
+        let incident = serde_json::from_str(&row.get::<String>("incident")?);
+        Ok((row.get("id")?, incident.ok()))
+    });
+    list.await
 }
 
 /// Acquires or extends the lease for automatic mitigations. Returns a fence that is greater than all earlier ones; `None` if another
@@ -134,31 +118,43 @@ pub async fn acquire(
     holder: &str,
     lifetime: Duration,
 ) -> Result<Option<i64>, StoreError> {
-    // An exhausted pool can be the reason for the mitigation.
-    match &store.backend().reserved(Reserved::Feed) {
-        Backend::Sqlite(sqlite) => {
-            let now = store.clock().now();
-            let row = (
-                holder.to_owned(),
-                now.saturating_add(lifetime).as_micros(),
-                now.as_micros(),
-            );
-            let acquire = move |connection: &Connection| -> Result<_, StoreError> {
-                Ok(connection
-                    .query_row(include_str!("backend/sqlite/acquire.sql"), row, |row| {
-                        row.get(0)
-                    })
-                    .optional()?)
-            };
-            sqlite.write_unhinted("incident_lease", acquire).await
-        }
-        Backend::Postgres(postgres) => {
-            let acquire = sqlx::query_scalar(include_str!("backend/postgres/acquire.sql"))
-                .bind(holder)
-                .bind(lifetime.as_secs_f64());
-            Ok(postgres
-                .timed("incident_lease", acquire.fetch_optional(postgres.pool()))
-                .await?)
-        }
+    let sql = "INSERT INTO stanchion_incident.lease AS lease (id, holder, fence, expires_at) VALUES (1, $1, 1, now() + $2)
+        ON CONFLICT (id) DO UPDATE SET holder = $1, fence = lease.fence + 1, expires_at = excluded.expires_at
+        WHERE lease.holder = $1 OR lease.expires_at <= now()
+        RETURNING fence";
+    let acquire = Query::new("incident_lease", sql)
+        .bind(holder.to_owned())
+        .bind_duration(lifetime)
+        // An exhausted pool can be the reason for the mitigation.
+        .reserved(Reserved::Feed);
+    Ok(acquire.write(store, |row| row.get("fence")).await?.pop())
+}
+
+#[cfg(test)]
+mod tests {
+    use stanchion_store::query::{for_postgres, for_sqlite};
+    use stanchion_testkit::{Plan, Postgres, SqliteFile};
+
+    use super::*;
+
+    #[test]
+    fn incidents_are_listed_by_an_index_on_sqlite() {
+        let file = SqliteFile::temporary();
+        file.execute(MIGRATIONS.sqlite[0].sql);
+        let plan = file.plan(&for_sqlite(LIST));
+        assert!(plan.starts_with("SEARCH"), "{plan}");
+    }
+
+    #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
+    async fn incidents_are_listed_by_an_index_on_postgres() {
+        let database = Postgres::shared().await.empty_database().await;
+        let store = Store::connect(database.url()).await.unwrap();
+        store.prepare(MIGRATIONS, true).await.unwrap();
+        let fill = "INSERT INTO stanchion_incident.incidents (id, incident, announced) \
+            SELECT gen_random_uuid(), '{}', 1 FROM generate_series(1, 1000); ANALYZE";
+        database.psql(fill).await;
+        let plan = database.plan(&for_postgres(LIST), Plan::Generic).await;
+        assert!(plan.contains("Index"), "{plan}");
     }
 }

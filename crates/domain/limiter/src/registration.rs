@@ -4,9 +4,9 @@ use std::num::NonZeroU16;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use rusqlite::Connection;
 use stanchion_kernel::Uuid;
-use stanchion_store::{Backend, Store, StoreError};
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreError};
 
 use crate::ServerCount;
 
@@ -14,14 +14,6 @@ use crate::ServerCount;
 pub const RENEW_EVERY: Duration = Duration::from_secs(10);
 /// Age at which a registration expires, by the database's clock. A crashed server is counted for as long.
 const EXPIRY: Duration = Duration::from_secs(30);
-
-const RENEW_POSTGRES: &str = include_str!("registration/renew_postgres.sql");
-const COUNT_POSTGRES: &str = include_str!("registration/count_postgres.sql");
-const END_POSTGRES: &str = include_str!("registration/end_postgres.sql");
-const EXPIRE_SQLITE: &str = include_str!("registration/expire_sqlite.sql");
-const RENEW_SQLITE: &str = include_str!("registration/renew_sqlite.sql");
-const COUNT_SQLITE: &str = include_str!("registration/count_sqlite.sql");
-const END_SQLITE: &str = include_str!("registration/end_sqlite.sql");
 
 /// Registration of one server. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -74,27 +66,18 @@ impl Registration {
     /// # Errors
     /// Those of the database. The last count remains.
     pub async fn renew(&self) -> Result<NonZeroU16, StoreError> {
-        let expiry_us = i64::try_from(EXPIRY.as_micros()).unwrap_or(i64::MAX);
-        let others: i64 = match self.store.backend() {
-            Backend::Postgres(postgres) => {
-                let renew = sqlx::query_scalar(RENEW_POSTGRES)
-                    .bind(self.id)
-                    .bind(expiry_us);
-                let renew = renew.fetch_one(postgres.pool());
-                postgres.timed("limit_servers", renew).await?
-            }
-            Backend::Sqlite(sqlite) => {
-                let (id, now_us) = (*self.id.as_bytes(), self.store.clock().now().as_micros());
-                let renew = move |connection: &Connection| -> Result<i64, StoreError> {
-                    connection.execute(EXPIRE_SQLITE, [now_us - expiry_us])?;
-                    connection.execute(RENEW_SQLITE, (id, now_us))?;
-                    Ok(connection.query_row(COUNT_SQLITE, [id], |row| row.get(0))?)
-                };
-                sqlite.write_unhinted("limit_servers", renew).await?
-            }
-        };
-        let others = u16::try_from(others).unwrap_or(u16::MAX);
-        let servers = NonZeroU16::MIN.saturating_add(others);
+        let renew = "INSERT INTO stanchion_limiter.servers (id, seen_at) VALUES ($1, now())
+            ON CONFLICT (id) DO UPDATE SET seen_at = excluded.seen_at";
+        let renew = Query::new("limit_servers", renew).bind(self.id);
+        renew.execute(&self.store).await?;
+        // Rows that another client has locked are skipped, because they must not delay the renewal.
+        let expire = "DELETE FROM stanchion_limiter.servers WHERE id IN (
+            SELECT id FROM stanchion_limiter.servers WHERE seen_at < now() - $1
+            FOR UPDATE SKIP LOCKED --? postgres
+        )";
+        let expire = Query::new("limit_servers_expire", expire).bind_duration(EXPIRY);
+        expire.execute(&self.store).await?;
+        let servers = self.count_servers().await?;
         let mut renewals = self.renewals.lock().unwrap_or_else(PoisonError::into_inner);
         if renewals.add(self.store.clock().monotonic()) || servers > self.count.get() {
             self.count.set(servers);
@@ -107,27 +90,20 @@ impl Registration {
     /// # Errors
     /// Those of the database. The last count remains.
     pub async fn count_new_servers(&self) -> Result<(), StoreError> {
-        let others: i64 = match self.store.backend() {
-            Backend::Postgres(postgres) => {
-                let expiry_us = i64::try_from(EXPIRY.as_micros()).unwrap_or(i64::MAX);
-                let count = sqlx::query_scalar(COUNT_POSTGRES)
-                    .bind(self.id)
-                    .bind(expiry_us);
-                postgres
-                    .timed("limit_servers_count", count.fetch_one(postgres.pool()))
-                    .await?
-            }
-            Backend::Sqlite(sqlite) => {
-                let id = *self.id.as_bytes();
-                let count = move |connection: &Connection| -> Result<i64, StoreError> {
-                    Ok(connection.query_row(COUNT_SQLITE, [id], |row| row.get(0))?)
-                };
-                sqlite.read("limit_servers_count", count).await?
-            }
-        };
-        let servers = NonZeroU16::MIN.saturating_add(u16::try_from(others).unwrap_or(u16::MAX));
+        let servers = self.count_servers().await?;
         self.count.set(servers.max(self.count.get()));
         Ok(())
+    }
+
+    /// Counts the other registered servers and this one.
+    async fn count_servers(&self) -> Result<NonZeroU16, StoreError> {
+        let sql = "SELECT count(*) AS others FROM stanchion_limiter.servers WHERE id <> $1 AND seen_at >= now() - $2";
+        let count = Query::new("limit_servers_count", sql)
+            .bind(self.id)
+            .bind_duration(EXPIRY)
+            .read(&self.store, |row| row.get::<i64>("others"));
+        let others = count.await?.pop().unwrap_or_default();
+        Ok(NonZeroU16::MIN.saturating_add(u16::try_from(others).unwrap_or(u16::MAX)))
     }
 
     /// Ends the registration, so that other servers stop counting this one.
@@ -135,22 +111,9 @@ impl Registration {
     /// # Errors
     /// Those of the database. The registration expires then.
     pub async fn end(&self) -> Result<(), StoreError> {
-        match self.store.backend() {
-            Backend::Postgres(postgres) => {
-                let end = sqlx::query(END_POSTGRES).bind(self.id);
-                let end = end.execute(postgres.pool());
-                postgres.timed("limit_servers_end", end).await?;
-            }
-            Backend::Sqlite(sqlite) => {
-                let id = *self.id.as_bytes();
-                let end = move |connection: &Connection| -> Result<(), StoreError> {
-                    connection.execute(END_SQLITE, [id])?;
-                    Ok(())
-                };
-                sqlite.write_unhinted("limit_servers_end", end).await?;
-            }
-        }
-        Ok(())
+        let sql = "DELETE FROM stanchion_limiter.servers WHERE id = $1";
+        let end = Query::new("limit_servers_end", sql).bind(self.id);
+        end.execute(&self.store).await
     }
 }
 

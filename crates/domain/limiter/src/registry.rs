@@ -6,9 +6,7 @@
 mod change;
 mod history;
 mod overrides;
-mod postgres;
 mod row;
-mod sqlite;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -17,9 +15,12 @@ use std::sync::Arc;
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{Consumer, Follower, Page, Start};
-use stanchion_store::{Backend, Migration, Migrations, Store, StoreError};
+use stanchion_store::query::Query;
+use stanchion_store::{Migration, Migrations, Store, StoreError};
 use tokio::sync::Mutex;
 
+use self::change::LimitChange;
+use self::row::{skip_invalid, stored};
 use crate::{Limit, LimitName, Limiter};
 
 pub use overrides::{MAX_OVERRIDES, Override};
@@ -28,6 +29,9 @@ pub use overrides::{MAX_OVERRIDES, Override};
 pub const TOPIC: &str = "limit";
 /// Largest number of stored limits.
 pub const MAX_STORED: usize = 1_000;
+
+const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, version, updated_at
+    FROM stanchion_limiter.limits WHERE name = $1";
 
 /// The tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -156,10 +160,11 @@ impl Registry {
     /// # Errors
     /// Those of the database.
     pub async fn list(&self) -> Result<Vec<Stored>, StoreError> {
-        match self.0.store.backend() {
-            Backend::Sqlite(sqlite) => sqlite::list(sqlite).await,
-            Backend::Postgres(postgres) => postgres::list(postgres).await,
-        }
+        let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, version, updated_at
+            FROM stanchion_limiter.limits ORDER BY name";
+        let list =
+            Query::new("limit_list", sql).read(&self.0.store, |row| skip_invalid(stored(row)));
+        Ok(list.await?.into_iter().flatten().collect())
     }
 
     /// Finds a stored limit.
@@ -167,10 +172,8 @@ impl Registry {
     /// # Errors
     /// Those of the database.
     pub async fn get(&self, name: &LimitName) -> Result<Option<Stored>, StoreError> {
-        match self.0.store.backend() {
-            Backend::Sqlite(sqlite) => sqlite::get(sqlite, name).await,
-            Backend::Postgres(postgres) => postgres::get(postgres, name).await,
-        }
+        let find = Query::new("limit_find", FIND).bind(name.to_string());
+        Ok(find.read(&self.0.store, stored).await?.pop())
     }
 
     /// Creates or replaces a limit, and returns whether it is new. It takes effect here immediately, and on other servers when they
@@ -186,14 +189,8 @@ impl Registry {
         if self.is_fixed(limit.name()) {
             return Err(RegistryError::Fixed);
         }
-        let store = &self.0.store;
-        let put = match store.backend() {
-            Backend::Sqlite(sqlite) => {
-                sqlite::put(sqlite, store.clock().now(), limit, precondition.clone()).await?
-            }
-            Backend::Postgres(postgres) => postgres::put(postgres, &limit, precondition).await?,
-        };
-        store.hint();
+        let change = LimitChange::begin(&self.0.store, limit.name()).await?;
+        let put = change.put(&limit, precondition).await?;
         self.reload_soon().await;
         Ok(put)
     }
@@ -210,15 +207,8 @@ impl Registry {
         if self.is_fixed(name) {
             return Err(RegistryError::Fixed);
         }
-        let store = &self.0.store;
-        let version = match store.backend() {
-            Backend::Sqlite(sqlite) => {
-                let (name, precondition) = (name.clone(), precondition.clone());
-                sqlite::delete(sqlite, store.clock().now(), name, precondition).await?
-            }
-            Backend::Postgres(postgres) => postgres::delete(postgres, name, precondition).await?,
-        };
-        store.hint();
+        let change = LimitChange::begin(&self.0.store, name).await?;
+        let version = change.delete(precondition).await?;
         self.reload_soon().await;
         Ok(version)
     }

@@ -1,29 +1,14 @@
 //! The time of the last backup. It is in the database, because the servers that export it share nothing else with a backup.
 
-use rusqlite::Connection;
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Backend, Store, StoreError};
-
-const LAST_SQLITE: &str = include_str!("last_sqlite.sql");
-const LAST_POSTGRES: &str = include_str!("last_postgres.sql");
-const RECORD_SQLITE: &str = include_str!("record_sqlite.sql");
-const RECORD_POSTGRES: &str = include_str!("record_postgres.sql");
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreError};
 
 /// Reads the time of the newest backup; the Unix epoch if there is none.
 pub(crate) async fn read(store: &Store) -> Result<Timestamp, StoreError> {
-    let micros = match store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let read = |connection: &Connection| -> Result<i64, StoreError> {
-                Ok(connection.query_row(LAST_SQLITE, [], |row| row.get(0))?)
-            };
-            sqlite.read("last_backup", read).await?
-        }
-        Backend::Postgres(postgres) => {
-            let read = sqlx::query_scalar(LAST_POSTGRES).fetch_one(postgres.pool());
-            postgres.timed("last_backup", read).await?
-        }
-    };
-    Ok(Timestamp::from_micros(micros))
+    let sql = "SELECT created_at_us FROM stanchion_server.last_backup WHERE id = 1";
+    let read = Query::new("last_backup", sql).read(store, |row| row.get("created_at_us"));
+    Ok(Timestamp::from_micros(read.await?.pop().unwrap_or(0)))
 }
 
 /// Stores the time of a backup, unless a newer one is known.
@@ -34,17 +19,10 @@ pub(crate) async fn record(store: &Store, created_at: Timestamp) -> Result<(), S
     }
     // A time in the future would silence the alert.
     let micros = created_at.min(store.clock().now()).as_micros();
-    match store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let write = move |connection: &Connection| -> Result<usize, StoreError> {
-                Ok(connection.execute(RECORD_SQLITE, [micros])?)
-            };
-            sqlite.write_unhinted("last_backup", write).await.map(drop)
-        }
-        Backend::Postgres(postgres) => {
-            let write = sqlx::query(RECORD_POSTGRES).bind(micros);
-            let written = write.execute(postgres.pool()).await;
-            written.map(drop).map_err(StoreError::of_commit)
-        }
-    }
+    let sql = "INSERT INTO stanchion_server.last_backup AS last (id, created_at_us) VALUES (1, $1)
+        ON CONFLICT (id) DO UPDATE SET created_at_us = $1 WHERE last.created_at_us < $1";
+    Query::new("last_backup", sql)
+        .bind(micros)
+        .execute(store)
+        .await
 }

@@ -119,7 +119,7 @@ async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
         .path()
         .join("stanchion-data/search/index-1/.managed.new");
     succeed(Process::new("mkfifo").arg(list_of_files)).await;
-    // The follower queues the product, and then fails to read its new category before the commit.
+    // The indexer queues the product, and then fails to read its new category before the commit.
     let change = "BEGIN IMMEDIATE;
         UPDATE stanchion_catalog_products SET category = 'new';
         INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)
@@ -128,7 +128,7 @@ async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
         COMMIT";
     site.connect().execute_batch(change).expect("a change");
     server
-        .logs("cannot read the products for the search index")
+        .logs("no such table: stanchion_catalog_categories")
         .await;
     server.stop().await;
 }

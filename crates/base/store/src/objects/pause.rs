@@ -2,17 +2,10 @@
 
 use std::time::Duration;
 
-use rusqlite::Connection;
 use stanchion_kernel::{Ids, Uuid};
 
-use crate::{Backend, Store, StoreError};
-
-const PAUSE_SQLITE: &str = include_str!("pause_sqlite.sql");
-const PAUSE_POSTGRES: &str = include_str!("pause_postgres.sql");
-const EXTEND_SQLITE: &str = include_str!("extend_pause_sqlite.sql");
-const EXTEND_POSTGRES: &str = include_str!("extend_pause_postgres.sql");
-const END_SQLITE: &str = include_str!("end_pause_sqlite.sql");
-const END_POSTGRES: &str = include_str!("end_pause_postgres.sql");
+use crate::query::Query;
+use crate::{Store, StoreError};
 
 /// Time after which a pause ends if it is not extended.
 const DURATION: Duration = Duration::from_mins(10);
@@ -36,7 +29,9 @@ impl Pause {
             store: store.clone(),
             id: ids.next(),
         };
-        pause.write((PAUSE_SQLITE, PAUSE_POSTGRES)).await?;
+        let sql =
+            "INSERT INTO stanchion_store.collection_pauses (id, ends_at) VALUES ($1, now() + $2)";
+        pause.query(sql).execute(store).await?;
         Ok(pause)
     }
 
@@ -57,7 +52,9 @@ impl Pause {
     /// # Errors
     /// Errors of the database.
     pub async fn extend(&self) -> Result<bool, StoreError> {
-        Ok(self.write((EXTEND_SQLITE, EXTEND_POSTGRES)).await? > 0)
+        let sql = "UPDATE stanchion_store.collection_pauses SET ends_at = now() + $2 WHERE id = $1 AND ends_at > now() RETURNING id";
+        let extended = self.query(sql).write(&self.store, |_| Ok(()));
+        Ok(!extended.await?.is_empty())
     }
 
     /// Ends the pause, and deletes those of killed processes.
@@ -65,41 +62,14 @@ impl Pause {
     /// # Errors
     /// Errors of the database.
     pub async fn end(self) -> Result<(), StoreError> {
-        self.write((END_SQLITE, END_POSTGRES)).await.map(drop)
+        let sql = "DELETE FROM stanchion_store.collection_pauses WHERE id = $1 OR ends_at <= now()";
+        let end = Query::new("collection_pause", sql).bind(self.id);
+        end.execute(&self.store).await
     }
 
-    async fn write(
-        &self,
-        (on_sqlite, on_postgres): (&'static str, &'static str),
-    ) -> Result<u64, StoreError> {
-        match self.store.backend() {
-            Backend::Sqlite(sqlite) => {
-                let (id, now) = (self.id, self.store.clock().now());
-                let times = (now.as_micros(), now.saturating_add(DURATION).as_micros());
-                let write = move |connection: &Connection| -> Result<u64, StoreError> {
-                    let mut statement = connection.prepare_cached(on_sqlite)?;
-                    let values: [&dyn rusqlite::ToSql; 3] = [id.as_bytes(), &times.0, &times.1];
-                    // Each statement uses some of the values.
-                    for (index, value) in
-                        values.iter().take(statement.parameter_count()).enumerate()
-                    {
-                        statement.raw_bind_parameter(index + 1, value)?;
-                    }
-                    Ok(statement.raw_execute()? as u64)
-                };
-                sqlite.write_unhinted("collection_pause", write).await
-            }
-            Backend::Postgres(postgres) => {
-                let mut write = sqlx::query(on_postgres).bind(self.id);
-                if on_postgres != END_POSTGRES {
-                    write = write.bind(DURATION.as_secs_f64());
-                }
-                let write = async { Ok(write.execute(postgres.pool()).await?) };
-                let written: Result<_, StoreError> =
-                    postgres.timed_commit("collection_pause", write).await;
-                Ok(written?.rows_affected())
-            }
-        }
+    fn query(&self, sql: &'static str) -> Query {
+        let query = Query::new("collection_pause", sql);
+        query.bind(self.id).bind_duration(DURATION)
     }
 }
 
@@ -108,26 +78,14 @@ mod tests {
     use stanchion_testkit::Postgres;
 
     use super::*;
+    use crate::MIGRATIONS;
     use crate::objects::{Collected, Objects};
-    use crate::{MIGRATIONS, TxKind};
 
     /// Lets all pauses expire, as after a killed backup.
     async fn expire(store: &Store) {
-        let mut tx = store.begin().await.unwrap();
-        match tx.kind() {
-            TxKind::Sqlite(tx, _) => {
-                let expire = "UPDATE stanchion_store_collection_pauses SET ends_at_us = 0";
-                let step = |connection: &Connection| -> Result<usize, StoreError> {
-                    Ok(connection.execute(expire, [])?)
-                };
-                assert_eq!(tx.run(step).await.unwrap(), 1);
-            }
-            TxKind::Postgres(tx) => {
-                let expire = "UPDATE stanchion_store.collection_pauses SET ends_at = now()";
-                sqlx::query(expire).execute(&mut **tx).await.unwrap();
-            }
-        }
-        tx.commit().await.unwrap();
+        let expire = "UPDATE stanchion_store.collection_pauses SET ends_at = now() RETURNING id";
+        let expired = Query::new("expire", expire).write(store, |_| Ok(()));
+        assert_eq!(expired.await.unwrap().len(), 1);
     }
 
     async fn objects_are_kept_until_a_pause_ends_or_expires(url: &str) {

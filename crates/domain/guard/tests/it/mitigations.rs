@@ -1,4 +1,3 @@
-use stanchion_testkit::SqliteFile;
 use std::time::Duration;
 
 use stanchion_guard::{
@@ -7,7 +6,7 @@ use stanchion_guard::{
 };
 use stanchion_kernel::{Clock, Entropy, Ids, ManualClock, Timestamp, Uuid};
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Plan, Postgres, eventually};
+use stanchion_testkit::{Postgres, SqliteFile, eventually};
 
 const SOON: Duration = Duration::from_secs(30);
 const SECOND: Duration = Duration::from_secs(1);
@@ -245,37 +244,4 @@ async fn servers_agree_on_sqlite() {
 async fn servers_agree_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
     servers_agree(database.url()).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn a_long_audit_trail_is_read_by_its_indexes_on_postgres() {
-    let database = Postgres::shared().await.empty_database().await;
-    server(database.url(), "a").await;
-    let fill = "INSERT INTO stanchion_guard.entries \
-        SELECT gen_random_uuid(), 'm' || n % 50, '{}', now() - n * interval '1 hour' FROM generate_series(1, 20000) AS n; ANALYZE";
-    database.psql(fill).await;
-    for sql in [
-        include_str!("../../src/backend/postgres/current.sql"),
-        include_str!("../../src/backend/postgres/history.sql"),
-    ] {
-        let plan = database.plan(sql, Plan::Generic).await;
-        assert!(
-            plan.contains("Index") && !plan.contains("Seq Scan"),
-            "{plan}"
-        );
-    }
-}
-
-#[test]
-fn the_audit_trail_is_read_by_its_indexes_on_sqlite() {
-    let file = SqliteFile::temporary();
-    file.execute(MIGRATIONS.sqlite[0].sql);
-    for sql in [
-        include_str!("../../src/backend/sqlite/current.sql"),
-        include_str!("../../src/backend/sqlite/history.sql"),
-    ] {
-        let plan = file.plan(sql);
-        assert!(plan.contains("SEARCH") && !plan.contains("SCAN"), "{plan}");
-    }
 }

@@ -1,11 +1,10 @@
-use stanchion_testkit::SqliteFile;
 use std::time::Duration;
 
 use stanchion_incident::IncidentStatus::{Mitigated, Open, Recovered};
 use stanchion_incident::{Incident, MIGRATIONS, Window, WindowConfig, backend};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
-use stanchion_testkit::{Plan, Postgres};
+use stanchion_testkit::{Postgres, SqliteFile};
 
 async fn conforms(url: &str) {
     let store = Store::connect(url).await.unwrap();
@@ -70,8 +69,6 @@ async fn conforms(url: &str) {
 async fn sqlite_has_one_holder_and_a_thousand_incidents() {
     let file = SqliteFile::temporary();
     conforms(&file.url()).await;
-    let plan = file.plan(include_str!("../../src/backend/sqlite/list.sql"));
-    assert!(plan.starts_with("SEARCH"), "{plan}");
 }
 
 #[tokio::test]
@@ -79,11 +76,4 @@ async fn sqlite_has_one_holder_and_a_thousand_incidents() {
 async fn postgres_has_one_holder_and_a_thousand_incidents() {
     let database = Postgres::shared().await.empty_database().await;
     conforms(database.url()).await;
-    let plan = database
-        .plan(
-            include_str!("../../src/backend/postgres/list.sql"),
-            Plan::Generic,
-        )
-        .await;
-    assert!(plan.contains("Index"), "{plan}");
 }

@@ -1,46 +1,152 @@
-//! Rules for changes of stored limits.
+//! Changes of stored limits. Each one locks the row of the revision first, so they happen one after another.
 
-use stanchion_store::feed::{Change, Kind};
+use stanchion_store::feed::{Change, Kind, append};
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreError, Tx};
 
-use super::{MAX_STORED, Precondition, RegistryError, TOPIC};
-use crate::LimitName;
+use super::row::{LimitRow, stored};
+use super::{MAX_OVERRIDES, MAX_STORED, Precondition, RegistryError, Stored, TOPIC};
+use crate::{Limit, LimitName};
 
-/// Checks whether a limit may be stored. `current` is its present version, `count` the number of stored limits.
-pub(super) fn may_put(
-    precondition: &Precondition,
+pub(super) const NEXT_VERSION: &str =
+    "UPDATE stanchion_limiter.revision SET version = version + 1 WHERE id = 1 RETURNING version";
+pub(super) const VERSION: &str = "SELECT version FROM stanchion_limiter.limits WHERE name = $1";
+pub(super) const DELETE: [&str; 3] = [
+    "DELETE FROM stanchion_limiter.limits WHERE name = $1",
+    "DELETE FROM stanchion_limiter.histories WHERE name = $1",
+    "DELETE FROM stanchion_limiter.overrides WHERE name = $1",
+];
+pub(super) const DELETE_OVERRIDE: &str =
+    "DELETE FROM stanchion_limiter.overrides WHERE name = $1 AND key = $2 RETURNING key";
+
+/// A change of one limit in progress. It is rolled back unless one of its methods succeeds.
+pub(super) struct LimitChange {
+    tx: Tx,
+    name: String,
+    /// Version of this change.
+    version: i64,
+    /// Version of the limit before it; `None` if the limit is not stored.
     current: Option<i64>,
-    count: i64,
-) -> Result<(), RegistryError> {
-    if !precondition.allows(current) {
-        return Err(RegistryError::Conflict { current });
-    }
-    let is_full = usize::try_from(count).is_ok_and(|count| count >= MAX_STORED);
-    if current.is_none() && is_full {
-        return Err(RegistryError::Full);
-    }
-    Ok(())
 }
 
-/// Checks whether a limit with the version `current` may be deleted.
-pub(super) fn may_delete(
-    precondition: &Precondition,
-    current: Option<i64>,
-) -> Result<(), RegistryError> {
-    match current {
-        Some(_) if precondition.allows(current) => Ok(()),
-        Some(_) => Err(RegistryError::Conflict { current }),
-        None if *precondition == Precondition::None => Err(RegistryError::NotFound),
-        None => Err(RegistryError::Conflict { current }),
+impl LimitChange {
+    /// Waits for other changes to finish.
+    pub(super) async fn begin(store: &Store, name: &LimitName) -> Result<Self, StoreError> {
+        let (mut tx, name) = (store.begin().await?, name.to_string());
+        let next = Query::new("limit_next_version", NEXT_VERSION);
+        let version = only(next.run_in(&mut tx, |row| row.get("version")).await?)?;
+        let find = Query::new("limit_version", VERSION).bind(name.clone());
+        let current = find.run_in(&mut tx, |row| row.get("version")).await?.pop();
+        Ok(Self {
+            tx,
+            name,
+            version,
+            current,
+        })
+    }
+
+    /// Stores the limit, and returns whether it is new.
+    pub(super) async fn put(
+        mut self,
+        limit: &Limit,
+        precondition: &Precondition,
+    ) -> Result<(Stored, bool), RegistryError> {
+        let (current, is_new) = (self.current, self.current.is_none());
+        if !precondition.allows(current) {
+            return Err(RegistryError::Conflict { current });
+        }
+        if is_new && self.count().await? >= MAX_STORED as i64 {
+            return Err(RegistryError::Full);
+        }
+        let row = LimitRow::of(limit)?;
+        let put = self
+            .query("limit_put", include_str!("put.sql"))
+            .bind(row.tokens)
+            .bind(row.period_us)
+            .bind(row.burst)
+            .bind(row.fallback)
+            .bind(row.servers)
+            .bind(row.shadow)
+            .bind(row.parts)
+            .bind(row.initial)
+            .bind(self.version);
+        let stored = only(put.run_in(&mut self.tx, stored).await?)?;
+        let kind = if is_new { Kind::Created } else { Kind::Updated };
+        self.commit(kind).await?;
+        Ok((stored, is_new))
+    }
+
+    /// Deletes the limit with its history and overrides, and returns the version of the change.
+    pub(super) async fn delete(
+        mut self,
+        precondition: &Precondition,
+    ) -> Result<i64, RegistryError> {
+        match self.current {
+            current if !precondition.allows(current) => {
+                return Err(RegistryError::Conflict { current });
+            }
+            None => return Err(RegistryError::NotFound),
+            Some(_) => {}
+        }
+        for sql in DELETE {
+            let delete = self.query("limit_delete", sql);
+            delete.run_in(&mut self.tx, |_| Ok(())).await?;
+        }
+        Ok(self.commit(Kind::Deleted).await?)
+    }
+
+    /// Gives a key the rate and burst of `by`, or removes its override. A fixed limit has no row, but can have overrides.
+    pub(super) async fn set_override(
+        mut self,
+        key: &str,
+        by: Option<LimitRow>,
+        is_fixed: bool,
+    ) -> Result<(), RegistryError> {
+        let of_key = |sql| self.query("limit_set_override", sql).bind(key.to_owned());
+        let (query, error_if_unchanged) = match by {
+            None => (of_key(DELETE_OVERRIDE), RegistryError::NotFound),
+            Some(_) if self.current.is_none() && !is_fixed => return Err(RegistryError::NotFound),
+            Some(row) => {
+                let numbers = [row.tokens, row.period_us, row.burst, MAX_OVERRIDES];
+                let put = of_key(include_str!("put_override.sql"));
+                let put = numbers.into_iter().fold(put, Query::bind);
+                (put, RegistryError::TooManyOverrides)
+            }
+        };
+        if query.run_in(&mut self.tx, |_| Ok(())).await?.is_empty() {
+            return Err(error_if_unchanged);
+        }
+        self.commit(Kind::Updated).await?;
+        Ok(())
+    }
+
+    async fn count(&mut self) -> Result<i64, StoreError> {
+        let sql = "SELECT count(*) AS limits FROM stanchion_limiter.limits";
+        let count = Query::new("limit_count", sql).run_in(&mut self.tx, |row| row.get("limits"));
+        only(count.await?)
+    }
+
+    /// Creates a query whose `$1` is the name of the limit.
+    fn query(&self, name: &'static str, sql: &'static str) -> Query {
+        Query::new(name, sql).bind(self.name.clone())
+    }
+
+    /// Commits the change with its entry on the change feed, and returns its version.
+    async fn commit(mut self, kind: Kind) -> Result<i64, StoreError> {
+        let change = Change {
+            topic: TOPIC.into(),
+            key: self.name,
+            version: self.version,
+            kind,
+            state: None,
+        };
+        append(&mut self.tx, vec![change]).await?;
+        self.tx.commit().await?;
+        Ok(self.version)
     }
 }
 
-/// Entry on the change feed.
-pub(super) fn change(name: &LimitName, version: i64, kind: Kind) -> Change {
-    Change {
-        topic: TOPIC.into(),
-        key: name.to_string(),
-        version,
-        kind,
-        state: None,
-    }
+fn only<T>(mut rows: Vec<T>) -> Result<T, StoreError> {
+    let missing = || StoreError::Corrupt("a row of the rate limits is missing".to_owned());
+    rows.pop().ok_or_else(missing)
 }

@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Backend, Store, StoreError};
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreError};
 
-use super::{postgres, sqlite};
 use crate::{Limit, LimitHistory};
 
 /// Records new and changed limits, and returns all with their histories. Each limit comes with the start of its version.
@@ -13,11 +13,10 @@ pub(super) async fn attach(
     store: &Store,
     limits: Vec<(Limit, Timestamp)>,
 ) -> Result<Vec<Limit>, StoreError> {
-    let known = match store.backend() {
-        Backend::Sqlite(sqlite) => sqlite::histories(sqlite).await?,
-        Backend::Postgres(postgres) => postgres::histories(postgres).await?,
-    };
-    let mut known: HashMap<_, _> = known.into_iter().collect();
+    let list = "SELECT name, history FROM stanchion_limiter.histories";
+    let known = Query::new("limit_histories", list)
+        .read(store, |row| Ok((row.get("name")?, row.get("history")?)));
+    let mut known: HashMap<String, String> = known.await?.into_iter().collect();
     let mut attached = Vec::with_capacity(limits.len());
     for (limit, since) in limits {
         let name = limit.name().to_string();
@@ -29,20 +28,30 @@ pub(super) async fn attach(
             None => Some(LimitHistory::new(since, limit.shape())),
         };
         if let Some(new) = new.map(|new| new.to_string()) {
-            let old = text.clone();
-            let recorded = match store.backend() {
-                Backend::Sqlite(sqlite) => sqlite::put_history(sqlite, name, new, old).await,
-                Backend::Postgres(postgres) => {
-                    postgres::put_history(postgres, name, new, old).await
-                }
-            };
-            match recorded {
+            match record(store, name, new, text.clone()).await {
                 // Without the version, a backend grants no additional tokens. The reload after the promotion records it.
                 Err(StoreError::ReadOnly(_)) => {}
-                recorded => text = Some(recorded?),
+                recorded => text = recorded?,
             }
         }
         attached.push(limit.with_history(text.as_deref().and_then(LimitHistory::parse)));
     }
     Ok(attached)
+}
+
+/// Replaces the history `old`, unless another server has written the row since it was read. Returns the stored history.
+async fn record(
+    store: &Store,
+    name: String,
+    new: String,
+    old: Option<String>,
+) -> Result<Option<String>, StoreError> {
+    let sql = "INSERT INTO stanchion_limiter.histories AS known (name, history) VALUES ($1, $2)
+        ON CONFLICT (name) DO UPDATE SET history = CASE WHEN known.history = $3 THEN excluded.history ELSE known.history END
+        RETURNING history";
+    let put = Query::new("limit_put_history", sql)
+        .bind(name)
+        .bind(new)
+        .bind(old);
+    Ok(put.write(store, |row| row.get("history")).await?.pop())
 }

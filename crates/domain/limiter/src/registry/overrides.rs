@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Backend, StoreError};
+use stanchion_store::StoreError;
+use stanchion_store::query::{Query, Row};
 
-use super::row::LimitRow;
-use super::{Registry, RegistryError, postgres, sqlite};
+use super::change::LimitChange;
+use super::row::{LimitRow, skip_invalid};
+use super::{Registry, RegistryError};
 use crate::limiter::Overrides;
 use crate::{Check, Limit, LimitName, Rate};
 
@@ -27,45 +29,19 @@ pub struct Override {
 }
 
 impl Override {
-    /// Converts a row.
-    pub(super) fn read(
-        name: &str,
-        key: String,
-        numbers: [i64; 3],
-        updated_at: Timestamp,
-    ) -> Result<Self, StoreError> {
+    fn from_row(row: &Row<'_>) -> Result<Self, StoreError> {
+        let (name, key): (String, String) = (row.get("name")?, row.get("key")?);
+        let numbers: [i64; 3] = [row.get("tokens")?, row.get("period_us")?, row.get("burst")?];
         let [tokens, period_us, burst] = numbers.map(|number| number.try_into().unwrap_or(0));
         let rate = Rate::new(tokens, Duration::from_micros(period_us));
         let corrupt =
             |_| StoreError::Corrupt(format!("the override of `{name}` for the key {key:?}"));
-        let limit = Limit::new(name, rate, burst).map_err(corrupt)?;
+        let limit = Limit::new(&name, rate, burst).map_err(corrupt)?;
         Ok(Self {
             limit,
             key,
-            updated_at,
+            updated_at: row.time("updated_at")?,
         })
-    }
-}
-
-/// Change of the override of one key.
-pub(super) struct OverrideChange {
-    pub(super) name: LimitName,
-    pub(super) key: String,
-    /// `None` removes the override.
-    pub(super) row: Option<LimitRow>,
-    /// Whether the configuration sets the limit, so that it has no row.
-    is_fixed: bool,
-}
-
-impl OverrideChange {
-    /// Checks the effect of the statement before its commit. `is_stored` tells whether the limit has a row.
-    pub(super) fn check(&self, is_stored: bool, has_changed: bool) -> Result<(), RegistryError> {
-        match (&self.row, has_changed) {
-            (None, false) => Err(RegistryError::NotFound),
-            (Some(_), _) if !is_stored && !self.is_fixed => Err(RegistryError::NotFound),
-            (Some(_), false) => Err(RegistryError::TooManyOverrides),
-            (_, true) => Ok(()),
-        }
     }
 }
 
@@ -75,10 +51,10 @@ impl Registry {
     /// # Errors
     /// Those of the database.
     pub async fn overrides(&self) -> Result<Vec<Override>, StoreError> {
-        match self.0.store.backend() {
-            Backend::Sqlite(sqlite) => sqlite::overrides(sqlite).await,
-            Backend::Postgres(postgres) => postgres::overrides(postgres).await,
-        }
+        let sql = "SELECT name, key, tokens, period_us, burst, updated_at FROM stanchion_limiter.overrides ORDER BY name, key";
+        let list = Query::new("limit_overrides", sql);
+        let list = list.read(&self.0.store, |row| skip_invalid(Override::from_row(row)));
+        Ok(list.await?.into_iter().flatten().collect())
     }
 
     /// Gives a key of a limit the rate and burst of `by`, or with `None` those of the limit again. The key keeps its debt, or the
@@ -92,20 +68,9 @@ impl Registry {
         key: &str,
         by: Option<&Limit>,
     ) -> Result<(), RegistryError> {
-        let change = OverrideChange {
-            name: name.clone(),
-            key: key.to_owned(),
-            row: by.map(LimitRow::of).transpose()?,
-            is_fixed: self.is_fixed(name),
-        };
-        let (store, limiter) = (&self.0.store, &self.0.limiter);
-        match store.backend() {
-            Backend::Sqlite(sqlite) => {
-                sqlite::set_override(sqlite, store.clock().now(), change).await?;
-            }
-            Backend::Postgres(postgres) => postgres::set_override(postgres, change).await?,
-        }
-        store.hint();
+        let (row, limiter) = (by.map(LimitRow::of).transpose()?, &self.0.limiter);
+        let change = LimitChange::begin(&self.0.store, name).await?;
+        change.set_override(key, row, self.is_fixed(name)).await?;
         self.reload_soon().await;
         // Otherwise the store would drop the bucket when it is full at the former rate.
         if let Some(limit) = limiter.limit(name)

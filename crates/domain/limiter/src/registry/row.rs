@@ -2,13 +2,15 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use stanchion_store::StoreError;
+use stanchion_store::query::Row;
 
+use super::Stored;
 use crate::{Fallback, Initial, Limit, Rate};
 
 /// Columns of a limit in both databases.
 #[derive(Debug)]
 pub(super) struct LimitRow {
-    pub(super) name: String,
+    name: String,
     pub(super) tokens: i64,
     pub(super) period_us: i64,
     pub(super) burst: i64,
@@ -19,18 +21,35 @@ pub(super) struct LimitRow {
     pub(super) initial: String,
 }
 
-/// Collects rows without those that were edited into an invalid state, which would otherwise keep every server from starting.
-pub(super) fn skip_invalid<T>(
-    rows: impl Iterator<Item = Result<T, StoreError>>,
-) -> Result<Vec<T>, StoreError> {
-    let is_kept = |row: &Result<T, StoreError>| match row {
+/// Converts a row of the table of limits.
+pub(super) fn stored(row: &Row<'_>) -> Result<Stored, StoreError> {
+    let columns = LimitRow {
+        name: row.get("name")?,
+        tokens: row.get("tokens")?,
+        period_us: row.get("period_us")?,
+        burst: row.get("burst")?,
+        fallback: row.get("fallback")?,
+        servers: row.get("servers")?,
+        shadow: row.get("shadow")?,
+        parts: row.get("parts")?,
+        initial: row.get("initial")?,
+    };
+    Ok(Stored {
+        limit: columns.limit()?,
+        version: row.get("version")?,
+        updated_at: row.time("updated_at")?,
+    })
+}
+
+/// Skips a row that was edited into an invalid state, which would otherwise keep every server from starting.
+pub(super) fn skip_invalid<T>(row: Result<T, StoreError>) -> Result<Option<T>, StoreError> {
+    match row {
         Err(error @ StoreError::Corrupt(_)) => {
             tracing::warn!(%error, "ignoring an invalid row of the rate limits; replace or delete it");
-            false
+            Ok(None)
         }
-        _ => true,
-    };
-    rows.filter(is_kept).collect()
+        row => row.map(Some),
+    }
 }
 
 impl LimitRow {
@@ -63,7 +82,7 @@ impl LimitRow {
 
     /// # Errors
     /// [`StoreError::Corrupt`] when the row is invalid.
-    pub(super) fn limit(&self) -> Result<Limit, StoreError> {
+    fn limit(&self) -> Result<Limit, StoreError> {
         self.read()
             .ok_or_else(|| StoreError::Corrupt(format!("the limit `{}`", self.name)))
     }

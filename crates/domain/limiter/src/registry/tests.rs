@@ -1,10 +1,12 @@
 //! Indexes that serve the statements about limits.
 
 use stanchion_store::Store;
+use stanchion_store::query::{for_postgres, for_sqlite};
 use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
-use super::{MIGRATIONS, postgres, sqlite};
+use super::change::{DELETE, DELETE_OVERRIDE, NEXT_VERSION, VERSION};
+use super::{FIND, MIGRATIONS};
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
@@ -31,15 +33,11 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
     let file = SqliteFile::temporary();
     migrated(&file.url()).await;
     file.execute(FILL_SQLITE);
-    for sql in [
-        sqlite::FIND,
-        sqlite::BUMP,
-        sqlite::DELETE,
-        sqlite::DELETE_HISTORY,
-        sqlite::DELETE_OVERRIDE,
-        sqlite::DELETE_OVERRIDES,
-    ] {
-        let plan = file.plan(sql);
+    for sql in [FIND, VERSION, NEXT_VERSION, DELETE_OVERRIDE]
+        .into_iter()
+        .chain(DELETE)
+    {
+        let plan = file.plan(&for_sqlite(sql));
         assert!(plan.contains("PRIMARY KEY"), "{sql}\n{plan}");
         assert!(!plan.contains("SCAN"), "{sql}\n{plan}");
     }
@@ -52,14 +50,8 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_postgres() {
     migrated(database.url()).await;
     database.psql(FILL_POSTGRES).await;
     database.psql("VACUUM ANALYZE").await;
-    for sql in [
-        postgres::FIND,
-        postgres::DELETE,
-        postgres::DELETE_HISTORY,
-        postgres::DELETE_OVERRIDE,
-        postgres::DELETE_OVERRIDES,
-    ] {
-        let plan = database.plan(sql, Plan::Generic).await;
+    for sql in [FIND, VERSION, DELETE_OVERRIDE].into_iter().chain(DELETE) {
+        let plan = database.plan(&for_postgres(sql), Plan::Generic).await;
         assert!(plan.contains("_pkey"), "{sql}\n{plan}");
     }
 }

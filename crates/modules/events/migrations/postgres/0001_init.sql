@@ -6,5 +6,5 @@ CREATE TABLE stanchion_events.subscriptions (
     -- The process that sends the events. Its saves count only while the fence is unchanged.
     holder text NOT NULL DEFAULT '',
     fence bigint NOT NULL DEFAULT 0,
-    leased_until timestamptz NOT NULL DEFAULT 'epoch'
+    lease_ends_at timestamptz NOT NULL DEFAULT 'epoch'
 );

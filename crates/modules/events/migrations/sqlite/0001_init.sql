@@ -6,5 +6,5 @@ CREATE TABLE stanchion_events_subscriptions (
     -- The process that sends the events. Its saves count only while the fence is unchanged.
     holder TEXT NOT NULL DEFAULT '',
     fence INTEGER NOT NULL DEFAULT 0,
-    leased_until_us INTEGER NOT NULL DEFAULT 0
+    lease_ends_at_us INTEGER NOT NULL DEFAULT 0
 ) STRICT;

@@ -1,13 +1,12 @@
 //! The row of a subscription, in either database.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension as _, params_from_iter, types::Value};
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::ClientPosition;
-use stanchion_store::{Backend, Migration, Migrations, Statement, Store, StoreError};
+use stanchion_store::query::Query;
+use stanchion_store::{Migration, Migrations, Store, StoreError};
 
 use crate::{ConnectionState, LastError};
 
@@ -26,16 +25,8 @@ pub const MIGRATIONS: Migrations = Migrations {
     }],
 };
 
-static CREATE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("subscription_create", include_str!("create.sql")));
-static READ: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("subscription_read", include_str!("read.sql")));
-static ACQUIRE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("subscription_acquire", include_str!("acquire.sql")));
-static SAVE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("subscription_save", include_str!("save.sql")));
-static REPLACE: LazyLock<Statement> =
-    LazyLock::new(|| Statement::new("subscription_replace", include_str!("replace.sql")));
+/// A longer lease than this was written while the clock was ahead.
+const MAX_LEASE: Duration = Duration::from_mins(1);
 
 /// The point from which a subscription continues.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -59,14 +50,6 @@ pub(super) struct Row<'a> {
     pub(super) holder: &'a str,
 }
 
-/// Values of a statement, besides those of the row.
-#[derive(Default)]
-struct Change<'a> {
-    state: Option<&'a State>,
-    fence: i64,
-    lease: Duration,
-}
-
 impl Row<'_> {
     /// Creates the row at the newest change, unless it exists.
     pub(super) async fn create(&self) -> Result<(), StoreError> {
@@ -80,19 +63,20 @@ impl Row<'_> {
     /// Reads the state. The row is missing only if the server has started on a standby, or the database was replaced under it. It is then
     /// created with a gap.
     pub(super) async fn read(&self) -> Result<State, StoreError> {
-        if let Some((_, state)) = self.run(&READ, Change::default()).await? {
-            return Ok(state);
+        let sql = "SELECT state FROM stanchion_events.subscriptions WHERE name = $1";
+        let read = self.query("subscription_read", sql);
+        let read = read.read(self.store, |row| row.get::<String>("state"));
+        match read.await?.pop() {
+            Some(state) => self.parse(&state).await,
+            None => self.create_at(Cursor::after_gap(self.store).await?).await,
         }
-        self.create_at(Cursor::after_gap(self.store).await?).await
     }
 
     async fn create_at(&self, cursor: Cursor) -> Result<State, StoreError> {
         let state = State::at(cursor);
-        let change = Change {
-            state: Some(&state),
-            ..Change::default()
-        };
-        self.run(&CREATE, change).await?;
+        let sql = "INSERT INTO stanchion_events.subscriptions (name, state) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING";
+        let create = self.query("subscription_create", sql);
+        create.bind(state.to_json()).execute(self.store).await?;
         Ok(state)
     }
 
@@ -101,14 +85,21 @@ impl Row<'_> {
         &self,
         lease: Duration,
     ) -> Result<Option<(i64, State)>, StoreError> {
-        self.run(
-            &ACQUIRE,
-            Change {
-                lease,
-                ..Change::default()
-            },
-        )
-        .await
+        let sql = "UPDATE stanchion_events.subscriptions SET holder = $2, fence = fence + 1, lease_ends_at = now() + $3
+            WHERE name = $1 AND (holder = $2 OR lease_ends_at NOT BETWEEN now() AND now() + $4)
+            RETURNING fence, state";
+        let acquire = self
+            .query("subscription_acquire", sql)
+            .bind(self.holder.to_owned())
+            .bind_duration(lease)
+            .bind_duration(MAX_LEASE)
+            .write(self.store, |row| {
+                Ok((row.get("fence")?, row.get::<String>("state")?))
+            });
+        match acquire.await?.pop() {
+            Some((fence, state)) => Ok(Some((fence, self.parse(&state).await?))),
+            None => Ok(None),
+        }
     }
 
     /// Saves the state and renews the lease. Returns `false` and changes nothing if the fence is outdated.
@@ -118,79 +109,28 @@ impl Row<'_> {
         state: &State,
         lease: Duration,
     ) -> Result<bool, StoreError> {
-        let saved = self.run(
-            &SAVE,
-            Change {
-                state: Some(state),
-                fence,
-                lease,
-            },
-        );
-        Ok(saved.await?.is_some())
+        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, lease_ends_at = now() + $3
+            WHERE name = $1 AND fence = $4 AND holder = $5 RETURNING fence";
+        let save = self
+            .query("subscription_save", sql)
+            .bind(state.to_json())
+            .bind_duration(lease)
+            .bind(fence)
+            .bind(self.holder.to_owned());
+        Ok(!save.write(self.store, |_| Ok(())).await?.is_empty())
     }
 
-    /// Replaces the state, also while another process holds the lease.
+    /// Replaces the state, also while another process holds the lease. The lease stays, so that no other server starts before the holder
+    /// has noticed the new fence.
     pub(super) async fn replace(&self, state: &State) -> Result<(), StoreError> {
-        self.run(
-            &REPLACE,
-            Change {
-                state: Some(state),
-                ..Change::default()
-            },
-        )
-        .await
-        .map(drop)
+        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, fence = fence + 1 WHERE name = $1";
+        let replace = self.query("subscription_replace", sql);
+        replace.bind(state.to_json()).execute(self.store).await
     }
 
-    async fn run(
-        &self,
-        statement: &Statement,
-        change: Change<'_>,
-    ) -> Result<Option<(i64, State)>, StoreError> {
-        let corrupt = |error: serde_json::Error| StoreError::Corrupt(error.to_string());
-        let state = serde_json::to_string(&change.state).map_err(corrupt)?;
-        let value = |name: &&str| match *name {
-            "name" => Value::Text(self.name.clone()),
-            "holder" => Value::Text(self.holder.to_owned()),
-            "state" => Value::Text(state.clone()),
-            "fence" => Value::Integer(change.fence),
-            "lease_us" => Value::Integer(change.lease.as_micros().try_into().unwrap_or_default()),
-            _now_us => Value::Integer(self.store.clock().now().as_micros()),
-        };
-        let row: Option<(i64, String)> = match self.store.backend() {
-            Backend::Sqlite(sqlite) => {
-                let statement = statement.sqlite(&[]);
-                let values: Vec<Value> = statement.parameters.iter().map(value).collect();
-                let run = move |connection: &Connection| -> Result<_, StoreError> {
-                    let mut statement = connection.prepare_cached(statement.sql)?;
-                    Ok(statement
-                        .query_row(params_from_iter(values), |row| row.try_into())
-                        .optional()?)
-                };
-                match statement.sql.starts_with("SELECT") {
-                    true => sqlite.read(statement.name, run).await?,
-                    false => sqlite.write_unhinted(statement.name, run).await?,
-                }
-            }
-            Backend::Postgres(postgres) => {
-                let statement = statement.postgres(&["postgres"]);
-                let mut query = sqlx::query_as(statement.sql);
-                for value in statement.parameters.iter().map(value) {
-                    query = match value {
-                        Value::Text(text) => query.bind(text),
-                        Value::Integer(number) => query.bind(number),
-                        _ => query,
-                    };
-                }
-                postgres
-                    .timed(statement.name, query.fetch_optional(postgres.pool()))
-                    .await?
-            }
-        };
-        match row {
-            Some((fence, state)) => Ok(Some((fence, self.parse(&state).await?))),
-            None => Ok(None),
-        }
+    /// Creates a query whose `$1` is the name of this subscription.
+    fn query(&self, name: &'static str, sql: &'static str) -> Query {
+        Query::new(name, sql).bind(self.name.clone())
     }
 
     /// Parses a stored state. An unreadable one has lost its cursor, so the subscription continues after a gap.
@@ -206,6 +146,10 @@ impl Row<'_> {
 }
 
 impl State {
+    fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("all keys are strings")
+    }
+
     fn at(cursor: Cursor) -> Self {
         Self {
             cursor,

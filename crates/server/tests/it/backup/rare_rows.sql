@@ -7,5 +7,5 @@ INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomb
 INSERT INTO stanchion_jobs_uniques (key, job) VALUES (randomblob(32), randomblob(16));
 INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us)
 VALUES ('till', 'sell', '1', randomblob(32), 201, '{}', x'00ff', 4102444800000000);
-INSERT INTO stanchion_events_subscriptions (name, state, holder, fence, leased_until_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
+INSERT INTO stanchion_events_subscriptions (name, state, holder, fence, lease_ends_at_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
 UPDATE stanchion_jobs_history SET producer = 'token:reports', result = '{"title":"Übersicht \u0000"}';

@@ -5,5 +5,5 @@ WITH RECURSIVE descendant AS (
 )
 SELECT id, name, hash, scopes, created_at, expires_at, revoked_at, creator_key, creator_subject
 FROM descendant JOIN stanchion_web.keys USING (id)
-WHERE revoked_at IS NULL AND (expires_at IS NULL OR expires_at > now())
+WHERE revoked_at IS NULL AND coalesce(expires_at > now(), true)
 ORDER BY id LIMIT $2

@@ -1,1 +1,0 @@
-SELECT name, applied FROM stanchion_guard.servers WHERE expires_at > now() ORDER BY name LIMIT 1000

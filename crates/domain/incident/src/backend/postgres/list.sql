@@ -1,1 +1,0 @@
-SELECT id, incident FROM stanchion_incident.incidents WHERE id <= $1 ORDER BY id DESC LIMIT $2

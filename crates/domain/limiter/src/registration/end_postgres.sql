@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter.servers WHERE id = $1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter_servers WHERE id = ?1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter_servers WHERE seen_at_us < ?1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter.overrides WHERE name = $1

@@ -1,1 +1,0 @@
-SELECT name, key, tokens, period_us, burst, updated_at FROM stanchion_limiter.overrides ORDER BY name, key

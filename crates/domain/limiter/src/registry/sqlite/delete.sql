@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter_limits WHERE name = ?1

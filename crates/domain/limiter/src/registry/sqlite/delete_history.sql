@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter_histories WHERE name = ?1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_limiter_overrides WHERE name = ?1 AND key = ?2

@@ -1,1 +1,0 @@
-SELECT name, history FROM stanchion_limiter_histories

@@ -1,6 +1,0 @@
-INSERT INTO stanchion_limiter_limits (name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, version, updated_at_us)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11)
-ON CONFLICT (name) DO UPDATE SET
-    tokens = excluded.tokens, period_us = excluded.period_us, burst = excluded.burst, fallback = excluded.fallback,
-    servers = excluded.servers, shadow = excluded.shadow, parts = excluded.parts, version = excluded.version,
-    initial = excluded.initial, updated_at_us = excluded.updated_at_us

@@ -1,1 +1,0 @@
-SELECT coalesce(max(created_at_us), 0) FROM stanchion_server.last_backup WHERE id = 1

@@ -1,2 +1,0 @@
-SELECT id, name, hash, scopes, created_at_us, expires_at_us, revoked_at_us, creator_key, creator_subject
-FROM stanchion_web_keys WHERE id = ?1 AND revoked_at_us IS NULL

@@ -1,1 +1,0 @@
-LOCK TABLE stanchion_web.keys IN SHARE ROW EXCLUSIVE MODE
