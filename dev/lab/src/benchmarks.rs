@@ -7,6 +7,5 @@ pub(crate) mod guard;
 pub(crate) mod incident;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
-pub(crate) mod media;
 pub(crate) mod peers;
 pub(crate) mod stock;

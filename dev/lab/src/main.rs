@@ -9,6 +9,7 @@ mod latencies;
 mod load;
 mod meter;
 mod peers;
+mod products;
 mod ranks;
 mod report;
 mod server;
@@ -32,19 +33,14 @@ struct Lab {
 
 #[derive(Subcommand)]
 enum Benchmark {
-    /// Measure reads, lists, searches, writes, import and export of the catalog on both databases.
+    /// Measure the creation of products on both databases.
     Catalog(benchmarks::catalog::Options),
-    /// Compare the locking strategies of the stock with a single SQL statement.
+    /// Compare the locking strategies of the stock.
     Stock(benchmarks::stock::Options),
-    /// Measure the job queue, also after the crash of a worker, with a long queue and during a long snapshot.
+    /// Measure the throughput of the job queue.
     Jobs(benchmarks::jobs::Options),
-    /// Run a worker process for the benchmark `jobs`.
-    #[command(hide = true)]
-    JobsWorker(benchmarks::jobs::worker::Options),
-    /// Compare the ways to share a rate limit among servers, also during faults.
+    /// Compare the ways to share a rate limit among servers, also during a network partition.
     Limiter(benchmarks::limiter::Options),
-    /// Compare image processing by codec and format with sharp.
-    Media(benchmarks::media::Options),
     /// Run a server process for the benchmark `limiter`.
     #[command(hide = true)]
     LimiterWorker(benchmarks::limiter::worker::Options),
@@ -52,13 +48,13 @@ enum Benchmark {
     Peers(benchmarks::peers::Options),
     /// Measure the cache, and compare it with the usual implementations.
     Cache(benchmarks::cache::Options),
-    /// Measure the server under overload and with hanging dependencies.
+    /// Measure the CPU time of a request that is rejected under overload.
     Guard(benchmarks::guard::Options),
-    /// Measure the accuracy, speed and cost of the investigation of incidents.
+    /// Measure the accuracy and speed of the investigation of incidents.
     Incident(benchmarks::incident::Options),
-    /// Compare RabbitMQ, Kafka and SQS with the database alone, and measure webhooks.
+    /// Compare RabbitMQ and Kafka with the database alone, and measure webhooks.
     Brokers(benchmarks::brokers::Options),
-    /// Run a minimal HTTP server for the benchmarks `catalog` and `cache`.
+    /// Run a minimal HTTP server for the benchmarks `cache` and `guard`.
     #[command(hide = true)]
     Bare(peers::bare::Options),
 }
@@ -70,9 +66,7 @@ async fn main() -> anyhow::Result<()> {
         Benchmark::Catalog(options) => benchmarks::catalog::run(&options).await,
         Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,
-        Benchmark::JobsWorker(options) => benchmarks::jobs::worker::serve(&options).await,
         Benchmark::Limiter(options) => benchmarks::limiter::run(&options).await,
-        Benchmark::Media(options) => benchmarks::media::run(&options),
         Benchmark::LimiterWorker(options) => benchmarks::limiter::worker::serve(&options).await,
         Benchmark::Peers(options) => benchmarks::peers::run(&options).await,
         Benchmark::Cache(options) => benchmarks::cache::run(&options).await,

@@ -4,5 +4,4 @@ pub(crate) mod bare;
 pub(crate) mod grpc;
 pub(crate) mod install;
 pub(crate) mod pgbench;
-pub(crate) mod redis_benchmark;
 pub(crate) mod wrk;

@@ -253,17 +253,6 @@ async fn ask(address: &str, request: &str) -> anyhow::Result<String> {
     Ok(String::from_utf8(response)?)
 }
 
-/// Returns the current and the largest resident memory of a process, in MiB.
-pub(crate) fn memory_mib(pid: u32) -> Option<(f64, f64)> {
-    let status =
-        std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("status")).ok()?;
-    let field = |name: &str| -> Option<f64> {
-        let line = status.lines().find_map(|line| line.strip_prefix(name))?;
-        Some(line.split_whitespace().next()?.parse::<f64>().ok()? / 1024.0)
-    };
-    Some((field("VmRSS:")?, field("VmHWM:")?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -67,16 +67,6 @@ const RUNS: &[Run] = &[
         arguments: "lab limiter --seconds 30",
         environment: &[],
     },
-    Run {
-        name: "lab-jobs",
-        arguments: "lab jobs --soak",
-        environment: &[],
-    },
-    Run {
-        name: "lab-catalog",
-        arguments: "lab catalog --soak",
-        environment: &[],
-    },
 ];
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! The three brokers beside the database alone, and webhooks.
+//! RabbitMQ and Kafka beside the database alone, and webhooks.
 
 mod direct;
 mod shop;
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use stanchion_kernel::Clock;
-use stanchion_testkit::BrokerKind::{ElasticMq, Kafka, RabbitMq};
+use stanchion_testkit::BrokerKind::{Kafka, RabbitMq};
 use stanchion_testkit::Postgres;
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
@@ -57,7 +57,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     );
     let _installed_already = rustls::crypto::ring::default_provider().install_default();
     let bench = Bench {
-        binary: Binary::build_with("amqp,kafka,sqs")?,
+        binary: Binary::build_with("amqp,kafka")?,
         postgres: Postgres::start_durable().await,
         directory: TempDir::new()?,
         clock: Clock::system(),
@@ -65,8 +65,8 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         report: Report::new("Brokers and webhooks, measured").into(),
     };
     let bulk_rate = direct::measure(&bench).await?;
-    for kind in [RabbitMq, Kafka, ElasticMq] {
-        source::measure(&bench, kind, bulk_rate).await?;
+    for (name, kind) in [("RabbitMQ", RabbitMq), ("Kafka", Kafka)] {
+        source::measure(&bench, name, kind, bulk_rate).await?;
     }
     for database in Database::ALL {
         webhooks::measure(&bench, database).await?;
@@ -105,7 +105,7 @@ impl Bench {
             };
             let end = async { effect(sample).await.map(|()| self.clock.monotonic()) };
             let both = timeout(DEADLINE, async { tokio::try_join!(start, end) });
-            let (start, end) = both.await.context("a job or webhook has not arrived")??;
+            let (start, end) = both.await.context("a job has not arrived")??;
             if sample >= WARM_UP_SAMPLES {
                 latencies.record(end.checked_sub(start).context("it has arrived twice")?);
             }

@@ -1,14 +1,9 @@
 //! The cache of products, alone and beside the usual implementations.
 
-mod burst;
 mod counters;
-mod fleet;
 mod history;
-mod hits;
-mod mixed;
 mod rates;
 mod rule;
-mod traces;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,9 +23,6 @@ pub(crate) struct Options {
     /// Number of products for the part `rates`
     #[arg(long, default_value_t = 100_000)]
     products: usize,
-    /// Number of requests for the part `mixed`
-    #[arg(long, default_value_t = 1_000_000)]
-    requests: u64,
     /// Simulated time of each policy in the part `rule`, in minutes
     #[arg(long, default_value_t = 75)]
     minutes: u64,
@@ -44,18 +36,10 @@ pub(crate) struct Options {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Requests per second with and without the cache
+    /// Cached reads over HTTP beside a minimal server
     Rates,
-    /// Time of a hit in the process
-    Hits,
     /// Loads and stale reads beside the usual implementations, in simulated time
     Rule,
-    /// Hit ratio on recorded requests
-    Traces,
-    /// Many clients that request a changed product at once
-    Burst,
-    /// Reads and writes on three servers
-    Mixed,
     /// View counts that are written through Redis or directly
     Counters,
 }
@@ -67,11 +51,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         eprintln!("--- {part:?}");
         match part {
             Part::Rates => rates::measure(options, &mut report).await?,
-            Part::Hits => hits::measure(&mut report).await?,
             Part::Rule => rule::measure(options, &mut report).await?,
-            Part::Traces => traces::measure(&mut report).await?,
-            Part::Burst => burst::measure(&mut report).await?,
-            Part::Mixed => mixed::measure(options, &mut report).await?,
             Part::Counters => counters::measure(options, &mut report).await?,
         }
     }

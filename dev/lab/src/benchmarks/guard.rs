@@ -1,54 +1,124 @@
-//! The server under overload and with hanging dependencies.
+//! CPU time of a request that the server rejects under overload.
 
-mod arrivals;
-mod costs;
-mod hanging;
-mod overload;
-mod shop;
-
+use std::io::Write as _;
+use std::net::TcpStream;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use clap::ValueEnum;
+use anyhow::ensure;
+use sqlx::{Connection as _, Executor as _, PgConnection};
+use stanchion_testkit::Postgres;
 
+use crate::connection::request;
+use crate::cpu;
+use crate::load::number;
+use crate::peers::bare::Bare;
+use crate::peers::wrk::{self, Plan};
+use crate::products::{generate, ids};
 use crate::report::Report;
+use crate::server::{Binary, Server, get_body};
+use crate::summary::{median, ratio};
+
+const ROUNDS: usize = 5;
+const CLIENTS: u32 = 32;
+/// Number of open lists with `max_in_flight = 64`.
+const OPEN_LISTS: u32 = 44;
 
 /// Options of the benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Measured duration of each load in seconds
-    #[arg(long, default_value_t = 10)]
-    seconds: u32,
-    /// Number of products for the part `overload`
-    #[arg(long, default_value_t = 100_000)]
-    products: usize,
-    /// Run only these parts
-    #[arg(long, value_enum, value_delimiter = ',')]
-    only: Vec<Part>,
     /// Directory for the report
     #[arg(long, default_value = "docs/benchmarks")]
     out: PathBuf,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Part {
-    /// Searches at twice the capacity beside reservations
-    Overload,
-    /// Redis, the object store and the key server without responses
-    Hanging,
-    /// Time of a check, and CPU time of a rejection
-    Costs,
-}
-
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+    let (binary, directory) = (Binary::build()?, tempfile::tempdir()?);
+    let postgres = Postgres::start_durable().await;
+    let file = directory.path().join("products.ndjson");
+    generate(&file, 1_000)?;
+    let database = postgres.empty_database().await;
+    binary.import(database.url(), &file).await?;
+    // This work would otherwise begin during one of the measurements.
+    database.psql("VACUUM ANALYZE").await;
+    database.psql("CHECKPOINT").await;
+    let key = binary.create_key(database.url(), "catalog:read").await?;
+    // The timeouts are longer than a measurement, so that the queue stays full.
+    let variables = [
+        ("STANCHION_SERVER__MAX_IN_FLIGHT", "64"),
+        ("STANCHION_STOCK__DEADLINE_MS", "5000"),
+        ("STANCHION_GUARD__MAX_WAIT_MS", "5000"),
+    ];
+    let server = binary.serve_with(database.url(), &[], &variables).await?;
     let mut report = Report::new("Overload, measured");
-    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
-    for part in Part::value_variants().iter().filter(is_wanted) {
-        match part {
-            Part::Overload => overload::measure(options, &mut report).await?,
-            Part::Hanging => hanging::measure(options, &mut report).await?,
-            Part::Costs => costs::measure(&mut report).await?,
-        }
-    }
+    measure(&server, database.url(), &key, &mut report).await?;
     report.section("Method", include_str!("guard/method.md"));
     report.write(&options.out, "guard")
+}
+
+async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> anyhow::Result<()> {
+    let page = get_body(server.address(), "/v1/products").await?;
+    let product = format!("/v1/products/{}", ids(&page)?[0]);
+    let bare = Bare::start("{}").await?;
+    let mut locker = PgConnection::connect(url).await?;
+    let [mut reads, mut rejections, mut minimal] = [const { Vec::new() }; 3];
+    let ours = (server.base.as_str(), server.pid());
+    for round in 0..ROUNDS {
+        reads.push(microseconds(ours, &product, key, false)?);
+        minimal.push(microseconds(
+            (&bare.base, bare.pid()),
+            &product,
+            key,
+            false,
+        )?);
+        let mut lock = locker.begin().await?;
+        lock.execute("LOCK stanchion_catalog.products").await?;
+        let mut hanging = Vec::new();
+        for n in 0..OPEN_LISTS {
+            let mut stream = TcpStream::connect(server.address())?;
+            stream.write_all(&request(
+                "GET",
+                &format!("/v1/products?sku=w{round}x{n}"),
+                key,
+                "",
+            ))?;
+            hanging.push(stream);
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        rejections.push(microseconds(ours, "/v1/products?sort=price", key, true)?);
+        lock.rollback().await?;
+    }
+    let ratio = ratio(&rejections, &reads);
+    report.row(
+        "CPU time of a rejection",
+        format!("{:.1} µs", median(&rejections)),
+        format!(
+            "{ratio:.2} × {:.1} µs of a cached product; a minimal server needs {:.1} µs",
+            median(&reads),
+            median(&minimal)
+        ),
+        "≤ 0.5 ×",
+        Some(ratio <= 0.5),
+    );
+    Ok(())
+}
+
+/// CPU time of a server for one request.
+fn microseconds(
+    (base, pid): (&str, u32),
+    path: &str,
+    key: &str,
+    is_rejected: bool,
+) -> anyhow::Result<f64> {
+    let (url, before) = (format!("{base}{path}"), cpu::of(pid).own);
+    let load = wrk::run(&Plan {
+        url: &url,
+        key: Some(key),
+        connections: CLIENTS,
+        seconds: 2,
+        script: "",
+    })?;
+    let expected = if is_rejected { load.requests } else { 0.0 };
+    ensure!(number(load.errors) == expected, "{url}: {load:?}");
+    Ok((cpu::of(pid).own - before) * 1e6 / load.requests)
 }

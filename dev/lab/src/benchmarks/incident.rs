@@ -1,11 +1,9 @@
-//! Accuracy, speed and cost of the investigation of incidents.
+//! Accuracy and speed of the investigation of incidents.
 
 mod accuracy;
-mod costs;
 mod datasets;
 mod drills;
 mod faults;
-mod noise;
 mod recordings;
 mod replay;
 mod score;
@@ -46,10 +44,6 @@ enum Part {
     Files,
     /// The same recordings, replayed to servers
     Live,
-    /// False alarms in a simulated week
-    Noise,
-    /// Rate of received spans, and CPU time of the own telemetry
-    Costs,
     /// Fifteen faults with real servers
     Drills,
 }
@@ -66,8 +60,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
             Part::Accuracy => accuracy::measure(&mut report)?,
             Part::Files => recordings::measure(&cases, &mut report).await?,
             Part::Live => replay::measure(&cases, &mut report).await?,
-            Part::Noise => noise::measure(&mut report),
-            Part::Costs => costs::measure(&mut report).await?,
             Part::Drills => drills::measure(options, &mut report).await?,
         }
     }

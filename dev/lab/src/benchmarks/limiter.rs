@@ -1,12 +1,8 @@
-mod central;
-pub(crate) mod envoy;
 mod faults;
 mod figure;
 mod fleet;
-mod local;
 mod matrix;
 mod plan;
-mod request;
 mod stores;
 mod tables;
 mod ways;
@@ -14,8 +10,6 @@ pub(crate) mod worker;
 
 use std::path::PathBuf;
 
-use crate::load::Window;
-use crate::meter::Meter;
 use crate::report::Report;
 use faults::FaultResults;
 use matrix::Cells;
@@ -23,11 +17,10 @@ use matrix::Cells;
 /// Options of the limiter benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Duration of each cell in seconds; faults have fixed durations
+    /// Duration of each cell in seconds; the partition has a fixed duration
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Run only the parts whose names contain one of these, such as `local`, `request`, `one-redis`, `leases/8/below`,
-    /// `faults/partition` or `envoy`
+    /// Run only the parts whose names contain one of these, such as `leases/8/below` or `partition`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the report
@@ -37,15 +30,12 @@ pub(crate) struct Options {
 
 /// State that the parts of the benchmark share.
 struct Bench {
-    meter: Meter,
-    window: Window,
+    seconds: u32,
     only: Vec<String>,
     cells: Cells,
     faults: FaultResults,
     report: Report,
 }
-
-const BATCHES: &str = "stanchion_limiter_batch_calls";
 
 impl Bench {
     /// Whether `--only` selects a part of the benchmark.
@@ -56,20 +46,14 @@ impl Bench {
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut bench = Bench {
-        meter: Meter::install(BATCHES)?,
-        window: Window::of(options.seconds),
+        seconds: options.seconds,
         only: options.only.clone(),
         cells: Cells::new(),
         faults: FaultResults::default(),
         report: Report::new("Limits, measured"),
     };
-    // This part needs a tool that may be missing, so it runs first.
-    central::measure(&mut bench).await?;
-    local::measure(&mut bench).await?;
-    request::measure(&mut bench).await?;
     matrix::measure(&mut bench).await?;
     faults::measure(&mut bench).await?;
-    envoy::measure(&mut bench).await?;
     write(&mut bench, options)
 }
 

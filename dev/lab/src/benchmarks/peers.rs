@@ -1,5 +1,6 @@
 //! Comparison with tools for the same purposes.
 
+mod envoy;
 mod jobs;
 mod limits;
 mod products;

@@ -1,11 +1,8 @@
 mod cells;
-mod crowd;
 mod figure;
 mod http;
 mod ledger;
 mod matrix;
-mod peer;
-mod promises;
 mod skus;
 mod tables;
 
@@ -17,7 +14,7 @@ use tempfile::TempDir;
 use crate::load::{self, Window};
 use crate::meter::Meter;
 use crate::report::Report;
-use cells::{Cells, Measured, Spread};
+use cells::{Cells, Measured};
 
 /// Options of the stock benchmark.
 #[derive(clap::Args)]
@@ -25,8 +22,8 @@ pub(crate) struct Options {
     /// Duration of each cell, in seconds.
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Measures only the parts whose names contain one of these strings, such as `postgresql/hot/64/batched`, `sqlite`,
-    /// `promises` or `http`.
+    /// Measures only the parts whose names contain one of these strings, such as `postgresql/hot/64/batched`, `sqlite`
+    /// or `http`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// The directory for the report.
@@ -45,9 +42,8 @@ struct Bench {
     report: Report,
 }
 
-/// Enough connections for all clients of pgbench and of the library, the change feed and the benchmark itself.
+/// Enough connections for all clients, the change feed and the benchmark itself.
 const CONNECTIONS: u32 = 300;
-const BATCHES: &str = "stanchion_stock_batch_commands";
 const CONFLICTS: &str = "stanchion_stock_conflicts_total";
 
 impl Bench {
@@ -60,7 +56,7 @@ impl Bench {
         Ok(Self {
             directory: tempfile::tempdir()?,
             postgres: Postgres::start(durable).await,
-            meter: Meter::install(BATCHES)?,
+            meter: Meter::install()?,
             window: Window::of(options.seconds),
             only: options.only.clone(),
             cells: Cells::new(),
@@ -96,13 +92,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let mut bench = Bench::start(options).await?;
     // This part needs `wrk`. It runs first, so that a missing tool is reported at once.
     http::measure(&mut bench).await?;
-    peer::prepare(&bench.postgres).await;
-    for spread in Spread::ALL {
-        peer::measure(&mut bench, spread)?;
-    }
     matrix::measure(&mut bench).await?;
-    promises::measure(&mut bench).await?;
-    crowd::measure(&mut bench).await?;
     write(&mut bench, options)
 }
 

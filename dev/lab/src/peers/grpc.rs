@@ -10,7 +10,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
-pub(crate) const CONNECTIONS: usize = 4;
+const CONNECTIONS: usize = 4;
 const START: Duration = Duration::from_secs(30);
 
 /// Client of a gRPC server with several connections, which it uses in turn.

@@ -15,13 +15,10 @@ const SWITCH: &str = "source.lab";
 const CONNECTED: &str = r#"stanchion_source_connected{source="lab"}"#;
 const ENQUEUED: &str = r#"stanchion_source_messages_total{source="lab",outcome="enqueued"}"#;
 const DUPLICATE: &str = r#"stanchion_source_messages_total{source="lab",outcome="duplicate"}"#;
-/// Time after which SQS has returned all messages that were received and not deleted.
-const VISIBILITY: Duration = Duration::from_secs(16);
 
 struct Source<'a> {
     shop: Shop<'a>,
     broker: &'a Broker,
-    kind: BrokerKind,
     endpoint: Endpoint,
     /// Number of messages so far.
     published: u64,
@@ -33,24 +30,23 @@ enum Crash {
     Server,
 }
 
-pub(super) async fn measure(bench: &Bench, kind: BrokerKind, bulk_rate: f64) -> Result<()> {
-    let (name, messages, has_target) = match kind {
-        BrokerKind::RabbitMq => ("RabbitMQ", bench.messages, true),
-        BrokerKind::Kafka => ("Kafka", bench.messages, true),
-        BrokerKind::ElasticMq => ("ElasticMQ (behavior only)", bench.messages / 20, false),
-    };
+pub(super) async fn measure(
+    bench: &Bench,
+    name: &str,
+    kind: BrokerKind,
+    bulk_rate: f64,
+) -> Result<()> {
+    let messages = bench.messages;
     let broker = Broker::start(kind, BrokerOptions::default()).await;
-    let (url, credentials) = (broker.create("lab").await, broker.variables());
-    let mut variables = vec![
+    let url = broker.create("lab").await;
+    let variables = vec![
         ("STANCHION_SOURCES__LAB__URL", url.as_str()),
         ("STANCHION_SOURCES__LAB__QUEUE", "lab"),
         ("STANCHION_SOURCES__LAB__KINDS", "order.export"),
     ];
-    variables.extend(credentials.iter().map(|(name, value)| (&**name, &**value)));
     let mut source = Source {
         shop: Shop::start(bench, Database::Postgresql, variables).await?,
         broker: &broker,
-        kind,
         endpoint: Endpoint::parse(&url)?,
         published: SAMPLES,
     };
@@ -61,13 +57,13 @@ pub(super) async fn measure(bench: &Bench, kind: BrokerKind, bulk_rate: f64) -> 
     let publish = async |number| send(&mut *sender, &[number]).await;
     let claim = async |_| source.shop.claim().await;
     let what = format!("{name}, publishing to job start");
-    bench.latencies(&what, has_target, publish, claim).await?;
+    bench.latencies(&what, true, publish, claim).await?;
 
     let _warm_up = source.intake(messages / 10).await?;
     let rate = source.intake(messages).await?;
     let (what, ratio) = (format!("{name}, intake"), rate / bulk_rate);
     let beside = format!("{ratio:.2} × {bulk_rate:.0}/s of bulk requests");
-    let target = has_target.then_some(("≥ 0.5 ×", ratio >= 0.5));
+    let target = Some(("≥ 0.5 ×", ratio >= 0.5));
     bench.row(&what, format!("{rate:.0}/s"), beside, target);
 
     // The server is the last, because `ENQUEUED` equals `published` only until its restart.
@@ -95,10 +91,7 @@ impl Source<'_> {
     /// Pauses the source and publishes messages.
     async fn fill(&mut self, messages: u64) -> Result<()> {
         self.shop.set_switch(SWITCH, false).await?;
-        // An abandoned long poll of SQS lasts up to 5 s, and would hide the first messages for their visibility timeout.
-        let is_sqs = self.kind == BrokerKind::ElasticMq;
-        let millis = if is_sqs { 5_300 } else { 300 };
-        hold("the source leaves", Duration::from_millis(millis)).await;
+        hold("the source leaves", Duration::from_millis(300)).await;
         let mut sender = self.sender().await?;
         let numbers: Vec<_> = (self.published..self.published + messages).collect();
         for batch in numbers.chunks(sender.batch_size()) {
@@ -147,10 +140,6 @@ impl Source<'_> {
     /// Waits for all jobs and for late redeliveries, and checks the number of jobs.
     async fn settle(&self, killed_at: Duration) -> Result<()> {
         let since_kill = || self.shop.bench.clock.monotonic() - killed_at;
-        if self.kind == BrokerKind::ElasticMq {
-            let rest = VISIBILITY.saturating_sub(since_kill());
-            hold("hidden messages return", rest).await;
-        }
         while self.shop.jobs().await? < self.published && since_kill() < DEADLINE {
             hold("the intake continues", Duration::from_millis(250)).await;
         }

@@ -12,7 +12,6 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 
 use self::simulation::{Design, Outcome, Run};
-use self::usual::Protections;
 use super::Options;
 use crate::load::number;
 use crate::report::Report;
@@ -23,8 +22,8 @@ const TTLS: [(&str, Duration); 3] = [
     ("1 h", Duration::from_hours(1)),
 ];
 const USUAL: [(&str, Design); 2] = [
-    ("in each server", Design::InEachServer(Protections::ALL)),
-    ("in Redis", Design::Shared(Protections::ALL)),
+    ("in each server", Design::InEachServer),
+    ("in Redis", Design::Shared),
 ];
 const FOLLOWED: &str = "follows the feed";
 
@@ -41,7 +40,6 @@ struct Measured {
 
 pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::Result<()> {
     let policies = simulate(policies(options.minutes)).await?;
-    let protections = simulate(protections()).await?;
     let (followed, usual): (Vec<_>, Vec<_>) = policies.iter().partition(|row| row.follows_feed);
     let [followed, usual] = [followed, usual].map(|rows| {
         let stale = rows.iter().map(|row| row.outcome.stale);
@@ -70,12 +68,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         "Policies and times to live",
         &policy_table(options.minutes, &policies),
     );
-    report.section(
-        "Protection from many loads",
-        &protection_table(&protections),
-    );
-    report.data("policies", &policies)?;
-    report.data("protections", &protections)
+    report.data("policies", &policies)
 }
 
 /// Steady requests with each design, policy and time to live.
@@ -87,7 +80,6 @@ fn policies(minutes: u64) -> Vec<(String, &'static str, Run)> {
         rate: 200.0,
         duration: Duration::from_mins(minutes),
         loses_messages: false,
-        slow: Duration::ZERO..Duration::ZERO,
     };
     let mut runs = Vec::new();
     for (name, ttl) in TTLS {
@@ -106,58 +98,6 @@ fn policies(minutes: u64) -> Vec<(String, &'static str, Run)> {
         runs.push((format!("{cache}, 1 % of the messages are lost"), name, run));
     }
     runs
-}
-
-/// Many requests with single mechanisms, with a slow database for some seconds.
-fn protections() -> Vec<(String, &'static str, Run)> {
-    let none = Protections::default();
-    let usual = [
-        ("none", none),
-        (
-            "one load for each product",
-            Protections {
-                single_flight: true,
-                ..none
-            },
-        ),
-        (
-            "different expiry times",
-            Protections {
-                jitter: true,
-                ..none
-            },
-        ),
-        (
-            "early refresh",
-            Protections {
-                early_refresh: true,
-                ..none
-            },
-        ),
-        (
-            "bounded number of loads",
-            Protections {
-                bounded_loads: true,
-                ..none
-            },
-        ),
-        ("all", Protections::ALL),
-    ];
-    let usual = usual.map(|(name, protections)| (name, Design::InEachServer(protections)));
-    let designs = usual
-        .into_iter()
-        .chain([("all, follows the feed", Design::Followed)]);
-    let run = |design| Run {
-        design,
-        write_through: false,
-        ttl: Duration::from_mins(1),
-        rate: 5_000.0,
-        duration: Duration::from_secs(150),
-        loses_messages: false,
-        slow: Duration::from_secs(100)..Duration::from_secs(105),
-    };
-    let runs = designs.map(|(name, design)| (name.to_owned(), TTLS[1].0, run(design)));
-    runs.collect()
 }
 
 /// Runs simulations on all cores.
@@ -213,29 +153,6 @@ fn policy_table(minutes: u64, rows: &[Measured]) -> String {
             stale.at_the_writer,
             stale.elsewhere,
             age(stale.longest),
-        );
-    }
-    text
-}
-
-fn protection_table(rows: &[Measured]) -> String {
-    let mut text = "Four servers with empty caches get up to 5,000 requests per second for 150 seconds. Entries expire after one minute. After \
-                    100 seconds, the database is 100 times slower for 5 seconds.\n\n\
-                    | protection | requests | loads | most loads at once | p99 | p99.9 |\n|---|---|---|---|---|---|\n"
-        .to_owned();
-    for row in rows {
-        let Outcome {
-            reads,
-            loads,
-            most_loading,
-            p99_ms,
-            p999_ms,
-            ..
-        } = row.outcome;
-        let _ = writeln!(
-            text,
-            "| {} | {reads} | {loads} | {most_loading} | {p99_ms:.2} ms | {p999_ms:.1} ms |",
-            row.cache
         );
     }
     text

@@ -10,8 +10,8 @@ use tempfile::TempDir;
 
 use super::recordings::{Case, summarize};
 use super::score::{Finding, Truth};
-use crate::benchmarks::catalog::reads::items;
 use crate::connection::{Connection, request};
+use crate::products::items;
 use crate::report::Report;
 use crate::server::Binary;
 

@@ -7,8 +7,8 @@ use serde_json::Value;
 use stanchion_testkit::free_port;
 use tempfile::TempDir;
 
-use crate::benchmarks::catalog::reads::items;
 use crate::connection::Connection;
+use crate::products::items;
 use crate::server::{Binary, Server};
 
 pub(super) struct Shop {

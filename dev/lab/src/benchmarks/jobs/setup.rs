@@ -1,7 +1,5 @@
 //! Databases, jobs and workers of the benchmark.
 
-use std::path::PathBuf;
-
 use stanchion_jobs::{
     Handlers, Job, Jobs, JobsError, NewJob, QueueName, Runner, Weight, Worker as Name, WorkerConfig,
 };
@@ -28,10 +26,9 @@ impl Job for Nothing {
 
 /// A new database with an empty queue.
 pub(super) struct Setup {
-    pub(super) url: String,
     pub(super) store: Store,
     pub(super) jobs: Jobs,
-    database: Option<stanchion_testkit::Database>,
+    _database: Option<stanchion_testkit::Database>,
     /// Process id of PostgreSQL.
     server: Option<u32>,
 }
@@ -44,17 +41,11 @@ impl Setup {
         let ids = Ids::new(Clock::system(), Entropy::system());
         let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
         Ok(Self {
-            url,
             store,
             jobs,
             server: database.as_ref().and(bench.postgres.pid()),
-            database,
+            _database: database,
         })
-    }
-
-    /// Returns the file of an SQLite database.
-    pub(super) fn file(&self) -> Option<PathBuf> {
-        self.url.strip_prefix("sqlite:").map(PathBuf::from)
     }
 
     /// Starts to measure CPU time.
@@ -64,14 +55,6 @@ impl Setup {
             pid: self.server,
             here,
             server,
-        }
-    }
-
-    /// Runs a query on PostgreSQL; `None` on SQLite.
-    pub(super) async fn query(&self, sql: &str) -> Option<String> {
-        match &self.database {
-            Some(database) => Some(database.psql(sql).await),
-            None => None,
         }
     }
 }

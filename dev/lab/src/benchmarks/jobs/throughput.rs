@@ -14,6 +14,7 @@ use super::Bench;
 use super::setup::{BULK, Nothing, Settings, Setup, Working, enqueue, fill};
 use crate::database::Database;
 use crate::load::number;
+use crate::report::Report;
 use crate::summary::Summary;
 
 /// Number of waiting jobs that keeps a worker busy.
@@ -24,7 +25,7 @@ const WINDOWS: usize = 3;
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// A worker, and a producer that replaces each completed job.
-pub(super) struct Flow {
+struct Flow {
     completed: Arc<AtomicU64>,
     working: Working,
     stop: CancellationToken,
@@ -33,13 +34,9 @@ pub(super) struct Flow {
 }
 
 impl Flow {
-    /// Starts with this number of waiting jobs and keeps it constant.
-    pub(super) async fn start(
-        setup: &Setup,
-        settings: Settings,
-        waiting: u64,
-    ) -> anyhow::Result<Self> {
-        fill::<Nothing>(&setup.jobs, waiting).await?;
+    /// Starts with [`FEW`] waiting jobs and keeps that number constant.
+    async fn start(setup: &Setup, settings: Settings) -> anyhow::Result<Self> {
+        fill::<Nothing>(&setup.jobs, FEW).await?;
         let completed = Arc::<AtomicU64>::default();
         let counted = Arc::clone(&completed);
         let count = move |_: u64, _: Context| {
@@ -62,12 +59,12 @@ impl Flow {
     }
 
     /// Returns the number of completed jobs since the start.
-    pub(super) fn completed(&self) -> u64 {
+    fn completed(&self) -> u64 {
         self.completed.load(Ordering::Relaxed)
     }
 
     /// Measures the completed jobs per second.
-    pub(super) async fn rate(&self, seconds: u32) -> f64 {
+    async fn rate(&self, seconds: u32) -> f64 {
         let (before, began) = (self.completed(), self.clock.monotonic());
         tokio::time::sleep(Duration::from_secs(seconds.into())).await;
         let took = self.clock.monotonic() - began;
@@ -75,7 +72,7 @@ impl Flow {
     }
 
     /// Measures the rate several times.
-    pub(super) async fn rates(&self, seconds: u32) -> Vec<f64> {
+    async fn rates(&self, seconds: u32) -> Vec<f64> {
         let mut rates = Vec::with_capacity(WINDOWS);
         for _ in 0..WINDOWS {
             rates.push(self.rate(seconds).await);
@@ -83,7 +80,7 @@ impl Flow {
         rates
     }
 
-    pub(super) async fn stop(self) -> anyhow::Result<()> {
+    async fn stop(self) -> anyhow::Result<()> {
         self.stop.cancel();
         let produced = self.producing.await?;
         produced.context("cannot enqueue jobs")?;
@@ -108,15 +105,14 @@ async fn produce(
     Ok(())
 }
 
-/// Measures the rate and the CPU time per job, in a new database with this number of waiting jobs.
-pub(super) async fn sustained(
+/// Measures the rate and the CPU time per job, in a new database.
+async fn sustained(
     bench: &Bench,
     database: Database,
     settings: Settings,
-    waiting: u64,
 ) -> anyhow::Result<(Summary, String)> {
     let setup = Setup::open(bench, database).await?;
-    let flow = Flow::start(&setup, settings, waiting).await?;
+    let flow = Flow::start(&setup, settings).await?;
     let (cost, before) = (setup.cost(), flow.completed());
     let rate = Summary::of(&flow.rates(bench.seconds).await);
     let cost = cost.per_job(flow.completed() - before);
@@ -127,54 +123,38 @@ pub(super) async fn sustained(
 /// Measures the rate on PostgreSQL once, in a new database.
 pub(crate) async fn rate(bench: &Bench, settings: Settings) -> anyhow::Result<f64> {
     let setup = Setup::open(bench, Database::Postgresql).await?;
-    let flow = Flow::start(&setup, settings, FEW).await?;
+    let flow = Flow::start(&setup, settings).await?;
     let rate = flow.rate(bench.seconds).await;
     flow.stop().await?;
     Ok(rate)
 }
 
-pub(super) async fn measure(bench: &mut Bench, database: Database) -> anyhow::Result<()> {
-    if !bench.runs_on(database, "rates") {
-        return Ok(());
-    }
+pub(super) async fn measure(
+    bench: &Bench,
+    database: Database,
+    report: &mut Report,
+) -> anyhow::Result<()> {
     for (settings, name) in [
         (Settings::Batches, "with batches"),
         (Settings::Default, "with default settings"),
     ] {
-        let (rate, cost) = sustained(bench, database, settings, FEW).await?;
-        let least = match (database, settings) {
+        let (rate, cost) = sustained(bench, database, settings).await?;
+        let least: Option<f64> = match (database, settings) {
             (Database::Postgresql, Settings::Batches) => Some(15_000.0),
             (Database::Postgresql, Settings::Default) => Some(5_000.0),
             (Database::Sqlite, Settings::Batches) => Some(10_000.0),
             (Database::Sqlite, Settings::Default) => None,
         };
-        let details = match (database, bench.pgbench) {
-            (Database::Postgresql, Some(pgbench)) => format!(
-                "{cost}; {:.1} × {:.0}/s of pgbench, {} clients",
-                rate.median / pgbench.per_second,
-                pgbench.per_second,
-                pgbench.clients
-            ),
-            _ => cost,
-        };
         let what = format!("{}, jobs without work, {name}", database.title());
-        bench.rate(&what, rate, details, least);
+        let target = least.map(|least| format!("≥ {least:.0}/s"));
+        let is_met = least.map(|least| rate.median >= least);
+        report.row(
+            &what,
+            rate.rate(),
+            cost,
+            &target.unwrap_or_default(),
+            is_met,
+        );
     }
-    Ok(())
-}
-
-/// Compares the rates with few and with many waiting jobs.
-pub(super) async fn measure_with_backlog(
-    bench: &mut Bench,
-    database: Database,
-) -> anyhow::Result<()> {
-    if !bench.runs_on(database, "backlog") {
-        return Ok(());
-    }
-    let backlog = bench.backlog;
-    let (free, _) = sustained(bench, database, Settings::Batches, FEW).await?;
-    let (loaded, _) = sustained(bench, database, Settings::Batches, backlog).await?;
-    let what = format!("{}, the same while {backlog} jobs wait", database.title());
-    bench.ratio(&what, (loaded, free));
     Ok(())
 }

@@ -1,8 +1,5 @@
-//! Faults, with two servers that request twice the rate. Compares the protections of Redis, and servers without Redis.
+//! A partition of the Redis primary, with two servers that request twice the rate. Compares the protections of Redis.
 
-mod peers;
-
-use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -27,25 +24,15 @@ const QUARANTINE: Duration = Duration::from_millis(3_700);
 /// Time before the fault, in which the burst is spent.
 const BEFORE: Duration = Duration::from_secs(2);
 pub(super) const PARTITION: Duration = Duration::from_secs(5);
+/// Time from the start of the partition to the end of the measurement.
+const AFTER: Duration = Duration::from_secs(26);
 const PREFIX: &str = "faults";
 
-/// A fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Fault {
-    KillPrimary,
-    Partition,
-    RestartEmpty,
-    Division,
-    KillWorker,
-}
-
-/// Result of a fault for one way.
+/// Result for one way and protection.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct FaultResult {
     pub way: Way,
     pub protection: Protection,
-    pub fault: Fault,
     /// Largest number of tokens beyond the limit in any time window.
     pub over_admitted: u64,
     /// Share of the calls since the fault that were allowed or denied.
@@ -58,66 +45,8 @@ pub(super) struct FaultResult {
     pub utilization: f64,
 }
 
-/// Results of all faults.
+/// Results of all ways and protections.
 pub(super) type FaultResults = Vec<FaultResult>;
-
-impl Fault {
-    pub(super) const ALL: [Self; 5] = [
-        Self::KillPrimary,
-        Self::Partition,
-        Self::RestartEmpty,
-        Self::Division,
-        Self::KillWorker,
-    ];
-
-    pub(super) fn title(self) -> &'static str {
-        match self {
-            Self::KillPrimary => "the primary is killed",
-            Self::Partition => "the primary is disconnected for 5 s",
-            Self::RestartEmpty => "the primary restarts without data",
-            Self::Division => "the two servers are disconnected from each other for 5 s",
-            Self::KillWorker => "one of the two servers is killed",
-        }
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::KillPrimary => "kill",
-            Self::Partition => "partition",
-            Self::RestartEmpty => "restart",
-            Self::Division => "division",
-            Self::KillWorker => "worker",
-        }
-    }
-
-    /// Ways and protections for which the fault is possible.
-    fn cases(self) -> Vec<(Way, Protection)> {
-        let redis = Way::REPLICATED.into_iter();
-        let redis = redis.flat_map(|way| Protection::ALL.map(|protection| (way, protection)));
-        let peers = Way::WITHOUT_STORE.map(|way| (way, Protection::None));
-        match self {
-            Self::KillPrimary | Self::Partition | Self::RestartEmpty => redis.collect(),
-            Self::Division => peers.into(),
-            Self::KillWorker => redis.chain(peers).collect(),
-        }
-    }
-
-    /// Time from the fault to the end.
-    fn after(self) -> Duration {
-        match self {
-            Self::KillPrimary | Self::Partition => Duration::from_secs(26),
-            Self::RestartEmpty | Self::Division => Duration::from_secs(10),
-            Self::KillWorker => Duration::from_secs(6),
-        }
-    }
-}
-
-/// The name for `--only`.
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "faults/{}", self.name())
-    }
-}
 
 impl FaultResult {
     /// Formats the time without an admission.
@@ -128,17 +57,15 @@ impl FaultResult {
 }
 
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
-    for fault in Fault::ALL {
-        if !bench.wants(&fault.to_string()) {
-            continue;
-        }
-        let all = fault.cases().into_iter();
-        let all = all.map(|(way, protection)| tokio::spawn(run(way, protection, fault)));
-        for result in all.collect::<Vec<_>>() {
-            let result = result.await??;
-            eprintln!("{result:?}");
-            bench.faults.push(result);
-        }
+    if !bench.wants("partition") {
+        return Ok(());
+    }
+    let runs = Way::REPLICATED
+        .map(|way| Protection::ALL.map(|protection| tokio::spawn(run(way, protection))));
+    for running in runs.into_iter().flatten() {
+        let result = running.await??;
+        eprintln!("{result:?}");
+        bench.faults.push(result);
     }
     targets(bench);
     Ok(())
@@ -163,24 +90,6 @@ fn targets(bench: &mut Bench) {
             format!("rate {RATE}/s, burst {BURST}"),
             if is_exact { "0" } else { "" },
             is_exact.then_some(worst == 0),
-        );
-    }
-    for way in Way::WITHOUT_STORE {
-        let of = faults.iter().filter(|result| result.way == way);
-        let Some(worst) = of.map(|result| result.over_admitted).max() else {
-            continue;
-        };
-        let most = if way.is_exact() { 0 } else { peers::BOUND };
-        report.row(
-            &format!("faults, {way}, largest excess over the limit"),
-            format!("{worst} tokens"),
-            format!("rate {RATE}/s, burst {BURST}"),
-            &if most == 0 {
-                "0".to_owned()
-            } else {
-                format!("≤ {most}")
-            },
-            Some(worst <= most),
         );
     }
 }
@@ -224,9 +133,9 @@ impl Stack {
         }
     }
 
-    /// Returns the address for a server. In a partition, the first server reaches only the old primary.
-    fn address(&self, server: u16, fault: Fault) -> StoreAddress {
-        if fault == Fault::Partition && server == 0 {
+    /// Returns the address for a server. The first server reaches only the old primary.
+    fn address(&self, server: u16) -> StoreAddress {
+        if server == 0 {
             return StoreAddress::Single(self.primary.url());
         }
         StoreAddress::Sentinel {
@@ -235,28 +144,12 @@ impl Stack {
         }
     }
 
-    async fn inject(&self, fault: Fault, fleet: &mut Fleet) {
-        let port = self.proxy.addr().port();
-        match fault {
-            Fault::KillPrimary => {
-                self.primary.kill9();
-                self.sentinels.primary_after(port).await;
-                self.primary.start_again().await;
-            }
-            Fault::Partition => {
-                self.proxy.drop_bytes(Direction::Both);
-                tokio::time::sleep(PARTITION).await;
-                self.sentinels.primary_after(port).await;
-                self.proxy.heal();
-            }
-            Fault::RestartEmpty => {
-                self.primary.kill9();
-                self.primary.start_again().await;
-            }
-            Fault::KillWorker => fleet.kill_first(),
-            // Redis does not connect the servers.
-            Fault::Division => {}
-        }
+    /// Disconnects the primary from the replica and the Sentinels until they have replaced it.
+    async fn partition(&self) {
+        self.proxy.drop_bytes(Direction::Both);
+        tokio::time::sleep(PARTITION).await;
+        self.sentinels.primary_after(self.proxy.addr().port()).await;
+        self.proxy.heal();
     }
 }
 
@@ -269,7 +162,7 @@ fn settings(protection: Protection) -> Vec<(String, String)> {
     let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
     match protection {
         Protection::Fenced => fenced.map(owned).into(),
-        Protection::Acknowledged | Protection::Unfenced | Protection::None => Vec::new(),
+        Protection::Acknowledged | Protection::Unfenced => Vec::new(),
     }
 }
 
@@ -285,10 +178,7 @@ async fn fill(primary: &Server, protection: Protection) {
     primary.command(&["SET", &key, &epoch]).await;
 }
 
-async fn run(way: Way, protection: Protection, fault: Fault) -> anyhow::Result<FaultResult> {
-    if protection == Protection::None {
-        return peers::run(way, fault).await;
-    }
+async fn run(way: Way, protection: Protection) -> anyhow::Result<FaultResult> {
     let stack = Stack::start(protection).await;
     let lease = if way == Way::Leases {
         LEASE
@@ -296,30 +186,23 @@ async fn run(way: Way, protection: Protection, fault: Fault) -> anyhow::Result<F
         Duration::ZERO
     };
     let plan = |server| Plan {
-        store: stack.address(server, fault),
+        store: stack.address(server),
         // Redis removes leases slightly later than the servers.
         quarantine: QUARANTINE + lease.mul_f64(1.02),
         lease,
         prefix: PREFIX.to_owned(),
-        ..plan_of(way, protection, fault)
-    };
-    let mut fleet = Fleet::start((0..SERVERS).map(plan).collect())?;
-    let at = wait_for_fault(&fleet).await;
-    stack.inject(fault, &mut fleet).await;
-    result((way, protection, fault), fleet, at).await
-}
-
-/// Returns the load of each server, without the addresses.
-fn plan_of(way: Way, protection: Protection, fault: Fault) -> Plan {
-    Plan {
         servers: SERVERS,
         rate: RATE,
         burst: BURST,
         demand: Demand::Paced { per_second: RATE },
-        lasts: BEFORE + fault.after(),
+        lasts: BEFORE + AFTER,
         everything: true,
         ..Plan::of(way, protection)
-    }
+    };
+    let fleet = Fleet::start((0..SERVERS).map(plan).collect())?;
+    let at = wait_for_fault(&fleet).await;
+    stack.partition().await;
+    result(way, protection, fleet, at).await
 }
 
 /// Waits for the time of the fault, and returns it on the boot clock.
@@ -331,11 +214,12 @@ async fn wait_for_fault(fleet: &Fleet) -> Duration {
 
 /// Waits for the end of the servers, and evaluates their calls since the fault at `at`.
 async fn result(
-    (way, protection, fault): (Way, Protection, Fault),
+    way: Way,
+    protection: Protection,
     fleet: Fleet,
     at: Duration,
 ) -> anyhow::Result<FaultResult> {
-    let until = fleet.begins() + BEFORE + fault.after();
+    let until = fleet.begins() + BEFORE + AFTER;
     let done = fleet.done().await?;
     let since = done.entries.iter().filter(|entry| entry.sent >= at);
     let (mut calls, mut decided, mut admitted) = (0, 0, Vec::new());
@@ -351,7 +235,6 @@ async fn result(
     Ok(FaultResult {
         way,
         protection,
-        fault,
         over_admitted: done.excess,
         decided: number(decided) / number(calls.max(1)),
         outage_s: outage.as_secs_f64(),

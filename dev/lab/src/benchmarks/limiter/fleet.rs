@@ -29,7 +29,6 @@ pub(super) struct Fleet {
 struct Worker {
     running: Running,
     log: PathBuf,
-    is_killed: bool,
 }
 
 /// Results of all workers.
@@ -62,7 +61,6 @@ impl Fleet {
             workers.push(Worker {
                 running,
                 log: plan.log.clone(),
-                is_killed: false,
             });
             last = Some(plan);
         }
@@ -78,15 +76,7 @@ impl Fleet {
         self.plan.begins
     }
 
-    /// Kills the first worker.
-    pub(super) fn kill_first(&mut self) {
-        if let Some(first) = self.workers.first_mut() {
-            first.running.kill9();
-            first.is_killed = true;
-        }
-    }
-
-    /// Waits for all workers that were not killed.
+    /// Waits for all workers.
     pub(super) async fn done(self) -> anyhow::Result<FleetResult> {
         let remaining = self.plan.ends().saturating_sub(Clock::system().boot());
         let mut done = FleetResult {
@@ -97,11 +87,9 @@ impl Fleet {
             excess: 0,
         };
         for worker in &self.workers {
-            if !worker.is_killed {
-                let status = worker.running.wait(remaining + GRACE).await;
-                ensure!(status.success(), "a worker: {}", worker.running.stderr());
-                done.add(&worker.running.stdout())?;
-            }
+            let status = worker.running.wait(remaining + GRACE).await;
+            ensure!(status.success(), "a worker: {}", worker.running.stderr());
+            done.add(&worker.running.stdout())?;
             done.entries.extend(read(&worker.log)?);
         }
         done.entries.sort_by_key(|entry| entry.decided);

@@ -147,7 +147,7 @@ async fn run(bench: &Bench, stores: &Stores, cell: Cell) -> anyhow::Result<Measu
         rate: RATE,
         burst: BURST,
         demand: cell.load.demand(cell.servers),
-        lasts: Duration::from_secs(bench.window.seconds.into()),
+        lasts: Duration::from_secs(bench.seconds.into()),
         ..Plan::of(cell.way, Protection::Fenced)
     };
     start_epoch(&plan).await?;

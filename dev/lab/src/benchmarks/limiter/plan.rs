@@ -30,8 +30,6 @@ pub(super) struct Plan {
     pub index: u16,
     /// Addresses at which the servers reach each other.
     pub peers: Vec<SocketAddr>,
-    /// Addresses on which the servers listen, if they differ.
-    pub listen: Vec<SocketAddr>,
     /// Tokens per second.
     pub rate: u64,
     pub burst: u64,
@@ -68,8 +66,6 @@ pub(super) enum Protection {
     Acknowledged,
     /// No protection.
     Unfenced,
-    /// There is no Redis.
-    None,
 }
 
 /// Calls of the clients of one worker.
@@ -123,7 +119,6 @@ impl Plan {
             servers: 1,
             index: 0,
             peers: Vec::new(),
-            listen: Vec::new(),
             rate: 1,
             burst: 1,
             demand: Demand::Flood { clients: 1 },
@@ -154,7 +149,6 @@ impl Counted {
 }
 
 impl Protection {
-    /// Variants for Redis.
     pub(super) const ALL: [Self; 3] = [Self::Fenced, Self::Acknowledged, Self::Unfenced];
 
     pub(super) fn title(self) -> &'static str {
@@ -162,7 +156,6 @@ impl Protection {
             Self::Fenced => "fenced",
             Self::Acknowledged => "acknowledged",
             Self::Unfenced => "unfenced",
-            Self::None => "no Redis",
         }
     }
 }
@@ -179,7 +172,7 @@ impl Entry {
         format!("{outcome} {sent} {decided}\n")
     }
 
-    /// Parses a line. The last line of a killed worker may be incomplete, which gives `None`.
+    /// Parses a line. An incomplete line gives `None`.
     pub(super) fn parse(line: &str) -> Option<Self> {
         let mut words = line.strip_suffix('\n')?.split(' ');
         let outcome = match words.next()? {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::faults::{self, Fault, FaultResults, PARTITION};
+use super::faults::{self, FaultResults, PARTITION};
 use super::matrix::{BURST, CLIENTS, Cells, Load, RATE};
 use super::ways::{PARTS, Way};
 
@@ -55,7 +55,7 @@ pub(super) fn faults(results: &FaultResults) -> String {
     let mut text = format!(
         "Two servers request twice the rate of a limit of {}/s with a burst of {}. Redis has a primary, a replica and three Sentinels. \
          A fenced primary refuses writes without its replica. During the partition of {} s, one server reaches only the old primary. \
-         Its calls fail when the old primary becomes a replica. The servers with gossip need no Redis.\n\n\
+         Its calls fail when the old primary becomes a replica.\n\n\
          * **Beyond** is the largest number of tokens beyond the limit in any time window.\n\
          * **Decided** is the part of the calls since the fault that were allowed or denied.\n\
          * **Nothing admitted for** is the longest time without an admission since the fault. It includes about ten seconds after \
@@ -65,25 +65,19 @@ pub(super) fn faults(results: &FaultResults) -> String {
         faults::BURST,
         PARTITION.as_secs(),
     );
-    for fault in Fault::ALL {
-        let lines: String = results
-            .iter()
-            .filter(|result| result.fault == fault)
-            .map(|result| {
-                format!(
-                    "| {} | {} | {} | {:.1} % | {} | {:.1} % |\n",
-                    result.way,
-                    result.protection.title(),
-                    result.over_admitted,
-                    100.0 * result.decided,
-                    result.outage(),
-                    100.0 * result.utilization,
-                )
-            })
-            .collect();
-        if !lines.is_empty() {
-            let _ = write!(text, "\n### {}\n\n{FAULTS}{lines}", fault.title());
-        }
+    text.push('\n');
+    text.push_str(FAULTS);
+    for result in results {
+        let _ = writeln!(
+            text,
+            "| {} | {} | {} | {:.1} % | {} | {:.1} % |",
+            result.way,
+            result.protection.title(),
+            result.over_admitted,
+            100.0 * result.decided,
+            result.outage(),
+            100.0 * result.utilization,
+        );
     }
     text
 }

@@ -1,7 +1,6 @@
 //! The ways to share a limit. To add one, add a value here, and start its stores in `stores.rs`.
 
 use std::fmt;
-use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,8 +39,6 @@ impl Way {
     pub(super) const ALL: [Self; 4] = [Self::Central, Self::Cluster, Self::Leases, Self::Gossip];
     /// Ways that use a Redis with a replica.
     pub(super) const REPLICATED: [Self; 2] = [Self::Central, Self::Leases];
-    /// Ways without a store.
-    pub(super) const WITHOUT_STORE: [Self; 1] = [Self::Gossip];
 
     pub(super) fn title(self) -> &'static str {
         match self {
@@ -118,22 +115,16 @@ async fn redis(way: Way, plan: &Plan, clock: Clock) -> anyhow::Result<Redis> {
     Ok(Redis::connect(config, clock, &Entropy::system()).await?)
 }
 
-/// Address on which a server listens, and address at which the others reach it.
-fn addresses(plan: &Plan) -> anyhow::Result<(SocketAddr, SocketAddr)> {
-    let index = usize::from(plan.index);
-    let reached = plan.peers.get(index).copied();
-    let reached = reached.context("the plan has too few peers")?;
-    Ok((plan.listen.get(index).copied().unwrap_or(reached), reached))
-}
-
 fn gossip(plan: &Plan) -> anyhow::Result<GossipConfig> {
-    let (listen, advertise) = addresses(plan)?;
-    let others = plan.peers.iter().filter(|peer| **peer != advertise);
+    let listen = plan.peers.get(usize::from(plan.index)).copied();
+    let listen = listen.context("the plan has too few peers")?;
+    let others = plan.peers.iter().filter(|peer| **peer != listen);
     let seeds = others.map(ToString::to_string).collect();
-    Ok(GossipConfig {
-        advertise,
-        ..GossipConfig::new(&format!("server-{}", plan.index), listen, seeds)
-    })
+    Ok(GossipConfig::new(
+        &format!("server-{}", plan.index),
+        listen,
+        seeds,
+    ))
 }
 
 fn leases(redis: Redis, plan: &Plan, clock: Clock) -> anyhow::Result<Arc<dyn Backend>> {

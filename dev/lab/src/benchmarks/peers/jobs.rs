@@ -6,9 +6,9 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::{Bench, Comparison, ROUNDS};
+use crate::benchmarks::jobs::Bench as Jobs;
 use crate::benchmarks::jobs::setup::{BULK, Settings};
 use crate::benchmarks::jobs::throughput::{FEW, rate};
-use crate::benchmarks::jobs::{Bench as Jobs, Options};
 use crate::peers::install::{GoBinary, Source, npm};
 use crate::tool;
 
@@ -37,7 +37,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     if peers.is_empty() {
         return Ok(());
     }
-    let jobs = Jobs::start(&Options::of(bench.seconds)).await?;
+    let jobs = Jobs::start(bench.seconds).await?;
     for (peer, command) in peers {
         for (settings, name) in [
             (Settings::Default, "default settings"),

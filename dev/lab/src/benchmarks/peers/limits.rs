@@ -6,8 +6,8 @@ use anyhow::ensure;
 use stanchion_testkit::{Process, Running, free_port};
 use tonic::Status;
 
+use super::envoy::{KEYS, Service};
 use super::{Bench, Comparison, ROUNDS};
-use crate::benchmarks::limiter::envoy::{KEYS, Service};
 use crate::load::{self, Loaded, Window};
 use crate::peers::grpc::Client;
 use crate::peers::install::{GoBinary, Source};

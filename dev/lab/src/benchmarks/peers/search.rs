@@ -1,27 +1,24 @@
 //! Search and facets beside Meilisearch. The results have a report of their own.
 
-mod changes;
 mod meilisearch;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context as _;
 use stanchion::demo;
 use stanchion_kernel::Clock;
 
 use self::meilisearch::{Meilisearch, PEER};
 use super::{Bench, Options, ROUNDS};
-use crate::benchmarks::catalog::bulk::generate;
 use crate::peers::wrk::{self, Load, Plan};
+use crate::products::generate;
 use crate::report::Report;
-use crate::server::{Server, memory_mib};
+use crate::server::Server;
 use crate::summary::{Summary, median, ratio};
 
 const CLIENTS: u32 = 4;
+const TARGET_RATIO: f64 = 2.0;
 const P99_TARGET_MS: f64 = 10.0;
-/// 200 MB.
-const MEMORY_TARGET_MIB: f64 = 200e6 / 1_048_576.0;
 
 /// Files with products and queries.
 struct Data {
@@ -60,11 +57,7 @@ pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<
         key: bench.binary.create_key(&url, "catalog:read").await?,
     };
     let ours = search.start(&url, imported, indexed).await?;
-    search.compare(&ours, &theirs, false)?;
-    search.compare(&ours, &theirs, true)?;
-    drop(theirs);
-    let writer = bench.binary.create_key(&url, "catalog:write").await?;
-    changes::measure(&mut search, &ours, &writer).await?;
+    search.compare(&ours, &theirs)?;
     let method = include_str!("search/method.md");
     search.report.section("What is measured", method);
     search.report.write(&options.out, "search")
@@ -97,9 +90,8 @@ impl Search<'_> {
     async fn start(&mut self, url: &str, imported: f64, indexed: f64) -> anyhow::Result<Server> {
         let (built, first) = timed(self.bench.binary.serve(url, &[])).await?;
         first.end().await;
-        let (restarted, server) = timed(self.bench.binary.serve(url, &[])).await?;
+        let server = self.bench.binary.serve(url, &[]).await?;
         tokio::time::sleep(Duration::from_secs(3)).await;
-        let (resident, _) = memory_mib(server.pid()).context("the server ended")?;
         let lines = std::fs::read_to_string(&self.data.catalog)?.lines().count();
         let report = &mut self.report;
         let what = format!("import of {lines} variants into SQLite");
@@ -109,22 +101,12 @@ impl Search<'_> {
             format!("{built:.1} s"),
             format!("{PEER} stores and indexes them in {indexed:.1} s"),
         );
-        let (what, measured) = ("restart until ready", format!("{restarted:.2} s"));
-        let met = Some(restarted <= 1.0);
-        report.row(what, measured, String::new(), "≤ 1 s", met);
-        let (what, measured) = ("idle resident memory", format!("{resident:.0} MiB"));
-        let met = Some(resident < MEMORY_TARGET_MIB);
-        report.row(what, measured, String::new(), "< 200 MB", met);
         Ok(server)
     }
 
     /// Loads both servers alternately.
-    fn compare(&mut self, server: &Server, peer: &Meilisearch, facets: bool) -> anyhow::Result<()> {
-        let (what, target, attributes) = if facets {
-            ("with five facets", 2.0, self.data.attributes.as_slice())
-        } else {
-            ("without facets", 1.0, [].as_slice())
-        };
+    fn compare(&mut self, server: &Server, peer: &Meilisearch) -> anyhow::Result<()> {
+        let attributes = self.data.attributes.as_slice();
         let urls = [url(server, attributes), peer.url(attributes)];
         let (mut rates, mut p99) = ([vec![], vec![]], [vec![], vec![]]);
         for round in 0..=ROUNDS {
@@ -139,20 +121,18 @@ impl Search<'_> {
         }
         let ratio = ratio(&rates[0], &rates[1]);
         self.report.row(
-            &format!("searches {what}, {CLIENTS} clients"),
+            &format!("searches with five facets, {CLIENTS} clients"),
             Summary::of(&rates[0]).rate(),
             format!("{ratio:.2} × {} of {PEER}", Summary::of(&rates[1]).rate()),
-            &format!("≥ {target} ×"),
-            Some(ratio >= target),
+            &format!("≥ {TARGET_RATIO} ×"),
+            Some(ratio >= TARGET_RATIO),
         );
         let beside = format!("{:.1} ms of {PEER}", median(&p99[1]));
-        self.latency(&format!("p99 {what}"), median(&p99[0]), beside);
-        Ok(())
-    }
-
-    fn latency(&mut self, what: &str, p99: f64, beside: String) {
+        let p99 = median(&p99[0]);
         let (measured, met) = (format!("{p99:.1} ms"), Some(p99 <= P99_TARGET_MS));
-        self.report.row(what, measured, beside, "≤ 10 ms", met);
+        self.report
+            .row("p99 with five facets", measured, beside, "≤ 10 ms", met);
+        Ok(())
     }
 
     /// Sends the queries in the order of their file. Meilisearch has no master key and ignores ours.
@@ -168,13 +148,13 @@ impl Search<'_> {
     }
 }
 
-/// Returns the URL of a search without its text. With attributes, the category is a facet too.
+/// Returns the URL of a search without its text. The category is a facet too.
 fn url(server: &Server, attributes: &[&str]) -> String {
-    let url = format!("{}/v1/search?limit=24", server.base);
-    match attributes {
-        [] => url,
-        _ => format!("{url}&facet=category&facet={}", attributes.join("&facet=")),
-    }
+    let facets = attributes.join("&facet=");
+    format!(
+        "{}/v1/search?limit=24&facet=category&facet={facets}",
+        server.base
+    )
 }
 
 /// Returns the duration of some work in seconds, and its result.

@@ -5,7 +5,7 @@ use std::path::Path;
 use plotters::style::RGBColor;
 use stanchion_stock::Strategy;
 
-use super::cells::{CLIENTS, Cell, Cells, Method, Spread};
+use super::cells::{CLIENTS, Cell, Cells, Spread};
 use crate::database::Database;
 use crate::figure::{self, Line, Panel};
 
@@ -15,13 +15,11 @@ const MOST_CLIENTS: f64 = 80.0;
 const RATES: (f64, f64) = (20.0, 200_000.0);
 
 /// The methods and their colors.
-const LINES: [(Method, RGBColor); 6] = [
-    (Method::Ours(Strategy::Optimistic), RGBColor(214, 39, 40)),
-    (Method::Ours(Strategy::Pessimistic), RGBColor(255, 127, 14)),
-    (Method::Ours(Strategy::Atomic), RGBColor(31, 119, 180)),
-    (Method::Ours(Strategy::Batched), RGBColor(44, 160, 44)),
-    (Method::Update, RGBColor(70, 70, 70)),
-    (Method::Cte, RGBColor(170, 170, 170)),
+const LINES: [(Strategy, RGBColor); 4] = [
+    (Strategy::Optimistic, RGBColor(214, 39, 40)),
+    (Strategy::Pessimistic, RGBColor(255, 127, 14)),
+    (Strategy::Atomic, RGBColor(31, 119, 180)),
+    (Strategy::Batched, RGBColor(44, 160, 44)),
 ];
 
 /// Draws one panel for each database and spread.
@@ -34,7 +32,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
         y: ("reservations per second", RATES),
         lines: LINES
             .map(|(method, color)| Line {
-                name: method.title(),
+                name: method.as_str(),
                 color,
                 points: points(cells, database, spread, method),
             })
@@ -45,7 +43,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
     figure::draw(path, SIZE, size, &panels)
 }
 
-fn points(cells: &Cells, database: Database, spread: Spread, method: Method) -> Vec<(f64, f64)> {
+fn points(cells: &Cells, database: Database, spread: Spread, method: Strategy) -> Vec<(f64, f64)> {
     let point = |clients: usize| {
         let cell = Cell {
             database,
@@ -72,7 +70,7 @@ mod tests {
                 database: Database::Sqlite,
                 spread: Spread::Zipf,
                 clients,
-                method: Method::Ours(Strategy::Batched),
+                method: Strategy::Batched,
             };
             let measured = Measured {
                 per_second: 1000.0,

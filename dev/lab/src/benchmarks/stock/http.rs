@@ -1,7 +1,6 @@
 //! Reservations of one busy SKU over HTTP, with client, server and database on this machine.
 
 use super::Bench;
-use crate::cpu;
 use crate::peers::wrk::{self, Load, Plan};
 use crate::server::{Binary, Server};
 
@@ -33,10 +32,8 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         script: SCRIPT,
     };
     wrk::run(&plan(WARM_UP_SECONDS))?;
-    let before = Times::now(bench, &server);
     let load = wrk::run(&plan(bench.window.seconds.max(LEAST_SECONDS)))?;
-    let used = Times::now(bench, &server).since(&before);
-    report(bench, &load, &used);
+    report(bench, &load);
     Ok(())
 }
 
@@ -53,33 +50,7 @@ async fn stock_up(server: &Server, key: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// CPU seconds.
-struct Times {
-    server: f64,
-    postgres: f64,
-    wrk: f64,
-}
-
-impl Times {
-    fn now(bench: &Bench, server: &Server) -> Self {
-        Self {
-            server: cpu::of(server.pid()).own,
-            postgres: bench.postgres.pid().map_or(0.0, cpu::of_family),
-            // `wrk` is the only child process that has ended.
-            wrk: cpu::of(std::process::id()).ended,
-        }
-    }
-
-    fn since(&self, before: &Self) -> Self {
-        Self {
-            server: self.server - before.server,
-            postgres: self.postgres - before.postgres,
-            wrk: self.wrk - before.wrk,
-        }
-    }
-}
-
-fn report(bench: &mut Bench, load: &Load, used: &Times) {
+fn report(bench: &mut Bench, load: &Load) {
     let rate = load.requests_per_second;
     let is_clean = load.errors == 0;
     bench.report.row(
@@ -96,20 +67,4 @@ fn report(bench: &mut Bench, load: &Load, used: &Times) {
         "≤ 100 ms",
         Some(is_clean && load.p99_ms <= LONGEST_P99_MS),
     );
-    let total = used.server + used.postgres + used.wrk;
-    let line = |name: &str, seconds: f64| {
-        let (share, micros) = (seconds / total * 100.0, seconds / load.requests * 1e6);
-        format!("| {name} | {seconds:.1} s | {share:.0} % | {micros:.0} µs |\n")
-    };
-    let table = [
-        line("server", used.server),
-        line("PostgreSQL, all its processes", used.postgres),
-        line("wrk", used.wrk),
-        line("together", total),
-    ];
-    let head = "| process | CPU time | share | per reservation |\n|---|---|---|---|\n";
-    let text = head.to_owned() + &table.concat();
-    bench
-        .report
-        .section("CPU time of the HTTP measurement", &text);
 }

@@ -17,8 +17,6 @@ const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stoc
 const UNITS: i64 = 1_000_000_000;
 /// Number of concurrent receipts.
 const RECEIPTS: usize = 256;
-/// Largest size of the connection pool.
-const MOST_CONNECTIONS: usize = 64;
 
 /// A new database with stock of every SKU of a spread.
 pub(super) struct Ledger {
@@ -75,26 +73,18 @@ impl Ledger {
         Ok(Stock::new(&store, ids, clock, entropy, config))
     }
 
-    /// Runs concurrent clients that reserve one unit each time. Like in pgbench, each has a connection.
+    /// Runs concurrent clients that reserve one unit each time. Each has a connection.
     pub(super) async fn load(
         &self,
         bench: &Bench,
         clients: usize,
-        config: StockConfig,
+        strategy: Strategy,
     ) -> anyhow::Result<Measured> {
-        let connections = clients.min(MOST_CONNECTIONS);
-        self.load_on(bench, clients, connections, config).await
-    }
-
-    /// Runs concurrent clients on a pool of the given size.
-    pub(super) async fn load_on(
-        &self,
-        bench: &Bench,
-        clients: usize,
-        connections: usize,
-        config: StockConfig,
-    ) -> anyhow::Result<Measured> {
-        let stock = self.stock(connections, config).await?;
+        let config = StockConfig {
+            strategy,
+            ..StockConfig::default()
+        };
+        let stock = self.stock(clients, config).await?;
         let skus = Arc::clone(&self.skus);
         let call = move |share: f64| {
             let (stock, skus) = (stock.clone(), Arc::clone(&skus));
@@ -107,22 +97,4 @@ impl Ledger {
 async fn reserve(stock: &Stock, sku: &str) -> Result<(), StockError> {
     let lines = Lines::one(sku, 1).map_err(stanchion_stock::Invalid::from)?;
     stock.reserve(Reserve::new(lines), None).await.map(drop)
-}
-
-/// The settings of a strategy.
-pub(super) fn fixed(strategy: Strategy) -> StockConfig {
-    StockConfig {
-        strategy,
-        ..StockConfig::default()
-    }
-}
-
-/// The settings of the optimistic strategy without pauses, until success or the deadline.
-pub(super) fn immediate() -> StockConfig {
-    StockConfig {
-        attempts: u32::MAX,
-        first_pause: std::time::Duration::ZERO,
-        longest_pause: std::time::Duration::ZERO,
-        ..fixed(Strategy::Optimistic)
-    }
 }

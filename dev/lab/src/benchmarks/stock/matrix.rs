@@ -3,17 +3,14 @@
 use stanchion_stock::Strategy;
 
 use super::Bench;
-use super::cells::{CLIENTS, Cell, Method, Spread};
-use super::ledger::{Ledger, fixed, immediate};
+use super::cells::{CLIENTS, Cell, Spread};
+use super::ledger::Ledger;
 use crate::database::Database;
 
 /// The cells of one database. All strategies run one after another, so that they see the same state of the machine.
 fn cells(database: Database, spread: Spread) -> impl Iterator<Item = Cell> {
     CLIENTS.into_iter().flat_map(move |clients| {
-        let ours = Strategy::ALL.map(Method::Ours).into_iter();
-        let is_immediate = spread == Spread::Hot && database == Database::Postgresql;
-        let methods = ours.chain(is_immediate.then_some(Method::Immediate));
-        methods.map(move |method| Cell {
+        Strategy::ALL.map(|method| Cell {
             database,
             spread,
             clients,
@@ -36,11 +33,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
         }
         let ledger = Ledger::fill(bench, database, spread).await?;
         for cell in wanted {
-            let config = match cell.method {
-                Method::Ours(strategy) => fixed(strategy),
-                _ => immediate(),
-            };
-            let measured = ledger.load(bench, cell.clients, config).await?;
+            let measured = ledger.load(bench, cell.clients, cell.method).await?;
             bench.cells.add(cell, measured);
         }
     }

@@ -3,7 +3,7 @@
 use super::cells::Spread;
 use crate::ranks::Ranks;
 
-/// The parameter of pgbench's `random_zipfian`, which must be above 1.
+/// The exponent of Zipf's law.
 const EXPONENT: f64 = 1.01;
 
 /// The SKUs of a spread with their shares of the calls.

@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 
 use stanchion_stock::Strategy;
 
-use super::cells::{CLIENTS, Cell, Cells, Measured, Method, Spread};
+use super::cells::{CLIENTS, Cell, Cells, Measured, Spread};
 use crate::database::Database;
 
 const HEAD: &str = "\
 Rates are reservations per second, times are milliseconds. Retries are attempts that lost against a concurrent writer. Retries
-and failed calls are per second. Each client has a connection. For pgbench, p50 is the mean.
+and failed calls are per second. Each client has a connection.
 ";
 
 pub(super) fn text(cells: &Cells) -> String {
@@ -32,9 +32,7 @@ const TABLE: &str = "\
 ";
 
 fn table(cells: &Cells, database: Database, spread: Spread) -> String {
-    let ours = Strategy::ALL.map(Method::Ours).into_iter();
-    let methods = ours.chain([Method::Immediate, Method::Update, Method::Cte]);
-    let all = methods.flat_map(|method| {
+    let all = Strategy::ALL.into_iter().flat_map(|method| {
         CLIENTS.map(|clients| Cell {
             database,
             spread,
@@ -47,7 +45,7 @@ fn table(cells: &Cells, database: Database, spread: Spread) -> String {
 }
 
 fn line(cell: Cell, measured: &Measured) -> String {
-    let (name, clients) = (cell.method.title(), cell.clients);
+    let (name, clients) = (cell.method.as_str(), cell.clients);
     let Measured {
         per_second,
         p50_ms,
@@ -56,10 +54,5 @@ fn line(cell: Cell, measured: &Measured) -> String {
         failures_per_second,
     } = measured;
     let start = format!("| {name} | {clients} | {per_second:.0} | {p50_ms:.2} |");
-    match cell.method {
-        Method::Update | Method::Cte => start + " | | |\n",
-        Method::Ours(_) | Method::Immediate => {
-            format!("{start} {p99_ms:.2} | {retries_per_second:.0} | {failures_per_second:.0} |\n")
-        }
-    }
+    format!("{start} {p99_ms:.2} | {retries_per_second:.0} | {failures_per_second:.0} |\n")
 }

@@ -1,4 +1,3 @@
-use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -10,8 +9,6 @@ use super::virtual_time::VirtualTime;
 
 /// Mean time of a message between a server and the database or Redis. The times are distributed exponentially.
 const MESSAGE: Duration = Duration::from_micros(250);
-/// Factor for these times while the database is slow.
-const SLOWDOWN: u32 = 100;
 const CONNECTIONS: usize = 32;
 
 /// A simulated database that contains the versions of products.
@@ -20,24 +17,17 @@ pub(super) struct Database {
     entropy: Entropy,
     versions: Vec<AtomicUsize>,
     connections: Semaphore,
-    /// Period in which the database is slow.
-    slow: Range<Duration>,
     loads: AtomicU64,
-    loading: AtomicU64,
-    most_loading: AtomicU64,
 }
 
 impl Database {
-    pub(super) fn new(time: &Arc<VirtualTime>, products: usize, slow: Range<Duration>) -> Self {
+    pub(super) fn new(time: &Arc<VirtualTime>, products: usize) -> Self {
         Self {
             time: Arc::clone(time),
             entropy: Entropy::seeded(1),
             versions: (0..products).map(|_| AtomicUsize::new(0)).collect(),
             connections: Semaphore::new(CONNECTIONS),
-            slow,
             loads: AtomicU64::new(0),
-            loading: AtomicU64::new(0),
-            most_loading: AtomicU64::new(0),
         }
     }
 
@@ -60,12 +50,8 @@ impl Database {
     /// Reads the version of a product.
     pub(super) async fn load(&self, product: usize) -> usize {
         self.loads.fetch_add(1, Ordering::Relaxed);
-        let loading = self.loading.fetch_add(1, Ordering::Relaxed) + 1;
-        self.most_loading.fetch_max(loading, Ordering::Relaxed);
         let read = || self.versions[product].load(Ordering::Relaxed);
-        let version = self.query(read).await;
-        self.loading.fetch_sub(1, Ordering::Relaxed);
-        version
+        self.query(read).await
     }
 
     /// Writes a product and returns its new version.
@@ -77,17 +63,13 @@ impl Database {
     /// Runs a query, which takes effect between its two messages.
     pub(super) async fn query<T>(&self, effect: impl FnOnce() -> T) -> T {
         let _connection = self.connections.acquire().await;
-        let is_slow = self.slow.contains(&self.time.now());
-        let mean = MESSAGE * if is_slow { SLOWDOWN } else { 1 };
-        self.wait(mean).await;
+        self.wait(MESSAGE).await;
         let result = effect();
-        self.wait(mean).await;
+        self.wait(MESSAGE).await;
         result
     }
 
-    /// Number of loads, and the largest number at the same time.
-    pub(super) fn loads(&self) -> (u64, u64) {
-        let loads = self.loads.load(Ordering::Relaxed);
-        (loads, self.most_loading.load(Ordering::Relaxed))
+    pub(super) fn loads(&self) -> u64 {
+        self.loads.load(Ordering::Relaxed)
     }
 }

@@ -1,7 +1,6 @@
 //! Simulation of servers that read and write products through their caches.
 
 use std::convert::Infallible;
-use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ use stanchion_kernel::Entropy;
 use tokio::task::JoinSet;
 
 use super::database::Database;
-use super::usual::{Entries, Protections, Usual};
+use super::usual::{Entries, Usual};
 use super::virtual_time::VirtualTime;
 use crate::benchmarks::cache::history::{History, StaleReads};
 use crate::benchmarks::cache::{current_feed, lock};
@@ -32,9 +31,9 @@ const LOST: f64 = 0.01;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Design {
     /// Entries with a time to live in the memory of each server.
-    InEachServer(Protections),
+    InEachServer,
     /// Entries with a time to live in a Redis that all servers share.
-    Shared(Protections),
+    Shared,
     /// The crate `stanchion-cache`, which follows the change feed.
     Followed,
 }
@@ -50,20 +49,15 @@ pub(super) struct Run {
     pub(super) duration: Duration,
     /// Whether 1 % of the messages after a write are lost: commands for Redis, or notifications of the change feed.
     pub(super) loses_messages: bool,
-    /// Period in which the database is slow.
-    pub(super) slow: Range<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Outcome {
     pub(super) reads: u64,
     pub(super) loads: u64,
-    /// Largest number of concurrent loads.
-    pub(super) most_loading: u64,
     pub(super) stale: StaleReads,
     pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,
-    pub(super) p999_ms: f64,
 }
 
 /// The cache of one server.
@@ -95,15 +89,12 @@ impl Run {
             clients.join_all().await;
         });
         let latencies = lock(&fleet.latencies);
-        let (loads, most_loading) = fleet.database.loads();
         Outcome {
             reads: latencies.count(),
-            loads,
-            most_loading,
+            loads: fleet.database.loads(),
             stale: fleet.history.stale(),
             p50_ms: latencies.ms(0.5),
             p99_ms: latencies.ms(0.99),
-            p999_ms: latencies.ms(0.999),
         }
     }
 }
@@ -111,16 +102,14 @@ impl Run {
 impl Fleet {
     fn new(run: Run, time: &Arc<VirtualTime>) -> Self {
         let products = PRODUCTS as usize;
-        let database = Arc::new(Database::new(time, products, run.slow.clone()));
+        let database = Arc::new(Database::new(time, products));
         let shared = Arc::<Entries>::default();
         let cache = |_| match run.design {
-            Design::InEachServer(protections) => {
+            Design::InEachServer => {
                 let own = Arc::default();
-                ServerCache::Usual(Usual::new(&database, &own, run.ttl, protections))
+                ServerCache::Usual(Usual::new(&database, &own, run.ttl))
             }
-            Design::Shared(protections) => {
-                ServerCache::Usual(Usual::new(&database, &shared, run.ttl, protections))
-            }
+            Design::Shared => ServerCache::Usual(Usual::new(&database, &shared, run.ttl)),
             Design::Followed => ServerCache::Followed(followed(run.ttl, time)),
         };
         Self {
@@ -160,7 +149,7 @@ impl Fleet {
     async fn read(&self, server: usize, product: usize) -> usize {
         match &self.caches[server] {
             ServerCache::Usual(cache) => {
-                if matches!(self.run.design, Design::Shared(_)) {
+                if matches!(self.run.design, Design::Shared) {
                     self.database.message().await;
                     self.database.message().await;
                 }
@@ -179,7 +168,7 @@ impl Fleet {
         let version = self.database.write(product).await;
         match &self.caches[server] {
             ServerCache::Usual(cache) => {
-                let is_shared = matches!(self.run.design, Design::Shared(_));
+                let is_shared = matches!(self.run.design, Design::Shared);
                 if is_shared {
                     self.database.message().await;
                 }
@@ -257,14 +246,13 @@ mod tests {
             rate: 2_000.0,
             duration: Duration::from_secs(20),
             loses_messages: false,
-            slow: Duration::ZERO..Duration::ZERO,
         };
         run.simulate()
     }
 
     #[test]
     fn entries_with_a_time_to_live_are_stale_on_other_servers() {
-        let stale = run(Design::InEachServer(Protections::ALL)).stale;
+        let stale = run(Design::InEachServer).stale;
         assert!(
             stale.elsewhere > 0 && stale.longest > Duration::from_secs(1),
             "{stale:?}"

@@ -1,4 +1,6 @@
 //! A cache as it is usually built: entries expire, and the server that writes removes or replaces the entry after the commit.
+//!
+//! It has the common protections against a stampede: single flight, TTL jitter, early refresh and a concurrency limit.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -8,28 +10,6 @@ use tokio::sync::{OnceCell, Semaphore};
 
 use super::database::Database;
 use crate::benchmarks::cache::lock;
-
-/// Mechanisms that reduce the load on the database.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Protections {
-    /// A server loads a product once at a time.
-    pub(super) single_flight: bool,
-    /// Entries expire at different times.
-    pub(super) jitter: bool,
-    /// Popular entries are loaded shortly before they expire.
-    pub(super) early_refresh: bool,
-    /// A server runs few loads at the same time.
-    pub(super) bounded_loads: bool,
-}
-
-impl Protections {
-    pub(super) const ALL: Self = Self {
-        single_flight: true,
-        jitter: true,
-        early_refresh: true,
-        bounded_loads: true,
-    };
-}
 
 /// Largest number of concurrent loads of a server.
 const MAX_LOADS: usize = 8;
@@ -51,29 +31,18 @@ pub(super) struct Usual {
     database: Arc<Database>,
     entries: Arc<Entries>,
     ttl: Duration,
-    protections: Protections,
     loads: Mutex<HashMap<usize, Arc<OnceCell<usize>>>>,
     permits: Semaphore,
 }
 
 impl Usual {
-    pub(super) fn new(
-        database: &Arc<Database>,
-        entries: &Arc<Entries>,
-        ttl: Duration,
-        protections: Protections,
-    ) -> Self {
-        let permits = match protections.bounded_loads {
-            true => MAX_LOADS,
-            false => Semaphore::MAX_PERMITS,
-        };
+    pub(super) fn new(database: &Arc<Database>, entries: &Arc<Entries>, ttl: Duration) -> Self {
         Self {
             database: Arc::clone(database),
             entries: Arc::clone(entries),
             ttl,
-            protections,
             loads: Mutex::default(),
-            permits: Semaphore::new(permits),
+            permits: Semaphore::new(MAX_LOADS),
         }
     }
 
@@ -83,9 +52,6 @@ impl Usual {
             && !self.is_due(&entry)
         {
             return entry.version;
-        }
-        if !self.protections.single_flight {
-            return self.load(product).await;
         }
         let load = Arc::clone(lock(&self.loads).entry(product).or_default());
         let load_once = async {
@@ -101,10 +67,7 @@ impl Usual {
     }
 
     pub(super) fn store(&self, product: usize, version: usize, took: Duration) {
-        let early = match self.protections.jitter {
-            true => self.ttl.mul_f64(self.database.share() / 10.0),
-            false => Duration::ZERO,
-        };
+        let early = self.ttl.mul_f64(self.database.share() / 10.0);
         let entry = Entry {
             version,
             expires_at: self.database.time.now() + self.ttl - early,
@@ -121,12 +84,9 @@ impl Usual {
         version
     }
 
-    /// Whether an entry has expired. With early refreshes, a reader can expect it to have expired already (XFetch).
+    /// Whether an entry has expired, or this reader should refresh it early (XFetch).
     fn is_due(&self, entry: &Entry) -> bool {
-        let head_start = match self.protections.early_refresh {
-            true => entry.took.mul_f64(-self.database.share().ln()),
-            false => Duration::ZERO,
-        };
+        let head_start = entry.took.mul_f64(-self.database.share().ln());
         self.database.time.now() + head_start >= entry.expires_at
     }
 }

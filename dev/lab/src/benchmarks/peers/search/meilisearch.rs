@@ -60,16 +60,13 @@ impl Meilisearch {
         Ok(timed(added).await?.0)
     }
 
-    /// Returns the URL of a search without its text. With attributes, the category is a facet too.
+    /// Returns the URL of a search without its text. The category is a facet too.
     pub(super) fn url(&self, attributes: &[&str]) -> String {
-        let url = format!(
-            "http://{}/indexes/products/search?limit=24&attributesToRetrieve={RETRIEVED}",
+        let facets = facets(attributes).join(",");
+        format!(
+            "http://{}/indexes/products/search?limit=24&attributesToRetrieve={RETRIEVED}&facets={facets}",
             self.address
-        );
-        match attributes {
-            [] => url,
-            _ => format!("{url}&facets={}", facets(attributes).join(",")),
-        }
+        )
     }
 
     /// Changes the index, and waits for the task that applies the change.
