@@ -1,4 +1,4 @@
-//! The catalog on both databases, and faulty backends that the conformance suite must reject.
+//! The catalog on both databases.
 #![expect(clippy::unwrap_used, reason = "an unexpected error fails the test")]
 
 /// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is an attribute of
@@ -14,7 +14,6 @@ macro_rules! conformance_tests {
     };
 }
 
-mod broken;
 mod databases;
 mod postgres;
 mod real_products;

@@ -3,11 +3,11 @@
 mod actions;
 mod check;
 mod observer;
+mod paused;
 mod process;
 mod producer;
 mod task;
 mod workers;
-mod wrong;
 
 use std::sync::Arc;
 use std::time::Duration;

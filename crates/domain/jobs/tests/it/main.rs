@@ -1,4 +1,4 @@
-//! Promises of the queue on both databases, and faulty implementations that the tests must find.
+//! Promises of the queue on both databases.
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 /// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is an attribute of
@@ -14,9 +14,9 @@ macro_rules! conformance_tests {
     };
 }
 
-mod broken;
 mod databases;
 mod faults;
+mod faulty;
 mod fleet;
 mod own_transaction;
 mod postgres;

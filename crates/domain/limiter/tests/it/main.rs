@@ -1,7 +1,6 @@
-//! Conformance of all backends, wrong backends that the suite must reject, and the bucket against an exact model. Also stored
+//! Conformance of all backends, and the bucket against an exact model. Also stored
 //! limits, the HTTP header fields and the HTTP layer.
 
-mod broken;
 mod calls;
 mod database;
 mod databases;

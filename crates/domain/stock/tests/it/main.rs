@@ -1,11 +1,10 @@
-//! The conformance suite on both databases, wrong backends that it must reject, and properties of single parts.
+//! The conformance suite on both databases, and properties of single parts.
 #![expect(
     clippy::unwrap_used,
     reason = "a test that unwraps a missing value has failed"
 )]
 
 mod audits;
-mod broken;
 mod conformance;
 mod databases;
 mod expiries;

@@ -1,80 +1,28 @@
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
-use stanchion_jobs::{Context, Handler, JobId, Settlement, State, WorkerConfig};
-use stanchion_store::StoreError;
+use stanchion_jobs::{Context, Handler, State, WorkerConfig};
 
 use super::alone::crash;
 use super::bench::{
     Work, Working, all_become, becomes, config, enqueue, enqueue_several, handlers, jobs, nothing,
     row, runner, spawn,
 };
-use crate::broken::wrong::{Broken, Wrong};
+use crate::faulty::Faulty;
 
-/// Faults of a database that is temporarily unavailable, or rejects the result of a job.
-#[derive(Debug, Default)]
-pub(crate) struct Faults {
-    /// Number of claims that will fail.
-    claims: AtomicU32,
-    /// Number of calls to store results that will fail.
-    settles: AtomicU32,
-    /// Job whose results are rejected.
-    rejected: Mutex<Option<JobId>>,
-    /// Number of calls that will fail after the first rejection.
-    after_rejection: AtomicU32,
-    /// Number of calls that stored results.
-    pub(crate) settle_calls: AtomicUsize,
-    /// Number of calls that renewed leases.
-    pub(crate) renew_calls: AtomicUsize,
-}
-
-fn fail(left: &AtomicU32) -> Result<(), StoreError> {
-    let decrease = |left: u32| left.checked_sub(1);
-    match left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, decrease) {
-        Ok(_) => Err(StoreError::Unavailable("the connection is cut".to_owned())),
-        Err(_) => Ok(()),
-    }
-}
-
-impl Faults {
-    pub(crate) fn claim(&self) -> Result<(), StoreError> {
-        fail(&self.claims)
-    }
-
-    /// Rejects the results of a job from now on.
-    pub(crate) fn reject(&self, job: JobId) {
-        *self.rejected.lock().unwrap() = Some(job);
-    }
-
-    pub(crate) fn settle(&self, settlements: &[Settlement]) -> Result<(), StoreError> {
-        self.settle_calls.fetch_add(1, Ordering::SeqCst);
-        fail(&self.settles)?;
-        let rejected = *self.rejected.lock().unwrap();
-        if settlements
-            .iter()
-            .any(|one| Some(one.fence.job) == rejected)
-        {
-            let more = self.after_rejection.swap(0, Ordering::SeqCst);
-            self.settles.fetch_add(more, Ordering::SeqCst);
-            return Err(StoreError::Database("rejected".to_owned()));
-        }
-        Ok(())
-    }
-}
-
-pub(super) fn faulty(subject: &Subject) -> Arc<Broken> {
-    Broken::new(&subject.backend, &subject.store, Wrong::Nothing)
+pub(super) fn faulty(subject: &Subject) -> Arc<Faulty> {
+    Faulty::new(&subject.backend)
 }
 
 /// Starts a worker on a faulty job store.
-fn start(faulty: &Arc<Broken>, handler: impl Handler<Work>) -> Working {
+fn start(faulty: &Arc<Faulty>, handler: impl Handler<Work>) -> Working {
     let config = WorkerConfig {
         lease: Duration::from_millis(800),
         ..config("one")
     };
-    let job_store = Arc::<Broken>::clone(faulty);
+    let job_store = Arc::<Faulty>::clone(faulty);
     spawn(runner(job_store, handlers::<Work>(handler), config))
 }
 

@@ -16,7 +16,7 @@ use super::bench::{
     Gate, LONG, Work, becomes, config, enqueue, enqueue_several, gated, handlers, nothing, queue,
     row, runner, spawn, start, works,
 };
-use crate::broken::wrong::{Broken, Wrong};
+use crate::faulty::Faulty;
 
 const LEASE: Duration = Duration::from_secs(2);
 
@@ -87,7 +87,7 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
             Ok(())
         }
     };
-    let paused = Broken::new(&subject.backend, &subject.store, Wrong::NeverReopens);
+    let paused = Faulty::paused(&subject.backend);
     let config = WorkerConfig {
         lease: Duration::from_millis(200),
         ..config("paused")

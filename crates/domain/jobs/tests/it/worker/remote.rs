@@ -19,7 +19,7 @@ use super::bench::{
     queue, row, start, works,
 };
 use super::faults::faulty;
-use crate::broken::wrong::Broken;
+use crate::faulty::Faulty;
 
 const JOBS: usize = 40;
 
@@ -33,7 +33,7 @@ pub(super) fn server(
 }
 
 /// Claims all of [`JOBS`] for a remote worker.
-async fn claimed(subject: &Subject) -> (Arc<Broken>, RemoteWorkers, Vec<Fence>) {
+async fn claimed(subject: &Subject) -> (Arc<Faulty>, RemoteWorkers, Vec<Fence>) {
     enqueue_several(subject, JOBS).await;
     let faulty = faulty(subject);
     let remote = server(faulty.clone(), RemoteConfig::default(), Clock::system());
