@@ -5,7 +5,6 @@ mod features;
 mod layers;
 mod rust;
 mod sources;
-mod statements;
 mod terms;
 mod words;
 
@@ -39,7 +38,6 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("layers", layers::check(metadata.members())),
         ("features", features::check(&metadata)?),
         ("sources", sources::check(&files)),
-        ("statements", statements::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
         ("terms", terms::check(&files)),
         ("words", words::check(&files)),

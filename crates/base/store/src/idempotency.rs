@@ -10,11 +10,11 @@ use crate::{StoreError, Tx, TxKind};
 
 const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
-const SELECT_SQLITE: &str = include_str!("idempotency/select_sqlite.sql");
-const SELECT_POSTGRES: &str = include_str!("idempotency/select_postgres.sql");
-const RESPONSE_SQLITE: &str = include_str!("idempotency/response_sqlite.sql");
-const RESPONSE_POSTGRES: &str = include_str!("idempotency/response_postgres.sql");
-const PRUNE_SQLITE: &str = include_str!("idempotency/prune_sqlite.sql");
+const SELECT_SQLITE: &str = "SELECT fingerprint, status, headers, body FROM stanchion_store_idempotency WHERE caller = ?1 AND route = ?2 AND key = ?3";
+const SELECT_POSTGRES: &str = "SELECT fingerprint, status::bigint, headers, body FROM stanchion_store.idempotency WHERE caller = $1 AND route = $2 AND key = $3";
+const RESPONSE_SQLITE: &str = "UPDATE stanchion_store_idempotency SET status = ?4, headers = ?5, body = ?6 WHERE caller = ?1 AND route = ?2 AND key = ?3";
+const RESPONSE_POSTGRES: &str = "UPDATE stanchion_store.idempotency SET status = $4::bigint, headers = $5, body = $6 WHERE caller = $1 AND route = $2 AND key = $3";
+const PRUNE_SQLITE: &str = "DELETE FROM stanchion_store_idempotency WHERE rowid IN (SELECT rowid FROM stanchion_store_idempotency WHERE expires_at_us <= ?1 LIMIT 5000)";
 const PRUNE_POSTGRES: &str = include_str!("idempotency/prune_postgres.sql");
 
 /// An idempotency key with its scope: caller and route.

@@ -5,12 +5,16 @@ use crate::feed::{Start, position_at};
 use crate::store::{Backend, Store};
 use crate::{Postgres, Sqlite, StoreError};
 
-const ENSURE_SQLITE: &str = include_str!("instance/ensure_sqlite.sql");
-const SELECT_SQLITE: &str = include_str!("instance/select_sqlite.sql");
-const ENSURE_POSTGRES: &str = include_str!("instance/ensure_postgres.sql");
-const SELECT_POSTGRES: &str = include_str!("instance/select_postgres.sql");
-const RENEW_SQLITE: &str = include_str!("instance/renew_sqlite.sql");
-const RENEW_POSTGRES: &str = include_str!("instance/renew_postgres.sql");
+const ENSURE_SQLITE: &str = "INSERT INTO stanchion_store_instance (one, id, secret) VALUES (1, ?1, ?2) ON CONFLICT DO NOTHING";
+const SELECT_SQLITE: &str = "SELECT id, secret FROM stanchion_store_instance";
+const ENSURE_POSTGRES: &str = "INSERT INTO stanchion_store.instance (id, secret, written_by, cluster)
+    VALUES ($1, $2, pg_current_xact_id(), coalesce(stanchion_store.cluster_id(), 'stanchion_store.instance'::regclass::bigint))
+    ON CONFLICT DO NOTHING";
+const SELECT_POSTGRES: &str = "SELECT id, secret FROM stanchion_store.instance";
+const RENEW_SQLITE: &str = "UPDATE stanchion_store_instance SET id = ?2 WHERE id = ?1";
+const RENEW_POSTGRES: &str = "UPDATE stanchion_store.instance
+    SET id = $2, written_by = pg_current_xact_id(), cluster = coalesce(stanchion_store.cluster_id(), tableoid::bigint)
+    WHERE id = $1";
 const CLEAR_FEED: &str = include_str!("instance/clear_feed_postgres.sql");
 
 /// Secret of a database. All servers on it see the same one; a new database has a new one.

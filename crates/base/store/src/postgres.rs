@@ -126,12 +126,12 @@ impl Postgres {
         let mut connection = self.acquire().await?;
         let probe = async {
             let started = self.clock.monotonic();
-            sqlx::raw_sql(include_str!("ping.sql"))
-                .execute(&mut *connection)
-                .await?;
+            sqlx::raw_sql("SELECT 1").execute(&mut *connection).await?;
             metrics::gauge!("stanchion_db_round_trip_seconds")
                 .set(self.clock.monotonic().saturating_sub(started));
-            let waiters = sqlx::query_scalar(include_str!("postgres/lock_waiters.sql"));
+            let waiters = sqlx::query_scalar(
+                "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'",
+            );
             let waiters = waiters.persistent(false).fetch_one(&mut *connection);
             match waiters.await.map(|waiters: i64| waiters as f64) {
                 Ok(waiters) => metrics::gauge!("stanchion_db_lock_waiters").set(waiters),

@@ -43,8 +43,8 @@ impl Backend {
     }
 }
 
-const PING: &str = include_str!("ping.sql");
-const TOUCH_SQLITE: &str = include_str!("instance/touch_sqlite.sql");
+const PING: &str = "SELECT 1";
+const TOUCH_SQLITE: &str = "UPDATE stanchion_store_instance SET id = id";
 const TOUCH_POSTGRES: &str = include_str!("instance/touch_postgres.sql");
 const IS_WRITABLE: &str = include_str!("instance/is_writable_postgres.sql");
 

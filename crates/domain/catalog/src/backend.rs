@@ -26,9 +26,11 @@ pub use crate::row::Prepared;
 use crate::{CatalogError, GroupSummary, Unreadable};
 
 /// Query for the SKUs of products that do not track their stock, as a subquery on SQLite.
-pub const UNTRACKED_SQLITE: &str = include_str!("backend/sqlite/untracked.sql");
+pub const UNTRACKED_SQLITE: &str =
+    "SELECT sku FROM stanchion_catalog_products WHERE NOT track_stock AND deleted_at_us IS NULL";
 /// [`UNTRACKED_SQLITE`] for PostgreSQL.
-pub const UNTRACKED_POSTGRES: &str = include_str!("backend/postgres/untracked.sql");
+pub const UNTRACKED_POSTGRES: &str =
+    "SELECT sku FROM stanchion_catalog.products WHERE NOT track_stock AND deleted_at IS NULL";
 
 /// Topic of products in the change feed.
 pub const TOPIC: &str = "product";

@@ -57,15 +57,17 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
         Backend::Sqlite(sqlite) => {
             let now = store.clock().now();
             let save = move |connection: &Connection| -> Result<bool, StoreError> {
-                let read = include_str!("backend/sqlite/announced.sql");
+                let read = "SELECT announced FROM stanchion_incident_incidents WHERE id = ?1";
                 let announced = connection.query_row(read, [id.as_bytes()], |row| row.get(0));
                 let news = news(announced.optional()?);
                 append_sqlite(connection, now, &news)?;
                 connection.execute(
-                    include_str!("backend/sqlite/save.sql"),
+                    "INSERT INTO stanchion_incident_incidents (id, incident, announced) VALUES (?1, ?2, ?3)
+                        ON CONFLICT (id) DO UPDATE SET incident = excluded.incident, announced = excluded.announced",
                     (id.as_bytes(), json, due),
                 )?;
-                connection.execute(include_str!("backend/sqlite/prune.sql"), [])?;
+                connection.execute("DELETE FROM stanchion_incident_incidents
+                    WHERE id <= (SELECT id FROM stanchion_incident_incidents ORDER BY id DESC LIMIT 1 OFFSET 1000)", [])?;
                 Ok(!news.is_empty())
             };
             sqlite.write_unhinted("incident_save", save).await?
@@ -73,7 +75,9 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
         Backend::Postgres(postgres) => {
             let mut tx = postgres.begin().await?;
             let save = async {
-                let read = sqlx::query_scalar(include_str!("backend/postgres/announced.sql"));
+                let read = sqlx::query_scalar(
+                    "SELECT announced FROM stanchion_incident.incidents WHERE id = $1 FOR UPDATE",
+                );
                 let news = news(read.bind(id).fetch_optional(&mut *tx).await?);
                 append_postgres(&mut tx, &news).await?;
                 let save = sqlx::query(include_str!("backend/postgres/save.sql"));

@@ -129,8 +129,8 @@ pub fn config(strategy: Strategy) -> StockConfig {
         longest_pause: Duration::from_millis(20),
         shortest_ttl: Duration::from_micros(1),
         uncounted: Some(UncountedSkus {
-            sqlite: include_str!("conformance/uncounted_sqlite.sql"),
-            postgres: include_str!("conformance/uncounted_postgres.sql"),
+            sqlite: "SELECT substr(sku, 2) AS sku FROM stanchion_stock_stock WHERE sku > '~' AND on_hand > 0",
+            postgres: "SELECT substr(sku, 2) AS sku FROM stanchion_stock.stock WHERE sku > '~' AND on_hand > 0",
         }),
         ..StockConfig::default()
     }

@@ -13,9 +13,10 @@ use super::{Schema, file};
 const ATTACH: &str = "ATTACH DATABASE ?1 AS source";
 const DETACH: &str = "DETACH DATABASE source";
 const DELETE: &str = include_str!("delete.sql");
-const COPY: &str = include_str!("copy_sqlite.sql");
+const COPY: &str =
+    "INSERT INTO main.{table} ({columns}) SELECT {columns} FROM source.{table} NOT INDEXED";
 const COPY_OBJECTS: &str = include_str!("copy_objects.sql");
-const OBJECT_KEYS: &str = include_str!("object_keys.sql");
+const OBJECT_KEYS: &str = "SELECT key FROM stanchion_store_objects";
 const DANGLING: &str = include_str!("dangling.sql");
 
 /// Copies all tables from the file with the name `source` to `database`, in one snapshot. Servers can use `source` at the same time.

@@ -12,7 +12,7 @@ use super::{ArchiveError, Event, Schema};
 
 const ARCHIVED_OBJECTS: &str = include_str!("archived_objects.sql");
 const CODE: &str = include_str!("code.sql");
-const DROP: &str = include_str!("drop.sql");
+const DROP: &str = "DROP {type} IF EXISTS main.{name}";
 
 /// Creates a file with the schema of `versions`, as far as this binary knows them. Only this process uses the file, and it is incomplete
 /// until [`close`], so that it needs no journal.

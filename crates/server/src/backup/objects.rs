@@ -8,10 +8,11 @@ use stanchion_store::objects::place::{Place, at, probe};
 use super::transfer::{Digest, transfer};
 use super::{Archive, ArchiveError, Counts, Event, OBJECTS, Schema};
 
-const REFERENCED: &str = include_str!("referenced_objects.sql");
-const ADD: &str = include_str!("add_object.sql");
-const LIST: &str = include_str!("list_objects.sql");
-const REMOVE: &str = include_str!("remove_object.sql");
+const REFERENCED: &str = "SELECT DISTINCT key FROM stanchion_store_object_references WHERE key > ?1 ORDER BY key LIMIT 500";
+const ADD: &str = "INSERT INTO archived_objects (key, bytes, hash) VALUES (?1, ?2, ?3)";
+const LIST: &str =
+    "SELECT key, bytes, hash FROM archived_objects WHERE key > ?1 ORDER BY key LIMIT 500";
+const REMOVE: &str = "DELETE FROM archived_objects WHERE key = ?1";
 /// Number of objects that are copied at the same time.
 const CONCURRENT: usize = 8;
 

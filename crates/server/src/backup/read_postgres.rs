@@ -11,13 +11,14 @@ use super::tables::{Kind, Pair, PairedColumn, add_column, compare, list, quoted,
 use super::{Schema, blocking};
 
 const SNAPSHOT: &str = include_str!("snapshot_postgres.sql");
-const READ: &str = include_str!("read_postgres.sql");
-const FETCH: &str = include_str!("fetch_postgres.sql");
+const READ: &str =
+    "DECLARE archived NO SCROLL CURSOR FOR SELECT {values} FROM {table} ORDER BY {first}";
+const FETCH: &str = "FETCH 256 FROM archived";
 const MICROSECONDS: &str = include_str!("microseconds_postgres.sql");
 const CLOSE: &str = "CLOSE archived";
-const WRITE: &str = include_str!("write_sqlite.sql");
+const WRITE: &str = "INSERT INTO {table} ({columns}) VALUES ({values})";
 const DELETE: &str = include_str!("delete.sql");
-const NUMBER_OF_ID: &str = include_str!("number_of_id.sql");
+const NUMBER_OF_ID: &str = "(SELECT number FROM {target} WHERE id = ?)";
 /// Number of rows between the two databases.
 const QUEUE: usize = 256;
 

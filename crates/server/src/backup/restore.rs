@@ -14,8 +14,8 @@ use super::{
     blocking, copy_sqlite, file, objects, parent, transfer::transfer, write_postgres,
 };
 
-const NEW_INSTANCE: &str = include_str!("new_instance.sql");
-const REMOVE_OBJECTS: &str = include_str!("remove_objects.sql");
+const NEW_INSTANCE: &str = "UPDATE stanchion_store_instance SET id = ?1";
+const REMOVE_OBJECTS: &str = "DROP TABLE archived_objects";
 /// Name of the untrusted copy of the database in the working directory.
 const FETCHED: &str = "fetched.sqlite";
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;

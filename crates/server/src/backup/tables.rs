@@ -10,8 +10,8 @@ use super::{Reference, Schema};
 
 const COLUMNS_SQLITE: &str = include_str!("columns_sqlite.sql");
 const COLUMNS_POSTGRES: &str = include_str!("columns_postgres.sql");
-const ADD_TABLE: &str = include_str!("add_table.sql");
-const ADD_COLUMN: &str = include_str!("add_column.sql");
+const ADD_TABLE: &str = "CREATE TABLE main.{table} ({column}) STRICT";
+const ADD_COLUMN: &str = "ALTER TABLE main.{table} ADD COLUMN {column}";
 
 /// A table in SQLite.
 #[derive(Debug)]

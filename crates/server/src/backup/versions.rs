@@ -8,7 +8,7 @@ use stanchion_store::{Backend, Postgres, Store, StoreError};
 
 const COMPONENTS_SQLITE: &str = include_str!("components_sqlite.sql");
 const COMPONENTS_POSTGRES: &str = include_str!("components_postgres.sql");
-const VERSION: &str = include_str!("version.sql");
+const VERSION: &str = "SELECT coalesce(max(version), 0) FROM {table}";
 
 /// Number of applied migrations of each crate. A number means the same tables in both databases.
 pub(super) type Versions = BTreeMap<String, i64>;

@@ -10,15 +10,16 @@ use tokio::sync::mpsc;
 use super::tables::{Kind, Pair, PairedColumn, compare, list, tables};
 use super::{ArchiveError, Schema, blocking};
 
-const MARK: &str = include_str!("mark_postgres.sql");
+const MARK: &str =
+    "INSERT INTO stanchion_store.instance (id, secret) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 const BEGIN: &str = include_str!("begin_postgres.sql");
-const HAS_TABLES: &str = include_str!("has_tables_postgres.sql");
+const HAS_TABLES: &str = "SELECT to_regclass('stanchion_store.instance') IS NOT NULL";
 const IS_USED: &str = include_str!("is_used_postgres.sql");
-const READ: &str = include_str!("read_sqlite.sql");
-const WRITE: &str = include_str!("write_postgres.sql");
-const ANALYZE: &str = include_str!("analyze_postgres.sql");
+const READ: &str = "SELECT {values} FROM {table}";
+const WRITE: &str = "INSERT INTO {table} ({columns}) SELECT {values} FROM unnest({parameters}) AS restored ({names})";
+const ANALYZE: &str = "ANALYZE {tables}";
 const DELETE: &str = include_str!("delete.sql");
-const ID_OF_NUMBER: &str = include_str!("id_of_number.sql");
+const ID_OF_NUMBER: &str = "(SELECT id FROM {target} WHERE number = {column})";
 /// Largest number of rows in one statement.
 const MAX_ROWS: usize = 1_000;
 /// Size from which a statement gets no further rows.

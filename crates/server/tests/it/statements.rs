@@ -35,31 +35,46 @@ fn statements() -> Vec<(PathBuf, String)> {
             fs::read_to_string(path).expect("a part of statements"),
         )
     });
+    let fill = |sql: &str| {
+        let parts = parts.iter().map(|(name, part)| (*name, part.as_str()));
+        let replace = |sql: String, (name, text): (&str, &str)| sql.replace(name, text);
+        parts.chain(PLACEHOLDERS).fold(sql.to_owned(), replace)
+    };
     let (mut directories, mut statements) = (vec![crates], Vec::new());
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
             let name = path.to_string_lossy();
+            let is_run_once = RUN_ONCE.iter().any(|directory| name.contains(directory));
             if path.is_dir() {
                 directories.push(path);
             } else if name.contains("/src/")
                 && (name.contains("/sqlite/") || name.ends_with("_sqlite.sql"))
                 && name.ends_with(".sql")
                 && !PARTS.iter().any(|(_, file)| path.ends_with(file))
-                && !RUN_ONCE.iter().any(|directory| name.contains(directory))
+                && !is_run_once
             {
                 let text = fs::read_to_string(&path).expect("a statement");
-                let text = parts
-                    .iter()
-                    .fold(text, |text, (name, part)| text.replace(name, part));
-                let text = PLACEHOLDERS
-                    .iter()
-                    .fold(text, |text, (name, columns)| text.replace(name, columns));
-                statements.push((path, text));
+                statements.push((path, fill(&text)));
+            } else if name.contains("/src/") && name.ends_with(".rs") && !is_run_once {
+                let source = fs::read_to_string(&path).expect("a source file");
+                statements.extend(constants(&source).map(|sql| (path.clone(), fill(sql))));
             }
         }
     }
     statements
+}
+
+/// Finds the constants in a source file that are statements for SQLite with parameters.
+fn constants(source: &str) -> impl Iterator<Item = &str> {
+    let code = source
+        .split("#[cfg(test)]\nmod tests {")
+        .next()
+        .unwrap_or(source);
+    let values = code.split(": &str =").skip(1);
+    let literals =
+        values.filter_map(|value| value.trim_start().strip_prefix('"')?.split('"').next());
+    literals.filter(|literal| literal.contains("?1"))
 }
 
 /// All combinations of the optional lines of a statement. Some of them are not valid SQL.

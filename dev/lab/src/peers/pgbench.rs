@@ -7,7 +7,7 @@ use stanchion_testkit::Postgres;
 use crate::tool;
 
 const WRITE: &str = include_str!("write.pgbench.sql");
-const TABLE: &str = include_str!("write_table.sql");
+const TABLE: &str = "CREATE TABLE IF NOT EXISTS lab_writes (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, body text NOT NULL)";
 
 /// Measures durable inserts per second. Each transaction inserts one row with the size of a product.
 pub(crate) async fn inserts(server: &Postgres, clients: u32, seconds: u32) -> anyhow::Result<f64> {

@@ -9,8 +9,6 @@ pub(super) struct Parts {
     pub(super) code: String,
     /// The text with everything except comments replaced by spaces.
     pub(super) comments: String,
-    /// String literals with the number of their first line, from 1.
-    pub(super) strings: Vec<(usize, String)>,
 }
 
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -24,7 +22,7 @@ enum Kind {
 /// Splits a source text. An unterminated comment or literal extends to the end of the text.
 pub(super) fn divide(text: &str) -> Parts {
     let mut parts = Parts::default();
-    let (mut rest, mut line) = (text, 1);
+    let mut rest = text;
     let mut before = ' ';
     while let Some(first) = rest.chars().next() {
         let (kind, length) = next(rest, before);
@@ -32,10 +30,6 @@ pub(super) fn divide(text: &str) -> Parts {
         let blank = blanked(chunk);
         parts.code += if kind == Kind::Code { chunk } else { &blank };
         parts.comments += if kind == Kind::Comment { chunk } else { &blank };
-        if kind == Kind::Text {
-            parts.strings.push((line, inside(chunk).to_owned()));
-        }
-        line += chunk.matches('\n').count();
         before = if kind == Kind::Code { first } else { ' ' };
         rest = after;
     }
@@ -134,12 +128,6 @@ fn blanked(chunk: &str) -> String {
     chunk.chars().map(blank).collect()
 }
 
-fn inside(literal: &str) -> &str {
-    let start = literal.find('"').map_or(0, |at| at + 1);
-    let end = literal.rfind('"').filter(|end| *end >= start);
-    &literal[start..end.unwrap_or(literal.len())]
-}
-
 /// Returns the byte range of the first block `{…}` at or after `from`.
 fn braces(code: &str, from: usize) -> Option<Range<usize>> {
     let start = from + code[from..].find(['{', ';'])?;
@@ -186,12 +174,6 @@ mod tests {
             "leta=;lete=;"
         );
         assert_eq!(parts.comments.trim(), "// yes \"no\"\n/* b /* c */ d */");
-        let strings: Vec<(usize, &str)> = parts
-            .strings
-            .iter()
-            .map(|(line, text)| (*line, text.as_str()))
-            .collect();
-        assert_eq!(strings, [(1, "// no"), (2, "f \" g")]);
         assert_eq!(parts.code.len(), text.len());
         assert_eq!(parts.comments.len(), text.len());
     }
@@ -200,14 +182,13 @@ mod tests {
     fn lifetimes_characters_and_raw_names_end_where_they_end() {
         let text = r#"fn f<'a>(x: &'a str) -> char { r#type; if x == "\"" { '"' } else { '\'' } }"#;
         let parts = divide(text);
-        assert_eq!(parts.strings.len(), 1);
         assert!(parts.code.contains("fn f<'a>(x: &'a str)"));
         assert_eq!(parts.code.matches('}').count(), 3);
     }
 
     #[test]
     fn a_literal_without_an_end_goes_on_to_the_end() {
-        assert_eq!(divide("let a = \"é").strings, [(1, "é".to_owned())]);
+        assert_eq!(divide("let a = \"é").code.trim_end(), "let a =");
         assert_eq!(divide("/* é").comments, "/* é");
     }
 

@@ -5,8 +5,9 @@ use stanchion_kernel::Timestamp;
 use super::Change;
 use crate::{StoreError, Tx, TxKind};
 
-const APPEND_SQLITE: &str = include_str!("append_sqlite.sql");
-const APPEND_POSTGRES: &str = include_str!("append_postgres.sql");
+const APPEND_SQLITE: &str = "INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
+    SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::text[])";
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
 ///

@@ -6,7 +6,7 @@ use tokio::task::JoinHandle;
 
 use crate::Postgres;
 
-const NOTIFY: &str = include_str!("notify_postgres.sql");
+const NOTIFY: &str = "SELECT pg_notify($1, '')";
 const CHANNEL: &str = "stanchion_feed";
 /// Shortest interval between two `NOTIFY` statements. Hints within the process have no delay.
 const SEND_PAUSE: Duration = Duration::from_millis(2);

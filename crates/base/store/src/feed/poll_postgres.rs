@@ -9,7 +9,7 @@ use crate::{Postgres, Store, StoreError};
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");
 const NEXT_PAGE: &str = include_str!("next_page_postgres.sql");
 const LEFT_OUT: &str = include_str!("left_out_postgres.sql");
-const HAS_TIMELINE: &str = include_str!("has_timeline_postgres.sql");
+const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
 /// State of the feed, which each row of the first page contains.
 struct State {

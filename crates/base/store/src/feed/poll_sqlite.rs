@@ -6,7 +6,7 @@ use super::{Change, Entry, Kind, Read};
 use crate::{Sqlite, StoreError};
 
 const STATE: &str = include_str!("state_sqlite.sql");
-const POLL: &str = include_str!("poll_sqlite.sql");
+const POLL: &str = "SELECT seq, topic, key, version, kind, state, at_us FROM stanchion_store_feed WHERE seq > ?1 ORDER BY seq LIMIT ?2";
 
 struct State {
     instance: Uuid,

@@ -3,7 +3,8 @@ use std::time::Duration;
 use crate::StoreError;
 use crate::store::{Backend, Store};
 
-const PRUNE_SQLITE: &str = include_str!("prune_sqlite.sql");
+const PRUNE_SQLITE: &str = "DELETE FROM stanchion_store_feed
+    WHERE seq IN (SELECT seq FROM stanchion_store_feed ORDER BY seq LIMIT ?2) AND at_us < ?1";
 const PRUNE_POSTGRES: &str = include_str!("prune_postgres.sql");
 /// Number of entries that one transaction deletes. It delays other writers by a few milliseconds at most.
 const CHUNK: i64 = 5_000;

@@ -5,9 +5,11 @@ use crate::{Postgres, StoreError};
 
 /// `{component}` is a compile-time constant, never user input.
 const CREATE: &str = include_str!("create_postgres.sql");
-const APPLIED: &str = include_str!("applied_postgres.sql");
-const RECORD: &str = include_str!("record_postgres.sql");
-const EXISTS: &str = include_str!("exists_postgres.sql");
+const APPLIED: &str =
+    "SELECT version, checksum FROM stanchion_{component}.migrations ORDER BY version";
+const RECORD: &str =
+    "INSERT INTO stanchion_{component}.migrations (version, name, checksum) VALUES ($1, $2, $3)";
+const EXISTS: &str = "SELECT to_regclass($1) IS NOT NULL";
 /// Locks out other migrating processes until the transaction ends. It also removes the statement timeout, because an index on a
 /// large table takes long.
 const LOCK: &str = include_str!("lock_postgres.sql");

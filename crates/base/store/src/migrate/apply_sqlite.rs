@@ -5,9 +5,11 @@ use crate::{Sqlite, StoreError};
 
 /// `{component}` is a compile-time constant, never user input.
 const CREATE: &str = include_str!("create_sqlite.sql");
-const APPLIED: &str = include_str!("applied_sqlite.sql");
-const RECORD: &str = include_str!("record_sqlite.sql");
-const EXISTS: &str = include_str!("exists_sqlite.sql");
+const APPLIED: &str =
+    "SELECT version, checksum FROM stanchion_{component}_migrations ORDER BY version";
+const RECORD: &str =
+    "INSERT INTO stanchion_{component}_migrations (version, name, checksum) VALUES (?1, ?2, ?3)";
+const EXISTS: &str = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1";
 
 pub(super) async fn apply(sqlite: &Sqlite, set: Migrations) -> Result<usize, StoreError> {
     // A command that only reads must not wait for the write lock, and can use a read-only file.

@@ -10,30 +10,44 @@ use stanchion_kernel::{Timestamp, Uuid};
 use super::ObjectKey;
 use crate::{Backend, Store, StoreError, Tx, TxKind};
 
-const CLAIM_SQLITE: &str = include_str!("claim_sqlite.sql");
-const CLAIM_POSTGRES: &str = include_str!("claim_postgres.sql");
-const REFER_SQLITE: &str = include_str!("refer_sqlite.sql");
-const REFER_POSTGRES: &str = include_str!("refer_postgres.sql");
-const REFERS_SQLITE: &str = include_str!("refers_sqlite.sql");
-const REFERS_POSTGRES: &str = include_str!("refers_postgres.sql");
-const RELEASE_SQLITE: &str = include_str!("release_sqlite.sql");
-const RELEASE_POSTGRES: &str = include_str!("release_postgres.sql");
-const MARK_SQLITE: &str = include_str!("mark_sqlite.sql");
+const CLAIM_SQLITE: &str = "INSERT INTO stanchion_store_objects (key) VALUES (?1) ON CONFLICT (key) DO UPDATE SET marked_at_us = NULL WHERE doomed_at_us IS NULL";
+const CLAIM_POSTGRES: &str = "INSERT INTO stanchion_store.objects AS o (key)
+    SELECT key FROM unnest($1::text[]) AS named (key) ORDER BY key
+    ON CONFLICT (key) DO UPDATE SET marked_at = NULL WHERE o.doomed_at IS NULL";
+const REFER_SQLITE: &str = "INSERT INTO stanchion_store_object_references (owner, key) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+const REFER_POSTGRES: &str = "INSERT INTO stanchion_store.object_references (owner, key)
+    SELECT $1, key FROM unnest($2::text[]) AS named (key)
+    ON CONFLICT DO NOTHING";
+const REFERS_SQLITE: &str =
+    "SELECT EXISTS (SELECT 1 FROM stanchion_store_object_references WHERE owner = ?1 AND key = ?2)";
+const REFERS_POSTGRES: &str =
+    "SELECT EXISTS (SELECT FROM stanchion_store.object_references WHERE owner = $1 AND key = $2)";
+const RELEASE_SQLITE: &str =
+    "DELETE FROM stanchion_store_object_references WHERE owner = ?1 RETURNING key";
+const RELEASE_POSTGRES: &str =
+    "DELETE FROM stanchion_store.object_references WHERE owner = $1 RETURNING key";
+const MARK_SQLITE: &str = "UPDATE stanchion_store_objects SET marked_at_us = ?2 WHERE key = ?1";
 const MARK_POSTGRES: &str = include_str!("mark_postgres.sql");
 const MARKED_SQLITE: &str = include_str!("marked_sqlite.sql");
 const MARKED_POSTGRES: &str = include_str!("marked_postgres.sql");
-const REFERRED_SQLITE: &str = include_str!("referred_sqlite.sql");
-const REFERRED_POSTGRES: &str = include_str!("referred_postgres.sql");
-const UNMARK_SQLITE: &str = include_str!("unmark_sqlite.sql");
-const UNMARK_POSTGRES: &str = include_str!("unmark_postgres.sql");
-const BEGIN_DELETE_SQLITE: &str = include_str!("begin_delete_sqlite.sql");
-const BEGIN_DELETE_POSTGRES: &str = include_str!("begin_delete_postgres.sql");
-const CANCEL_DELETE_SQLITE: &str = include_str!("cancel_delete_sqlite.sql");
-const CANCEL_DELETE_POSTGRES: &str = include_str!("cancel_delete_postgres.sql");
+const REFERRED_SQLITE: &str =
+    "SELECT EXISTS (SELECT 1 FROM stanchion_store_object_references WHERE key = ?1)";
+const REFERRED_POSTGRES: &str =
+    "SELECT EXISTS (SELECT FROM stanchion_store.object_references WHERE key = $1)";
+const UNMARK_SQLITE: &str = "UPDATE stanchion_store_objects SET marked_at_us = NULL WHERE key = ?1 AND doomed_at_us IS NULL";
+const UNMARK_POSTGRES: &str =
+    "UPDATE stanchion_store.objects SET marked_at = NULL WHERE key = $1 AND doomed_at IS NULL";
+const BEGIN_DELETE_SQLITE: &str =
+    "UPDATE stanchion_store_objects SET doomed_at_us = ?2 WHERE key = ?1";
+const BEGIN_DELETE_POSTGRES: &str = "UPDATE stanchion_store.objects SET doomed_at = clock_timestamp() WHERE key = $1 RETURNING doomed_at";
+const CANCEL_DELETE_SQLITE: &str = "UPDATE stanchion_store_objects SET doomed_at_us = NULL, marked_at_us = doomed_at_us WHERE key = ?1 AND doomed_at_us = ?2";
+const CANCEL_DELETE_POSTGRES: &str = "UPDATE stanchion_store.objects SET doomed_at = NULL, marked_at = doomed_at WHERE key = $1 AND doomed_at = $2";
 const NEWEST_SQLITE: &str = include_str!("newest_sqlite.sql");
 const NEWEST_POSTGRES: &str = include_str!("newest_postgres.sql");
-const FINISH_DELETE_SQLITE: &str = include_str!("finish_delete_sqlite.sql");
-const FINISH_DELETE_POSTGRES: &str = include_str!("finish_delete_postgres.sql");
+const FINISH_DELETE_SQLITE: &str =
+    "DELETE FROM stanchion_store_objects WHERE key = ?1 AND doomed_at_us = ?2";
+const FINISH_DELETE_POSTGRES: &str =
+    "DELETE FROM stanchion_store.objects WHERE key = $1 AND doomed_at = $2";
 
 /// The object can be created again after its deletion.
 const BEING_DELETED: StoreError = StoreError::Busy("the object is being deleted");

@@ -105,7 +105,7 @@ async fn probe(options: &PgConnectOptions) -> Result<Option<bool>, StoreError> {
     let connect = tokio::time::timeout(TIMEOUT, PgConnection::connect_with(options));
     let mut connection = connect.await.map_err(|_| timeouts::timed_out())??;
     // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
-    let response = connection.fetch_one(include_str!("server.sql"));
+    let response = connection.fetch_one("SELECT current_setting('transaction_read_only')::boolean, current_setting('server_version_num')::integer, current_setting('server_encoding')");
     let row = tokio::time::timeout(TIMEOUT, response)
         .await
         .ok()

@@ -12,7 +12,7 @@ use rustix::fs::{Access, access};
 
 use crate::StoreError;
 
-const HAS_OWN_TABLES: &str = include_str!("content/has_own_tables.sql");
+const HAS_OWN_TABLES: &str = "SELECT max(name GLOB 'stanchion_*_migrations') FROM sqlite_schema";
 
 /// Checks that `path` is one of our databases, or that `create` allows to create it.
 pub(super) fn check(path: &Path, create: bool) -> Result<(), StoreError> {

@@ -32,10 +32,11 @@ use crate::model::{
 use convert::committed;
 use scan_ranges::{End, Index, Position, ScanRanges};
 
-const FIRE: &str = include_str!("postgres/fire.sql");
+const FIRE: &str = "UPDATE stanchion_jobs.schedules SET fired = $2 WHERE name = $1 AND fired < $2";
 const PUT_SCHEDULE: &str = include_str!("postgres/put_schedule.sql");
-const SCHEDULES: &str = include_str!("postgres/schedules.sql");
-const DELETE_SCHEDULE: &str = include_str!("postgres/delete_schedule.sql");
+const SCHEDULES: &str = "SELECT name, definition, producer, fired FROM stanchion_jobs.schedules WHERE producer IS NOT NULL ORDER BY name";
+const DELETE_SCHEDULE: &str =
+    "DELETE FROM stanchion_jobs.schedules WHERE name = $1 AND producer = coalesce($2, producer)";
 const LOCK_SCHEDULES: &str = include_str!("postgres/lock_schedules.sql");
 
 /// Jobs in a PostgreSQL database.

@@ -29,10 +29,12 @@ use crate::model::{
     Worker,
 };
 
-const FIRE: &str = include_str!("sqlite/fire.sql");
+const FIRE: &str =
+    "UPDATE stanchion_jobs_schedules SET fired_us = ?2 WHERE name = ?1 AND fired_us < ?2";
 const PUT_SCHEDULE: &str = include_str!("sqlite/put_schedule.sql");
-const SCHEDULES: &str = include_str!("sqlite/schedules.sql");
-const DELETE_SCHEDULE: &str = include_str!("sqlite/delete_schedule.sql");
+const SCHEDULES: &str = "SELECT name, definition, producer, fired_us FROM stanchion_jobs_schedules WHERE producer IS NOT NULL ORDER BY name";
+const DELETE_SCHEDULE: &str =
+    "DELETE FROM stanchion_jobs_schedules WHERE name = ?1 AND producer = coalesce(?2, producer)";
 
 /// Jobs in a SQLite file. Only one transaction writes at a time, so no row locks are needed.
 #[derive(Debug)]

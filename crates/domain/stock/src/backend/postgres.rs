@@ -17,11 +17,11 @@ use crate::decide::{Plan, View, decide};
 use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
-const UNBOUNDED: &str = include_str!("postgres/unbounded.sql");
+const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0";
 const ADD_EMPTY: &str = include_str!("postgres/add_empty.sql");
 const REMOVE_EMPTY: &str = include_str!("postgres/remove_empty.sql");
-const LOCK_TIMEOUT: &str = include_str!("postgres/lock_timeout.sql");
-const SET_LOCK_TIMEOUT: &str = include_str!("postgres/set_lock_timeout.sql");
+const LOCK_TIMEOUT: &str = "SELECT current_setting('lock_timeout')";
+const SET_LOCK_TIMEOUT: &str = "SELECT set_config('lock_timeout', $1, true)";
 const AUDIT: &str = include_str!("postgres/audit.sql");
 
 /// Number of retries of a command in the caller's transaction, each under a savepoint of its own.

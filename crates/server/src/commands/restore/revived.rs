@@ -10,11 +10,12 @@ use stanchion_shop::images::RenderImage;
 use stanchion_store::StoreError;
 
 const REVIVED: &str = include_str!("revived.sql");
-const REVOKE_KEYS: &str = include_str!("revoke_keys.sql");
+const REVOKE_KEYS: &str =
+    "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
 const FORGET_SECRET: &str = include_str!("forget_secret.sql");
 const EXPIRE_RESERVATIONS: &str = include_str!("expire_reservations.sql");
 const DELETE_SCHEDULES: &str = include_str!("delete_schedules.sql");
-const JOBS: &str = include_str!("jobs.sql");
+const JOBS: &str = "SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1";
 
 /// State that a restore can end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -120,7 +120,7 @@ async fn exhausted_pooler(binary: &Binary) -> Found {
             .extra_float_digits(None);
         let mut connection = PgConnection::connect_with(&options).await?;
         loop {
-            sqlx::raw_sql(include_str!("occupy.sql"))
+            sqlx::raw_sql("SELECT pg_sleep(0.1)")
                 .execute(&mut connection)
                 .await?;
         }

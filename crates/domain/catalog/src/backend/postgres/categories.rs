@@ -13,12 +13,12 @@ use crate::model::{Category, CategoryEdit, SavedCategory};
 use crate::row::{Prepared, read_category};
 use crate::tree::{Tree, names};
 
-const ALL: &str = include_str!("categories.sql");
+const ALL: &str = r#"SELECT name, label, slug, parent, position, description, created_at FROM stanchion_catalog.categories ORDER BY name COLLATE "C""#;
 pub(super) const ACTIVE: &str = include_str!("active_categories.sql");
 pub(super) const IN_USE: &str = include_str!("category_in_use.sql");
 const LOCK_TREE: &str = include_str!("lock_tree.sql");
 const WRITE: &str = include_str!("write_categories.sql");
-const DELETE: &str = include_str!("delete_category.sql");
+const DELETE: &str = "DELETE FROM stanchion_catalog.categories WHERE name = $1";
 static KNOWN: Statement = Statement::new("category_known", include_str!("known_categories.sql"));
 
 #[async_trait]

@@ -15,9 +15,12 @@ pub(super) static VARIANTS: LazyLock<Statement> =
     LazyLock::new(|| statement("product_variants", include_str!("variants.sql")));
 pub(super) static UNGROUPED: LazyLock<Statement> =
     LazyLock::new(|| statement("product_ungrouped", include_str!("ungrouped.sql")));
-pub(super) const GROUPS: &str = include_str!("groups.sql");
+pub(super) const GROUPS: &str =
+    "SELECT slug, count(*), max(updated_at) FROM stanchion_catalog.products
+    WHERE slug > $1 AND deleted_at IS NULL AND (status = 'active' OR $2)
+    GROUP BY slug ORDER BY slug LIMIT $3";
 pub(super) const LARGE_GROUPS: &str = include_str!("large_groups.sql");
-const LOCK_GROUPS: &str = include_str!("lock_groups.sql");
+const LOCK_GROUPS: &str = "SELECT pg_advisory_xact_lock(hashtextextended('stanchion_catalog.group ' || slug, 0)) FROM unnest($1::text[]) AS given (slug)";
 
 /// Size up to which a group grows without a lock, so that the parallel batches of an import do not wait for each other. To exceed
 /// [`MAX_VARIANTS`], open transactions would have to add the whole difference to one small group at the same time.

@@ -15,20 +15,26 @@ use crate::model::{
     AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
 };
 
-const PENDING: &str = include_str!("pending_images.sql");
-const ORPHANED: &str = include_str!("orphaned_images.sql");
+const PENDING: &str = "SELECT id FROM stanchion_catalog.images
+    WHERE state = 'pending' AND id > $1
+    ORDER BY id LIMIT $2";
+const ORPHANED: &str = "SELECT id FROM stanchion_catalog.images WHERE state = 'orphaned' AND id > $1 ORDER BY id LIMIT $2";
 const OF_CONTENT: &str = include_str!("image_of_content.sql");
-const OF_SOURCE: &str = include_str!("image_of_source.sql");
+const OF_SOURCE: &str = "SELECT id, content_hash, bytes FROM stanchion_catalog.images WHERE source = $1 AND state = 'ready' LIMIT 1";
 const ADD: &str = include_str!("add_image.sql");
-const PRODUCT_OF: &str = include_str!("product_of_image.sql");
-const SETTLE: &str = include_str!("settle_image.sql");
-const EDIT: &str = include_str!("edit_images.sql");
-const REMOVE: &str = include_str!("remove_image.sql");
-const FORGET: &str = include_str!("forget_image.sql");
-const ORPHAN: &str = include_str!("orphan_images.sql");
+const PRODUCT_OF: &str = "SELECT product_id FROM stanchion_catalog.images WHERE id = $1";
+const SETTLE: &str =
+    "UPDATE stanchion_catalog.images SET state = $2, renditions = $3::jsonb WHERE id = $1";
+const EDIT: &str = "UPDATE stanchion_catalog.images AS i SET position = new.position, alt = new.alt
+    FROM unnest($2::uuid[], $3::bigint[], $4::text[]) AS new (id, position, alt)
+    WHERE i.product_id = $1 AND i.id = new.id";
+const REMOVE: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1";
+const FORGET: &str = "DELETE FROM stanchion_catalog.images WHERE id = $1 AND state = 'orphaned'";
+const ORPHAN: &str = "UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1";
 const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
-const PUT_DOWNLOADED: &str = include_str!("put_downloaded.sql");
+const PUT_DOWNLOADED: &str =
+    "UPDATE stanchion_catalog.image_lists SET downloaded = $2::text::json WHERE product_id = $1";
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]

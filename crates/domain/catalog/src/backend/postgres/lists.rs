@@ -161,7 +161,7 @@ mod tests {
                 "products_by_options",
             ),
             (
-                include_str!("by_options.sql"),
+                super::super::products::BY_OPTIONS,
                 "'thing-7', 'key'",
                 "products_by_options",
             ),

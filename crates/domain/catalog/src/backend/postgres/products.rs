@@ -31,12 +31,13 @@ static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 pub(super) static BY_ID: LazyLock<Statement> =
     LazyLock::new(|| statement("product_check", include_str!("by_id.sql")));
-const STATUSES: &str = include_str!("statuses.sql");
-const BY_SKU: &str = include_str!("by_sku.sql");
-const BY_OPTIONS: &str = include_str!("by_options.sql");
+const STATUSES: &str = "SELECT sku, status FROM stanchion_catalog.products WHERE sku = ANY ($1::text[]) AND deleted_at IS NULL";
+const BY_SKU: &str =
+    "SELECT id FROM stanchion_catalog.products WHERE sku = $1 AND deleted_at IS NULL";
+pub(super) const BY_OPTIONS: &str = "SELECT sku FROM stanchion_catalog.products WHERE slug = $1 AND options_key = $2 AND deleted_at IS NULL";
 pub(super) static LOCK_SKUS: Statement =
     Statement::new("product_lock_sku", include_str!("lock_skus.sql"));
-const ROW_STATE: &str = include_str!("row_state.sql");
+const ROW_STATE: &str = "SELECT version, updated_at, deleted_at IS NOT NULL FROM stanchion_catalog.products WHERE id = $1";
 pub(super) const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");

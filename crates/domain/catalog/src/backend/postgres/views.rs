@@ -8,7 +8,8 @@ use crate::backend::{View, ViewStore};
 
 const COUNT: &str = include_str!("count_views.sql");
 pub(super) const RECENT: &str = include_str!("recent_views.sql");
-pub(super) const POPULARITY: &str = include_str!("popularity.sql");
+pub(super) const POPULARITY: &str = "SELECT id, popularity FROM stanchion_catalog.products
+    WHERE status IN ('draft', 'active', 'archived') AND popularity > 0 AND deleted_at IS NULL";
 const SET_POPULARITY: &str = include_str!("set_popularity.sql");
 const DELETE: &str = include_str!("delete_views.sql");
 

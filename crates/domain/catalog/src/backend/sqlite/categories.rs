@@ -10,14 +10,21 @@ use crate::model::{Category, CategoryEdit, SavedCategory};
 use crate::row::{Prepared, read_category};
 use crate::tree::{Tree, names};
 
-const ALL: &str = include_str!("categories.sql");
-pub(super) const ACTIVE: &str = include_str!("active_categories.sql");
-pub(super) const IN_USE: &str = include_str!("category_in_use.sql");
-const KNOWN: &str = include_str!("known_category.sql");
-const WRITE: &str = include_str!("write_category.sql");
-const DELETE: &str = include_str!("delete_category.sql");
-const JOIN: &str = include_str!("add_to_collection.sql");
-pub(super) const LEAVE: &str = include_str!("leave_collections.sql");
+const ALL: &str = "SELECT name, label, slug, parent, position, description, created_at_us AS created_at FROM stanchion_catalog_categories ORDER BY name";
+pub(super) const ACTIVE: &str = "SELECT c.name FROM stanchion_catalog_categories AS c
+    WHERE EXISTS (SELECT 1 FROM stanchion_catalog_products AS p WHERE p.category = c.name AND p.status = 'active' AND p.deleted_at_us IS NULL)
+       OR EXISTS (SELECT 1 FROM stanchion_catalog_collections AS m WHERE m.category = c.name AND m.status = 'active')";
+pub(super) const IN_USE: &str = "SELECT EXISTS (SELECT 1 FROM stanchion_catalog_products WHERE category = ?1 AND deleted_at_us IS NULL)
+        OR EXISTS (SELECT 1 FROM stanchion_catalog_collections WHERE category = ?1)
+        OR EXISTS (SELECT 1 FROM stanchion_catalog_categories WHERE parent = ?1)";
+const KNOWN: &str = "SELECT 1 FROM stanchion_catalog_categories WHERE name = ?1";
+const WRITE: &str = "INSERT INTO stanchion_catalog_categories (name, label, slug, parent, position, description, created_at_us)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
+    ON CONFLICT (name) DO UPDATE SET (label, slug, parent, position, description) = (?2, ?3, ?4, ?5, ?6)";
+const DELETE: &str = "DELETE FROM stanchion_catalog_categories WHERE name = ?1";
+const JOIN: &str =
+    "INSERT INTO stanchion_catalog_collections (category, status, product_id) VALUES (?1, ?2, ?3)";
+pub(super) const LEAVE: &str = "DELETE FROM stanchion_catalog_collections WHERE product_id = ?1";
 
 #[async_trait]
 impl CategoryStore for SqliteCatalog {

@@ -14,20 +14,26 @@ use crate::model::{
     AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
 };
 
-const PENDING: &str = include_str!("pending_images.sql");
-const ORPHANED: &str = include_str!("orphaned_images.sql");
+const PENDING: &str = "SELECT id FROM stanchion_catalog_images
+    WHERE state = 'pending' AND id > ?1
+    ORDER BY id LIMIT ?2";
+const ORPHANED: &str = "SELECT id FROM stanchion_catalog_images WHERE state = 'orphaned' AND id > ?1 ORDER BY id LIMIT ?2";
 const OF_CONTENT: &str = include_str!("image_of_content.sql");
-const OF_SOURCE: &str = include_str!("image_of_source.sql");
+pub(super) const OF_SOURCE: &str = "SELECT id, content_hash, bytes FROM stanchion_catalog_images WHERE source = ?1 AND state = 'ready' LIMIT 1";
 const ADD: &str = include_str!("add_image.sql");
-const PRODUCT_OF: &str = include_str!("product_of_image.sql");
-const SETTLE: &str = include_str!("settle_image.sql");
-const EDIT: &str = include_str!("edit_image.sql");
-const REMOVE: &str = include_str!("remove_image.sql");
-const FORGET: &str = include_str!("forget_image.sql");
-const ORPHAN: &str = include_str!("orphan_images.sql");
+const PRODUCT_OF: &str = "SELECT p.id
+    FROM stanchion_catalog_images AS i JOIN stanchion_catalog_products AS p ON p.number = i.product
+    WHERE i.id = ?1 AND p.deleted_at_us IS NULL";
+const SETTLE: &str =
+    "UPDATE stanchion_catalog_images SET state = ?2, renditions = ?3 WHERE id = ?1";
+const EDIT: &str = "UPDATE stanchion_catalog_images SET position = ?2, alt = ?3 WHERE id = ?1";
+const REMOVE: &str = "DELETE FROM stanchion_catalog_images WHERE id = ?1";
+const FORGET: &str = "DELETE FROM stanchion_catalog_images WHERE id = ?1 AND state = 'orphaned'";
+const ORPHAN: &str = "UPDATE stanchion_catalog_images SET state = 'orphaned' WHERE product = ?1";
 const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
-const PUT_DOWNLOADED: &str = include_str!("put_downloaded.sql");
+const PUT_DOWNLOADED: &str =
+    "UPDATE stanchion_catalog_image_lists SET downloaded = ?2 WHERE product_id = ?1";
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]

@@ -142,7 +142,7 @@ mod tests {
         let untracked = format!("SELECT 1 FROM ({UNTRACKED_SQLITE}) WHERE sku = ?1");
         let plan = file.plan(&untracked);
         assert!(plan.contains("products_by_sku (sku=?)"), "{plan}");
-        let of_source = file.plan(include_str!("image_of_source.sql"));
+        let of_source = file.plan(super::super::images::OF_SOURCE);
         assert!(of_source.contains("images_by_source"), "{of_source}");
         for sort in Sort::ALL {
             for list in [&LIST, &IN_CATEGORY] {

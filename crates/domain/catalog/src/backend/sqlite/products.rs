@@ -31,11 +31,14 @@ static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 static ALL: LazyLock<Statement> =
     LazyLock::new(|| statement("product_check", include_str!("all.sql")));
-const STATUS: &str = include_str!("status.sql");
-const ROW_STATE: &str = include_str!("row_state.sql");
-const BY_SKU: &str = include_str!("by_sku.sql");
-pub(super) const BY_OPTIONS: &str = include_str!("by_options.sql");
-pub(super) const GROUP_SIZE: &str = include_str!("group_size.sql");
+const STATUS: &str =
+    "SELECT status FROM stanchion_catalog_products WHERE sku = ?1 AND deleted_at_us IS NULL";
+const ROW_STATE: &str = "SELECT version, updated_at_us, deleted_at_us IS NOT NULL FROM stanchion_catalog_products WHERE id = :id";
+const BY_SKU: &str =
+    "SELECT id, version FROM stanchion_catalog_products WHERE sku = ?1 AND deleted_at_us IS NULL";
+pub(super) const BY_OPTIONS: &str = "SELECT sku FROM stanchion_catalog_products WHERE slug = ?1 AND options_key = ?2 AND deleted_at_us IS NULL";
+pub(super) const GROUP_SIZE: &str =
+    "SELECT count(*) FROM stanchion_catalog_products WHERE slug = ?1 AND deleted_at_us IS NULL";
 const DELETE: &str = include_str!("delete.sql");
 
 /// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.

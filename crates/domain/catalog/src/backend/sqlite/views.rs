@@ -8,9 +8,10 @@ use crate::backend::{View, ViewStore};
 
 const COUNT: &str = include_str!("count_views.sql");
 pub(super) const RECENT: &str = include_str!("recent_views.sql");
-pub(super) const POPULARITY: &str = include_str!("popularity.sql");
-const SET_POPULARITY: &str = include_str!("set_popularity.sql");
-const DELETE: &str = include_str!("delete_views.sql");
+pub(super) const POPULARITY: &str = "SELECT id, popularity FROM stanchion_catalog_products
+    WHERE status IN ('draft', 'active', 'archived') AND popularity > 0 AND deleted_at_us IS NULL";
+const SET_POPULARITY: &str = "UPDATE stanchion_catalog_products SET popularity = ?2 WHERE id = ?1 AND popularity <> ?2 AND deleted_at_us IS NULL";
+const DELETE: &str = "DELETE FROM stanchion_catalog_views WHERE product_id = ?1 AND day < ?2";
 
 #[async_trait]
 impl ViewStore for SqliteCatalog {

@@ -9,7 +9,8 @@ use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt};
 
 pub(super) static ENQUEUE: Statement = Statement::new("jobs_enqueue", include_str!("enqueue.sql"));
-pub(super) const OWNERS: &str = include_str!("owners.sql");
+pub(super) const OWNERS: &str =
+    "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
 
 /// Maximum number of attempts to get a unique key that its owner frees at the same time.
 const ATTEMPTS: usize = 5;

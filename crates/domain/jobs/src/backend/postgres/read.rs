@@ -17,7 +17,7 @@ pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const HOLDERS: &str = include_str!("holders.sql");
 pub(super) const RUNNING: &str = include_str!("running.sql");
-const NOW: &str = include_str!("now.sql");
+const NOW: &str = "SELECT clock_timestamp()";
 
 /// Finds a job. The third search finds one that was requeued between the first two.
 pub(super) async fn job(

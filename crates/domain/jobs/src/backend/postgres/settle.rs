@@ -22,7 +22,9 @@ const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = include_str!("unpark.sql");
 pub(super) const CANCEL: &str = include_str!("cancel.sql");
-pub(super) const STATE: &str = include_str!("state.sql");
+pub(super) const STATE: &str = "SELECT state FROM stanchion_jobs.jobs WHERE id = $1
+    UNION ALL
+    SELECT state FROM stanchion_jobs.history WHERE id = $1";
 
 /// Time for the isolation of rejected jobs. Each rejection can take the timeout of a lock, and the whole call has a timeout, too.
 const MAX_SPLITTING: Duration = Duration::from_secs(1);

@@ -14,15 +14,19 @@ pub(super) const SUSPECTED: &str = include_str!("suspected.sql");
 pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
 pub(super) const ROOM: &str = include_str!("room.sql");
 pub(super) const RESERVE: &str = include_str!("reserve.sql");
-pub(super) const RESERVED: &str = include_str!("reserved.sql");
-pub(super) const CRASHES: &str = include_str!("crashes.sql");
-const HAS_SUSPECTED_INPUTS: &str = include_str!("has_suspected_inputs.sql");
-pub(super) const SET_ASIDE: &str = include_str!("set_aside.sql");
+pub(super) const RESERVED: &str =
+    "SELECT 1 FROM stanchion_jobs_jobs WHERE reserved_worker = ?1 AND reserved_until_us > ?2";
+pub(super) const CRASHES: &str = "SELECT crashes FROM stanchion_jobs_suspects WHERE input = ?1";
+const HAS_SUSPECTED_INPUTS: &str = "SELECT 1 FROM stanchion_jobs_suspects LIMIT 1";
+pub(super) const SET_ASIDE: &str =
+    "UPDATE stanchion_jobs_jobs SET alone = 1, group_limit = 1 WHERE id = ?1";
 pub(super) const CLAIM: &str = include_str!("claim.sql");
-pub(super) const START: &str = include_str!("start.sql");
+pub(super) const START: &str = "UPDATE stanchion_jobs_jobs SET started_at_us = ?4
+    WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const RENEW: &str = include_str!("renew.sql");
-pub(super) const HOLD: &str = include_str!("hold.sql");
-pub(super) const FREE_KEY: &str = include_str!("free_key.sql");
+pub(super) const HOLD: &str =
+    "SELECT 1 FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
+pub(super) const FREE_KEY: &str = "DELETE FROM stanchion_jobs_uniques WHERE key = ?1 AND job = ?2";
 
 /// Priority, `run_at`, id, input and group limit of a suspect.
 type Suspect = (u8, i64, [u8; 16], [u8; 32], u32);

@@ -6,8 +6,8 @@ use crate::backend::{jitter, micros};
 use crate::model::{Enqueued, JobId, NewJob, RunAt, Traceparent};
 
 const INSERT: &str = include_str!("insert.sql");
-pub(super) const KEY_OWNER: &str = include_str!("key_owner.sql");
-const TAKE_KEY: &str = include_str!("take_key.sql");
+pub(super) const KEY_OWNER: &str = "SELECT job FROM stanchion_jobs_uniques WHERE key = ?1";
+const TAKE_KEY: &str = "INSERT INTO stanchion_jobs_uniques (key, job) VALUES (?1, ?2)";
 
 pub(super) fn enqueue(
     connection: &Connection,

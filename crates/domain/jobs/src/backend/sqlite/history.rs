@@ -16,9 +16,11 @@ pub(super) static DEAD: Statement = Statement::new("jobs_dead", include_str!("de
 pub(super) static OLD: Statement = Statement::new("jobs_old", include_str!("old.sql"));
 pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
-pub(super) const RETAKE_KEY: &str = include_str!("retake_key.sql");
-pub(super) const DELETE_ENDED: &str = include_str!("delete_ended.sql");
-pub(super) const PRUNE_SUSPECTED: &str = include_str!("prune_suspected.sql");
+pub(super) const RETAKE_KEY: &str = "INSERT INTO stanchion_jobs_uniques (key, job)
+    SELECT unique_key, id FROM stanchion_jobs_history WHERE id = ?1 AND unique_key IS NOT NULL AND unique_scope < ?2";
+pub(super) const DELETE_ENDED: &str = "DELETE FROM stanchion_jobs_history WHERE id = ?1";
+pub(super) const PRUNE_SUSPECTED: &str = "DELETE FROM stanchion_jobs_suspects
+    WHERE input IN (SELECT input FROM stanchion_jobs_suspects WHERE last_at_us < ?1 LIMIT ?2)";
 
 pub(super) fn requeue(
     connection: &Connection,

@@ -18,7 +18,7 @@ pub(super) const DEPTH: &str = include_str!("depth.sql");
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const RUNNING: &str = include_str!("running.sql");
-pub(super) const HOLDERS: &str = include_str!("holders.sql");
+pub(super) const HOLDERS: &str = "SELECT worker, count(*) FROM stanchion_jobs_jobs WHERE state = 'running' AND worker IS NOT NULL GROUP BY worker ORDER BY worker";
 
 pub(super) fn job(connection: &Connection, id: JobId) -> Result<Option<JobRow>, StoreError> {
     let mut jobs = find(connection, &Search::one(id))?;

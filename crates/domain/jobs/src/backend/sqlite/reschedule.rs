@@ -10,8 +10,9 @@ use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
 pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
-pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
-pub(super) const PARKED_KINDS: &str = include_str!("parked_kinds.sql");
+pub(super) const RUN_NOW: &str = "UPDATE stanchion_jobs_jobs SET run_at_us = min(run_at_us, ?2) WHERE id = ?1 AND state = 'waiting'";
+pub(super) const PARKED_KINDS: &str =
+    "SELECT DISTINCT kind FROM stanchion_jobs_jobs WHERE state = 'parked' AND queue = ?1 LIMIT ?2";
 
 pub(super) fn rewind(
     connection: &Connection,

@@ -15,20 +15,27 @@ use crate::error::corrupt;
 use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
 use crate::states::{Event, State};
 
-pub(super) const VALID: &str = include_str!("valid.sql");
+pub(super) const VALID: &str = "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL FROM stanchion_jobs_jobs
+    WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const END_JOB: &str = include_str!("end_job.sql");
-pub(super) const DELETE_JOB: &str = include_str!("delete_job.sql");
+pub(super) const DELETE_JOB: &str = "DELETE FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
-pub(super) const ATTEMPT: &str = include_str!("attempt.sql");
-const ADD_CRASH: &str = include_str!("add_crash.sql");
-pub(super) const CLEAR_INPUT: &str = include_str!("clear_input.sql");
+pub(super) const ATTEMPT: &str =
+    "SELECT worker, started_at_us FROM stanchion_jobs_jobs WHERE id = ?1";
+const ADD_CRASH: &str =
+    "INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (?1, max(?3, 1), ?2)
+    ON CONFLICT (input) DO UPDATE SET crashes = crashes + ?3, last_at_us = excluded.last_at_us";
+pub(super) const CLEAR_INPUT: &str = "DELETE FROM stanchion_jobs_suspects WHERE input = ?1";
 pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RECORD_GROUPS: &str = include_str!("record_groups.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
-pub(super) const UNPARK: &str = include_str!("unpark.sql");
-pub(super) const STATE: &str = include_str!("state.sql");
-pub(super) const END_STATE: &str = include_str!("end_state.sql");
-pub(super) const REQUEST_CANCEL: &str = include_str!("request_cancel.sql");
+pub(super) const UNPARK: &str = "UPDATE stanchion_jobs_jobs SET state = 'waiting'
+    WHERE id IN (SELECT id FROM stanchion_jobs_jobs WHERE state = 'parked' AND kind = ?1 AND queue = ?2 LIMIT ?3)";
+pub(super) const STATE: &str =
+    "SELECT state, unique_key, unique_scope FROM stanchion_jobs_jobs WHERE id = ?1";
+pub(super) const END_STATE: &str = "SELECT state FROM stanchion_jobs_history WHERE id = ?1";
+pub(super) const REQUEST_CANCEL: &str =
+    "UPDATE stanchion_jobs_jobs SET cancel_requested = 1 WHERE id = ?1";
 
 /// A job with a valid fence.
 struct HeldJob {

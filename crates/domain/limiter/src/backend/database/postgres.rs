@@ -13,7 +13,9 @@ use crate::operation::{DurableBuckets, OVERFLOW, Operation, namespace};
 pub(super) const LOAD: &str = include_str!("postgres/load.sql");
 pub(super) const SAVE: &str = include_str!("postgres/save.sql");
 pub(super) const LOCKED: &str = include_str!("postgres/locked.sql");
-pub(super) const PRUNE: &str = include_str!("postgres/prune.sql");
+pub(super) const PRUNE: &str = "DELETE FROM stanchion_limiter.buckets WHERE id = ANY (ARRAY(
+        SELECT id FROM stanchion_limiter.buckets WHERE full_at <= now() ORDER BY full_at LIMIT $1 FOR UPDATE SKIP LOCKED
+    ))";
 const CREATING: &str = include_str!("postgres/creating.sql");
 const COUNT: &str = include_str!("postgres/count.sql");
 

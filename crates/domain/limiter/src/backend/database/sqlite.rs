@@ -10,9 +10,12 @@ use super::{
 };
 use crate::operation::{DurableBuckets, Operation};
 
-pub(super) const LOAD: &str = include_str!("sqlite/load.sql");
-const SAVE: &str = include_str!("sqlite/save.sql");
-pub(super) const PRUNE: &str = include_str!("sqlite/prune.sql");
+pub(super) const LOAD: &str = "SELECT state FROM stanchion_limiter_buckets WHERE id = ?1";
+const SAVE: &str = "INSERT INTO stanchion_limiter_buckets (id, state, full_at_us, used_until_us) VALUES (?1, ?2, ?3, ?4)
+    ON CONFLICT (id) DO UPDATE SET state = excluded.state, full_at_us = excluded.full_at_us, used_until_us = excluded.used_until_us";
+pub(super) const PRUNE: &str = "DELETE FROM stanchion_limiter_buckets WHERE id IN (
+        SELECT id FROM stanchion_limiter_buckets WHERE full_at_us <= ?1 ORDER BY full_at_us LIMIT ?2
+    )";
 const COUNT: &str = include_str!("sqlite/count.sql");
 
 /// Performs operations in one transaction.

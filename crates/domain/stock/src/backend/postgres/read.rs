@@ -11,13 +11,19 @@ use crate::decide::{Known, View};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
 pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
-pub(super) const ROW: &str = include_str!("row.sql");
+pub(super) const ROW: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at FROM stanchion_stock.stock WHERE sku = $1";
 pub(super) static RESERVATIONS: Statement =
     Statement::new("stock_reservations", include_str!("reservations.sql"));
-pub(super) const REFERENCED: &str = include_str!("referenced.sql");
-pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
-pub(super) const MOVEMENTS: &str = include_str!("movements.sql");
-pub(super) const NEWEST: &str = include_str!("newest.sql");
+pub(super) const REFERENCED: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference
+    FROM stanchion_stock.reservations
+    WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2";
+pub(super) const ROWS_AFTER: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at FROM stanchion_stock.stock
+    WHERE sku > $1 ORDER BY sku LIMIT $2";
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at FROM stanchion_stock.stock_movements
+    WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
+pub(super) const NEWEST: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference
+    FROM stanchion_stock.reservations
+    WHERE id < $1 ORDER BY id DESC LIMIT $2";
 pub(super) const HELD: &str = include_str!("held.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");

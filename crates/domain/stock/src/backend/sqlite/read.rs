@@ -11,15 +11,24 @@ use crate::command::Batch;
 use crate::decide::{Known, View};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
-pub(super) const ROW: &str = include_str!("row.sql");
-pub(super) const RESERVATION: &str = include_str!("reservation.sql");
-pub(super) const REQUEST: &str = include_str!("request.sql");
-pub(super) const ROWS_AFTER: &str = include_str!("rows_after.sql");
-pub(super) const MOVEMENTS: &str = include_str!("movements.sql");
-pub(super) const NEWEST: &str = include_str!("newest.sql");
-pub(super) const HELD: &str = include_str!("held.sql");
-pub(super) const REFERENCED: &str = include_str!("referenced.sql");
-const UNCOUNTED: &str = include_str!("uncounted.sql");
+pub(super) const ROW: &str = "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us FROM stanchion_stock_stock WHERE sku = ?1";
+pub(super) const RESERVATION: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations WHERE id = ?1";
+pub(super) const REQUEST: &str = "SELECT fingerprint, outcome
+    FROM stanchion_stock_requests
+    WHERE caller = ?1 AND route = ?2 AND key = ?3 AND expires_at_us > ?4";
+pub(super) const ROWS_AFTER: &str =
+    "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us FROM stanchion_stock_stock
+    WHERE sku > ?1 ORDER BY sku LIMIT ?2";
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us FROM stanchion_stock_stock_movements
+    WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
+pub(super) const NEWEST: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+    WHERE id < ?1 ORDER BY id DESC LIMIT ?2";
+pub(super) const HELD: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+    WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1)
+    ORDER BY expires_at_us DESC, id DESC LIMIT ?2";
+pub(super) const REFERENCED: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+    WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2";
+const UNCOUNTED: &str = "SELECT 1 FROM ({uncounted}) WHERE sku = ?1";
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 

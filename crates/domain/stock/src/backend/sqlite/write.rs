@@ -8,11 +8,20 @@ use crate::backend::{conflict, corrupt, known_key};
 use crate::decide::{Known, Plan};
 use crate::model::{Movement, Reservation, StockRow};
 
-pub(super) const UPDATE: &str = include_str!("update.sql");
-const ADD: &str = include_str!("add.sql");
-const MAKE: &str = include_str!("make.sql");
-pub(super) const CHANGE: &str = include_str!("change.sql");
-const MOVE: &str = include_str!("move.sql");
+pub(super) const UPDATE: &str = "UPDATE stanchion_stock_stock
+    SET on_hand = ?3, reserved = ?4, version = ?5, low_stock = ?6, updated_at_us = ?7
+    WHERE sku = ?1 AND version = ?2";
+const ADD: &str =
+    "INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, version, low_stock, updated_at_us)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+    ON CONFLICT (sku) DO NOTHING";
+const MAKE: &str = "INSERT INTO stanchion_stock_reservations (id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
+pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations SET state = ?3, lines = ?4, expires_at_us = ?5, settled_at_us = ?6, version = ?7
+    WHERE id = ?1 AND version = ?2 AND state = 'held'";
+const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
+        (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
 const KEEP: &str = include_str!("keep.sql");
 
 /// Writes a plan. The caller rolls back after an error.

@@ -1,1 +1,0 @@
-INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)

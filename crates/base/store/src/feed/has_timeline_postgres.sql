@@ -1,1 +1,0 @@
-SELECT stanchion_store.timeline() IS NOT NULL

@@ -1,1 +1,0 @@
-SELECT id, secret FROM stanchion_store_instance

@@ -1,1 +1,0 @@
-SELECT version, checksum FROM stanchion_{component}_migrations ORDER BY version

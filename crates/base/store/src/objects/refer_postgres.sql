@@ -1,3 +1,0 @@
-INSERT INTO stanchion_store.object_references (owner, key)
-SELECT $1, key FROM unnest($2::text[]) AS named (key)
-ON CONFLICT DO NOTHING

@@ -1,1 +1,0 @@
-INSERT INTO stanchion_store_object_references (owner, key) VALUES (?1, ?2) ON CONFLICT DO NOTHING

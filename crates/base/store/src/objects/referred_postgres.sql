@@ -1,1 +1,0 @@
-SELECT EXISTS (SELECT FROM stanchion_store.object_references WHERE key = $1)

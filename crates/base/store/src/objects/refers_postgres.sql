@@ -1,1 +1,0 @@
-SELECT EXISTS (SELECT FROM stanchion_store.object_references WHERE owner = $1 AND key = $2)

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_store_object_references WHERE owner = ?1 RETURNING key

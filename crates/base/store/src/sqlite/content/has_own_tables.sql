@@ -1,1 +1,0 @@
-SELECT max(name GLOB 'stanchion_*_migrations') FROM sqlite_schema

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog.categories WHERE name = $1

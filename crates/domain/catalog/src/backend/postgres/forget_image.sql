@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog.images WHERE id = $1 AND state = 'orphaned'

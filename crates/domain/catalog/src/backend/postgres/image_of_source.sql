@@ -1,1 +1,0 @@
-SELECT id, content_hash, bytes FROM stanchion_catalog.images WHERE source = $1 AND state = 'ready' LIMIT 1

@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1

@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog.image_lists SET downloaded = $2::text::json WHERE product_id = $1

@@ -1,1 +1,0 @@
-INSERT INTO stanchion_catalog_collections (category, status, product_id) VALUES (?1, ?2, ?3)

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog_categories WHERE name = ?1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog_views WHERE product_id = ?1 AND day < ?2

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog_images WHERE id = ?1 AND state = 'orphaned'

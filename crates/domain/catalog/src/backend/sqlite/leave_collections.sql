@@ -1,1 +1,0 @@
-DELETE FROM stanchion_catalog_collections WHERE product_id = ?1

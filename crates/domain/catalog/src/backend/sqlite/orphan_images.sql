@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog_images SET state = 'orphaned' WHERE product = ?1

@@ -1,3 +1,0 @@
-SELECT id FROM stanchion_catalog_images
-WHERE state = 'pending' AND id > ?1
-ORDER BY id LIMIT ?2

@@ -1,1 +1,0 @@
-UPDATE stanchion_catalog_images SET state = ?2, renditions = ?3 WHERE id = ?1

@@ -1,1 +1,0 @@
-SELECT announced FROM stanchion_incident_incidents WHERE id = ?1

@@ -1,1 +1,0 @@
-SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])

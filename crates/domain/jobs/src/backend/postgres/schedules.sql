@@ -1,1 +1,0 @@
-SELECT name, definition, producer, fired FROM stanchion_jobs.schedules WHERE producer IS NOT NULL ORDER BY name

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_jobs_suspects WHERE input = ?1

@@ -1,1 +1,0 @@
-SELECT crashes FROM stanchion_jobs_suspects WHERE input = ?1

@@ -1,1 +1,0 @@
-DELETE FROM stanchion_jobs_history WHERE id = ?1

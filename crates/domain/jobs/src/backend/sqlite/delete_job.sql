@@ -1,1 +1,0 @@
-DELETE FROM stanchion_jobs_jobs WHERE id = ?1

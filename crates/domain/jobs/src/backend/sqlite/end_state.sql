@@ -1,1 +1,0 @@
-SELECT state FROM stanchion_jobs_history WHERE id = ?1

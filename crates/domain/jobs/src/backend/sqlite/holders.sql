@@ -1,1 +1,0 @@
-SELECT worker, count(*) FROM stanchion_jobs_jobs WHERE state = 'running' AND worker IS NOT NULL GROUP BY worker ORDER BY worker

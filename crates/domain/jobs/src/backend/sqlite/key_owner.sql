@@ -1,1 +1,0 @@
-SELECT job FROM stanchion_jobs_uniques WHERE key = ?1

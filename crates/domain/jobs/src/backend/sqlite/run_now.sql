@@ -1,1 +1,0 @@
-UPDATE stanchion_jobs_jobs SET run_at_us = min(run_at_us, ?2) WHERE id = ?1 AND state = 'waiting'

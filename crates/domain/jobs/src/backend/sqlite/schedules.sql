@@ -1,1 +1,0 @@
-SELECT name, definition, producer, fired_us FROM stanchion_jobs_schedules WHERE producer IS NOT NULL ORDER BY name

@@ -1,1 +1,0 @@
-INSERT INTO stanchion_jobs_uniques (key, job) VALUES (?1, ?2)

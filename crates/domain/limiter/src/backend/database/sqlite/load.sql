@@ -1,1 +1,0 @@
-SELECT state FROM stanchion_limiter_buckets WHERE id = ?1

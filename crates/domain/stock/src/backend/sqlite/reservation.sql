@@ -1,1 +1,0 @@
-SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations WHERE id = ?1

@@ -1,1 +1,0 @@
-INSERT INTO archived_objects (key, bytes, hash) VALUES (?1, ?2, ?3)

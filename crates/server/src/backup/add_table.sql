@@ -1,1 +1,0 @@
-CREATE TABLE main.{table} ({column}) STRICT

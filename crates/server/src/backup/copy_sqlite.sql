@@ -1,1 +1,0 @@
-INSERT INTO main.{table} ({columns}) SELECT {columns} FROM source.{table} NOT INDEXED

@@ -1,1 +1,0 @@
-DROP {type} IF EXISTS main.{name}

@@ -1,1 +1,0 @@
-FETCH 256 FROM archived

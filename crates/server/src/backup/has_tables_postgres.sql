@@ -1,1 +1,0 @@
-SELECT to_regclass('stanchion_store.instance') IS NOT NULL

@@ -1,1 +1,0 @@
-SELECT key, bytes, hash FROM archived_objects WHERE key > ?1 ORDER BY key LIMIT 500

@@ -1,1 +1,0 @@
-INSERT INTO stanchion_store.instance (id, secret) VALUES ($1, $2) ON CONFLICT DO NOTHING

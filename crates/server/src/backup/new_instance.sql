@@ -1,1 +1,0 @@
-UPDATE stanchion_store_instance SET id = ?1

@@ -1,1 +1,0 @@
-SELECT key FROM stanchion_store_objects

@@ -1,1 +1,0 @@
-DECLARE archived NO SCROLL CURSOR FOR SELECT {values} FROM {table} ORDER BY {first}

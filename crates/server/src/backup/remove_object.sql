@@ -1,1 +1,0 @@
-DELETE FROM archived_objects WHERE key = ?1

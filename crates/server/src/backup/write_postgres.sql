@@ -1,1 +1,0 @@
-INSERT INTO {table} ({columns}) SELECT {values} FROM unnest({parameters}) AS restored ({names})

@@ -1,1 +1,0 @@
-SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1

@@ -1,1 +1,0 @@
-SELECT count(*), count(DISTINCT args::text) FROM stanchion_jobs.jobs
