@@ -83,7 +83,6 @@ enum Command {
 /// Parses the command line and runs the command.
 ///
 /// Returns the exit code: 0 on success, 1 on failure, 2 for an invalid command line.
-#[must_use]
 pub fn run() -> ExitCode {
     permissions::restrict_new_files();
     let cli = Cli::parse();

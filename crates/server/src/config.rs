@@ -92,7 +92,6 @@ impl Config {
     }
 
     /// Returns the settings of a process. `role` distinguishes the processes of one machine.
-    #[must_use]
     pub fn host(&self, role: String) -> HostConfig {
         HostConfig {
             http: self.server.clone(),

@@ -85,7 +85,6 @@ fn slug(product: &Product) -> String {
 }
 
 /// Returns the name of the drawing of a product, and its red, green and blue.
-#[must_use]
 pub fn look(product: &Product) -> Option<(&'static str, [u8; 3])> {
     let words = VOCABULARY
         .categories
@@ -103,7 +102,6 @@ pub fn categories() -> impl Iterator<Item = &'static str> {
 }
 
 /// Names of all categories with their parents, in the order of a menu: first the top level, then the one below it.
-#[must_use]
 pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     let categories = VOCABULARY.categories.iter();
     let mut top = Vec::new();

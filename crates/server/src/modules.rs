@@ -55,14 +55,12 @@ pub(crate) const OWN_MIGRATIONS: Migrations = Migrations {
 };
 
 /// Returns the kinds of jobs that the binary runs itself.
-#[must_use]
 pub fn job_kinds() -> OwnKinds {
     let kinds = [stanchion_shop::job_kinds(), stanchion_events::job_kinds()];
     kinds.into_iter().flatten().collect()
 }
 
 /// Returns the routes of all modules. Without a server, they are only described.
-#[must_use]
 pub fn api(modules: Option<&Modules>) -> Api {
     Api::default()
         .with(modules.map(|it| &it.jobs))

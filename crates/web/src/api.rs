@@ -29,19 +29,16 @@ impl Api {
     }
 
     /// Returns the properties of all routes.
-    #[must_use]
     pub fn routes(&self) -> Vec<RouteInfo> {
         self.routes.iter().map(|route| route.info.clone()).collect()
     }
 
     /// Returns all problem types.
-    #[must_use]
     pub fn problems(&self) -> Vec<ProblemKind> {
         [ProblemKind::ALL, &self.problems].concat()
     }
 
     /// Returns the names that two different schemas have. The document would describe one of them wrongly.
-    #[must_use]
     pub fn ambiguous_schemas(&self) -> BTreeSet<&str> {
         let mut first = HashMap::new();
         let schemas = self.routes.iter().flat_map(|route| &route.schemas);
@@ -51,7 +48,6 @@ impl Api {
     }
 
     /// Returns the OpenAPI 3.1 document as JSON.
-    #[must_use]
     pub fn openapi(self) -> String {
         let mut router = OpenApiRouter::with_openapi(describe::document());
         for mut route in self.routes {

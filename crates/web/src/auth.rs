@@ -71,13 +71,11 @@ impl Authenticator {
     }
 
     /// Store of the API keys.
-    #[must_use]
     pub fn keys(&self) -> &Keys {
         &self.keys
     }
 
     /// Whether the catalog can be read without credentials.
-    #[must_use]
     pub fn anonymous_read(&self) -> bool {
         self.anonymous_read
     }

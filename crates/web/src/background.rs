@@ -26,7 +26,6 @@ pub struct Background {
 
 impl Background {
     /// Creates an empty set of tasks, which `stop` cancels.
-    #[must_use]
     pub fn new(clock: Clock, stop: CancellationToken) -> Self {
         Self {
             clock,

@@ -64,7 +64,6 @@ impl Caller {
     }
 
     /// Returns the name of the API key, or the subject of the token. It is empty for an anonymous caller.
-    #[must_use]
     pub fn name(&self) -> &str {
         match &self.identity {
             Identity::Token(subject) => subject,
@@ -84,7 +83,6 @@ impl Caller {
     }
 
     /// Unique key of the caller, for state that is stored per caller.
-    #[must_use]
     pub fn key(&self) -> String {
         match self.creator() {
             None => format!("anonymous:{}", self.client),

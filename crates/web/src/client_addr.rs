@@ -19,7 +19,6 @@ pub struct TrustedProxies {
 
 impl TrustedProxies {
     /// Trusts `header` in requests from `networks`.
-    #[must_use]
     pub fn new(networks: Vec<IpNet>, header: ForwardedHeader) -> Self {
         Self { networks, header }
     }
@@ -27,7 +26,6 @@ impl TrustedProxies {
     /// Returns the client address: the last hop, read from the right, that is not a trusted proxy.
     ///
     /// An invalid hop ends the search at the proxy that reported it, because the hops to its left cannot be trusted.
-    #[must_use]
     pub fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         let peer = peer.to_canonical();
         if self.networks.is_empty() || !self.trusts(peer) {

@@ -33,7 +33,6 @@ pub enum Tags {
 
 impl ETag {
     /// Creates a strong tag. The text must only contain letters, digits, `-`, `_` and `.`.
-    #[must_use]
     pub fn new(opaque: fmt::Arguments<'_>) -> Self {
         let mut tag = Self(String::with_capacity(USUAL_BYTES));
         let _cannot_fail = write!(tag.0, "\"{opaque}\"");
@@ -46,7 +45,6 @@ impl ETag {
     }
 
     /// Text between the quotes.
-    #[must_use]
     pub fn opaque(&self) -> &str {
         self.0.trim_start_matches("W/").trim_matches('"')
     }
@@ -59,7 +57,6 @@ impl ETag {
     }
 
     /// Converts the tag to a header value.
-    #[must_use]
     pub fn header(self) -> HeaderValue {
         HeaderValue::try_from(self.0).unwrap_or(HeaderValue::from_static("\"\""))
     }
@@ -93,7 +90,6 @@ impl Tags {
     }
 
     /// Weak comparison for `If-None-Match`.
-    #[must_use]
     pub fn has(&self, current: &ETag) -> bool {
         match self {
             Self::Any => true,
@@ -104,7 +100,6 @@ impl Tags {
     /// Tags for `If-Match`; `None` for `*`.
     ///
     /// Weak tags count too, although RFC 9110 excludes them. A tag names a version and not bytes, and proxies weaken it when they compress.
-    #[must_use]
     pub fn listed(&self) -> Option<impl Iterator<Item = &str>> {
         match self {
             Self::Any => None,
@@ -136,7 +131,6 @@ pub fn required_if_match(headers: &HeaderMap) -> Result<Tags, Problem> {
 }
 
 /// Hashes a response body for its `ETag`. The result is the same on all servers.
-#[must_use]
 pub fn body_hash(body: &[u8]) -> u64 {
     let [a, b, c, d, e, f, g, h, ..] = *blake3::hash(body).as_bytes();
     u64::from_le_bytes([a, b, c, d, e, f, g, h])

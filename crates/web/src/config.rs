@@ -98,7 +98,6 @@ pub enum ForwardedHeader {
 
 impl HttpConfig {
     /// Whether the listener uses TLS.
-    #[must_use]
     pub fn tls(&self) -> bool {
         self.tls_certificate.is_some()
     }
@@ -109,7 +108,6 @@ impl HttpConfig {
     }
 
     /// Warning for an API that other machines can reach without encryption.
-    #[must_use]
     pub fn exposure(&self) -> Option<&'static str> {
         let is_exposed = self.is_public() && !self.tls() && self.trusted_proxies.is_empty();
         is_exposed.then_some(
@@ -123,13 +121,11 @@ impl HttpConfig {
     }
 
     /// Longest time for which a handler may wait for an event. It is shorter than the request timeout, so that the response still arrives.
-    #[must_use]
     pub fn max_wait(&self) -> Duration {
         self.request_timeout() * 3 / 4
     }
 
     /// Limits of a request body.
-    #[must_use]
     pub fn body_limits(&self) -> BodyLimits {
         BodyLimits {
             max_bytes: self.max_body_bytes,

@@ -11,13 +11,11 @@ impl Draining {
     }
 
     /// Returns whether the server is stopping.
-    #[must_use]
     pub fn has_begun(&self) -> bool {
         self.0.is_cancelled()
     }
 
     /// Returns the token that [`Draining::begin`] cancels.
-    #[must_use]
     pub fn token(&self) -> &CancellationToken {
         &self.0
     }

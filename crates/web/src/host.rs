@@ -46,9 +46,6 @@ pub struct HostConfig {
 
 impl Host {
     /// Loads the switches and mitigations, and follows them until `stop`.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn open(
         store: Store,
         config: HostConfig,

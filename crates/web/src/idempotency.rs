@@ -100,7 +100,6 @@ impl From<OnceError> for Problem {
 }
 
 /// Marks a response as the stored one of an earlier request.
-#[must_use]
 pub fn replayed(mut response: Response) -> Response {
     response
         .headers_mut()
@@ -109,7 +108,6 @@ pub fn replayed(mut response: Response) -> Response {
 }
 
 /// Converts the parts of a response to their stored form.
-#[must_use]
 pub fn stored(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> StoredResponse {
     let headers: BTreeMap<&str, &str> = headers
         .iter()

@@ -148,7 +148,6 @@ impl Keys {
     /// Opens the API keys in `store`, after [`Store::ready`] and with the schema of [`MIGRATIONS`].
     ///
     /// The cache works only while [`Keys::follow`] runs in a task.
-    #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
         let hash_key = store.instance().derive_key(HASH_CONTEXT);
         Self {
@@ -169,9 +168,6 @@ impl Keys {
     }
 
     /// Verifies a key; `None` if it is missing, revoked or expired, or has another secret. The comparison takes constant time.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn verify(
         &self,
         id: Uuid,
@@ -238,7 +234,6 @@ impl Keys {
     }
 
     /// Whether [`Keys::verify`] needs a query for a secret that this server has not verified before.
-    #[must_use]
     pub fn may_be_guess(&self, id: Uuid, secret: &[u8; 32]) -> bool {
         !self.cache.is_known(id, || self.hash(secret))
     }
@@ -263,9 +258,6 @@ impl Keys {
     }
 
     /// Creates a key that only this value and its clones accept. It is useless on other servers, after a restart and in a backup.
-    ///
-    /// # Errors
-    /// As for [`Keys::create`].
     pub async fn create_temporary(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
         self.insert(new, true).await
     }
@@ -285,9 +277,6 @@ impl Keys {
     }
 
     /// Lists up to `limit` keys, newest first, before the id `before`. Revoked and expired keys are included.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn list(
         &self,
         before: Option<Uuid>,
@@ -297,26 +286,17 @@ impl Keys {
     }
 
     /// Lists up to 1,000 valid keys that a key has created, directly or through other keys.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn descendants(&self, id: Uuid) -> Result<Vec<KeyRecord>, StoreError> {
         rows::descendants(&self.store, id, MAX_DESCENDANTS).await
     }
 
     /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn revoke(&self, id: Uuid) -> Result<bool, StoreError> {
         Ok(self.revoke_some(id, false).await? > 0)
     }
 
     /// Revokes a key and all keys that it has created, directly or through other keys. Returns the number of keys that were not
     /// revoked before. After an error, another call continues.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn revoke_with_descendants(&self, id: Uuid) -> Result<usize, StoreError> {
         let mut total = 0;
         loop {

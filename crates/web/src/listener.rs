@@ -98,15 +98,11 @@ impl Listener {
     }
 
     /// Returns the certificate, if the listener uses TLS.
-    #[must_use]
     pub fn certificate(&self) -> Option<&Certificate> {
         self.certificate.as_ref()
     }
 
     /// Returns the address with the actual port.
-    ///
-    /// # Errors
-    /// If the operating system does not return the address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }

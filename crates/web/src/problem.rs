@@ -53,7 +53,6 @@ struct Wire<'a> {
 
 impl Problem {
     /// Creates a problem. Only server errors have a detail by default.
-    #[must_use]
     pub fn new(kind: ProblemKind) -> Self {
         Self(Box::new(Inner {
             kind,
@@ -80,7 +79,6 @@ impl Problem {
     }
 
     /// Creates a `validation` problem for one field.
-    #[must_use]
     pub fn invalid(pointer: impl Into<String>, why: impl std::fmt::Display) -> Self {
         Self::new(ProblemKind::VALIDATION).errors([(pointer.into(), why.to_string())])
     }
@@ -133,19 +131,16 @@ impl Problem {
     }
 
     /// Type of the error.
-    #[must_use]
     pub fn kind(&self) -> ProblemKind {
         self.0.kind
     }
 
     /// Explanation of this occurrence.
-    #[must_use]
     pub fn detail_text(&self) -> Option<&str> {
         self.0.detail.as_deref()
     }
 
     /// Serializes the body. Without a request id, it has no `instance`.
-    #[must_use]
     pub fn to_json(&self, request_id: &str) -> Vec<u8> {
         let wire = Wire {
             r#type: format!("/problems/{}", self.0.kind.name()),

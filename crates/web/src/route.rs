@@ -90,7 +90,6 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     ///
     /// # Panics
     /// Unless `operation` has exactly one handler.
-    #[must_use]
     pub fn new(operation: UtoipaMethodRouter<S>, access: Access, class: Class) -> Self {
         let (schemas, mut paths, handler) = operation;
         let (method, path, has_if_match) = only_operation(&mut paths);
@@ -176,7 +175,6 @@ impl RouteInfo {
     }
 
     /// Returns the method and the path, as in `GET /v1/products`.
-    #[must_use]
     pub fn name(&self) -> String {
         format!("{} {}", self.method, self.path)
     }

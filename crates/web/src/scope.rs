@@ -66,7 +66,6 @@ impl Scope {
     ];
 
     /// Name of the scope.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::CatalogRead => "catalog:read",
@@ -120,13 +119,11 @@ pub struct ScopeSet(u16);
 
 impl ScopeSet {
     /// Set with all scopes.
-    #[must_use]
     pub fn all() -> Self {
         Scope::ALL.into_iter().collect()
     }
 
     /// Set of the known scopes in `names`. Unknown names are ignored, because tokens can have scopes of other services.
-    #[must_use]
     pub fn known<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         names
             .into_iter()
@@ -135,7 +132,6 @@ impl ScopeSet {
     }
 
     /// Checks whether the set includes `scope`.
-    #[must_use]
     pub const fn allows(self, scope: Scope) -> bool {
         let implied = match scope {
             Scope::CatalogRead => bit(Scope::CatalogWrite),

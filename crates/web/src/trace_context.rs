@@ -30,7 +30,6 @@ impl TraceContext {
     /// Reads the trace context from the headers.
     ///
     /// A missing, invalid or duplicate `traceparent` starts a new trace (W3C Trace Context §4.3).
-    #[must_use]
     pub fn of(headers: &HeaderMap, entropy: &Entropy) -> Self {
         let mut drawn: [u8; 24] = entropy.bytes();
         // An id of zeros is invalid.

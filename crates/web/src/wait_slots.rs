@@ -21,7 +21,6 @@ pub struct WaitSlot<'a>(&'a WaitSlots, Identity);
 
 impl WaitSlots {
     /// Creates `max` slots.
-    #[must_use]
     pub fn new(max: usize) -> Self {
         let taken = Mutex::default();
         Self { max, taken }

@@ -93,7 +93,6 @@ impl Broker {
 
     /// Returns Stanchion's URL of a queue or topic. With TLS it has the user `stanchion`, a percent-encoded password and `ca_file`, and
     /// for Kafka `sasl=plain`.
-    #[must_use]
     pub fn url(&self, name: &str) -> String {
         let host = format!("127.0.0.1:{}", self.port());
         let login = format!("{USER}:{ENCODED_PASSWORD}@{host}");
@@ -124,7 +123,6 @@ impl Broker {
     }
 
     /// Returns the environment variables that a client needs: the region and the credentials for ElasticMQ.
-    #[must_use]
     pub fn variables(&self) -> Vec<(String, String)> {
         let variables = elasticmq::VARIABLES.map(|(name, value)| (name.into(), value.into()));
         match self.kind {
@@ -134,7 +132,6 @@ impl Broker {
     }
 
     /// Returns the port for clients, which is that of the proxy if there is one.
-    #[must_use]
     pub fn port(&self) -> u16 {
         let proxy = self.proxy.as_ref();
         proxy.map_or(self.server_port, |proxy| proxy.addr().port())
@@ -144,13 +141,11 @@ impl Broker {
     ///
     /// # Panics
     /// Without [`BrokerOptions::proxy`].
-    #[must_use]
     pub fn proxy(&self) -> &Proxy {
         self.proxy.as_ref().expect("the option `proxy` is set")
     }
 
     /// Returns the log since the last start.
-    #[must_use]
     pub fn log(&self) -> String {
         let running = self.running();
         running.stdout() + &running.stderr()

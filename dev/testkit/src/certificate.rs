@@ -16,7 +16,6 @@ impl Certificate {
     ///
     /// # Panics
     /// If the system cannot generate keys.
-    #[must_use]
     pub fn for_loopback() -> Self {
         Self::make().expect("a certificate can be made")
     }

@@ -24,7 +24,6 @@ pub enum Source {
 ///
 /// # Panics
 /// If `STANCHION_DATA` is set and the file cannot be read.
-#[must_use]
 pub fn retail_products() -> (Source, Vec<u8>) {
     let Some(directory) = std::env::var_os("STANCHION_DATA") else {
         eprintln!("retail products: generated, because STANCHION_DATA is not set");
@@ -44,7 +43,6 @@ pub fn retail_products() -> (Source, Vec<u8>) {
 ///
 /// # Panics
 /// If `STANCHION_DATA` is set and the file cannot be read.
-#[must_use]
 pub fn variant_products() -> Vec<u8> {
     if let Some(directory) = std::env::var_os("STANCHION_DATA") {
         let path = Path::new(&directory).join("products/magento-variants.ndjson");
@@ -65,7 +63,6 @@ pub fn variant_products() -> Vec<u8> {
 }
 
 /// Returns the generated products, also if `STANCHION_DATA` is set.
-#[must_use]
 pub fn generated_products() -> Vec<u8> {
     let entropy = Entropy::seeded(20_240_229);
     let mut lines = Vec::with_capacity(RETAIL_PRODUCTS * 500);

@@ -73,7 +73,6 @@ impl Envoy {
     }
 
     /// Log output so far.
-    #[must_use]
     pub fn log(&self) -> String {
         self.running.stderr()
     }

@@ -18,7 +18,6 @@ pub fn http_builder() -> ClientBuilder {
 ///
 /// # Panics
 /// If TLS cannot be set up.
-#[must_use]
 pub fn http_client() -> Client {
     http_builder().build().expect("a client needs no files")
 }

@@ -44,7 +44,6 @@ impl MongoDb {
     }
 
     /// Returns the URL of a database. MongoDB creates it at the first write.
-    #[must_use]
     pub fn url(&self, database: &str) -> String {
         format!("mongodb://127.0.0.1:{}/{database}", self.port)
     }

@@ -14,7 +14,6 @@ pub struct Network {
 }
 
 /// Returns a free address of the loopback interface.
-#[must_use]
 pub fn free_address() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, free_port()).into()
 }

@@ -57,7 +57,6 @@ impl PgBouncer {
     }
 
     /// Replaces the address of the server in a URL by the address of the pooler.
-    #[must_use]
     pub fn url(&self, direct: &str) -> String {
         let (server, pooler) = (self.server_port, self.port);
         direct.replacen(&format!(":{server}/"), &format!(":{pooler}/"), 1)

@@ -15,7 +15,6 @@ const BLOCK: u16 = 40;
 ///
 /// # Panics
 /// If all 12,000 ports are reserved.
-#[must_use]
 pub fn free_port() -> u16 {
     static PORTS: Mutex<Range<u16>> = Mutex::new(0..0);
     let mut ports = PORTS.lock().unwrap_or_else(PoisonError::into_inner);

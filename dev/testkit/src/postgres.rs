@@ -137,31 +137,26 @@ impl Postgres {
     }
 
     /// URL of the database `postgres`.
-    #[must_use]
     pub fn url(&self) -> String {
         self.server.url("postgres")
     }
 
     /// Loopback port of the server. [`Postgres::start_again`] does not change it.
-    #[must_use]
     pub fn port(&self) -> u16 {
         self.server.port()
     }
 
     /// Process id of the postmaster; `None` while the server is stopped.
-    #[must_use]
     pub fn pid(&self) -> Option<u32> {
         self.server.pid()
     }
 
     /// Directory with the data, logs and certificates. It is deleted with the server.
-    #[must_use]
     pub fn directory(&self) -> &Path {
         self.server.directory()
     }
 
     /// File with the certificate of the authority, with [`PostgresOptions::tls`]. URLs contain its path.
-    #[must_use]
     pub fn authority(&self) -> PathBuf {
         self.server.authority()
     }

@@ -38,7 +38,6 @@ impl Process {
     ///
     /// # Panics
     /// If the temporary directory cannot be created.
-    #[must_use]
     pub fn new(path: impl AsRef<OsStr>) -> Self {
         let mut command = environment::command(path);
         command.stdin(Stdio::null());
@@ -47,7 +46,6 @@ impl Process {
     }
 
     /// Prepares a process with the same binary, environment and working directory, but without arguments.
-    #[must_use]
     pub fn without_args(&self) -> Self {
         let variables = self.command.get_envs();
         let variables = variables.filter_map(|(name, value)| Some((name, value?)));
@@ -112,7 +110,6 @@ impl Process {
     ///
     /// # Panics
     /// If it cannot be started.
-    #[must_use]
     pub fn start(mut self) -> Running {
         let capture = |name| {
             File::create(self.directory.path().join(name)).expect("the output can be captured")
@@ -156,19 +153,16 @@ pub struct Running {
 
 impl Running {
     /// Process id.
-    #[must_use]
     pub fn pid(&self) -> u32 {
         self.pid
     }
 
     /// Standard output so far.
-    #[must_use]
     pub fn stdout(&self) -> String {
         self.captured("stdout")
     }
 
     /// Standard error output so far.
-    #[must_use]
     pub fn stderr(&self) -> String {
         self.captured("stderr")
     }

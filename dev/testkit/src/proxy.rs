@@ -31,7 +31,6 @@ impl Proxy {
     ///
     /// # Panics
     /// If `target` cannot be resolved.
-    #[must_use]
     pub fn start(target: impl ToSocketAddrs) -> Self {
         let target = target
             .to_socket_addrs()
@@ -56,7 +55,6 @@ impl Proxy {
     }
 
     /// Address for clients. [`Proxy::cut`] and [`Proxy::heal`] do not change it.
-    #[must_use]
     pub fn addr(&self) -> SocketAddr {
         self.address
     }
@@ -101,13 +99,11 @@ impl Proxy {
     }
 
     /// Number of bytes that were delivered in this direction.
-    #[must_use]
     pub fn delivered_bytes(&self, direction: Direction) -> u64 {
         self.shared.delivered.sum(direction)
     }
 
     /// Number of bytes that were dropped in this direction.
-    #[must_use]
     pub fn dropped_bytes(&self, direction: Direction) -> u64 {
         self.shared.dropped.sum(direction)
     }

@@ -81,19 +81,16 @@ impl Redis {
     }
 
     /// Loopback port of the server. [`Redis::start_again`] does not change it.
-    #[must_use]
     pub fn port(&self) -> u16 {
         self.server.port()
     }
 
     /// URL for clients, with the password.
-    #[must_use]
     pub fn url(&self) -> String {
         self.server.url()
     }
 
     /// Process id; `None` after [`Redis::kill9`] and [`Redis::stop`].
-    #[must_use]
     pub fn pid(&self) -> Option<u32> {
         self.server.pid()
     }

@@ -63,7 +63,6 @@ impl Shop {
 ///
 /// # Panics
 /// If a file is malformed.
-#[must_use]
 pub fn own_shops() -> [Shop; 5] {
     [
         parse("English", "en", include_str!("relevance/en.txt")),

@@ -48,7 +48,6 @@ impl Server {
     }
 
     /// Host and port of the API.
-    #[must_use]
     pub fn address(&self) -> &str {
         self.base.rsplit('/').next().unwrap_or_default()
     }

@@ -13,20 +13,17 @@ impl SqliteFile {
     ///
     /// # Panics
     /// If the directory cannot be created.
-    #[must_use]
     pub fn temporary() -> Self {
         crate::environment::raise_open_files();
         Self(TempDir::new().expect("a temporary directory"))
     }
 
     /// Path of the file.
-    #[must_use]
     pub fn path(&self) -> PathBuf {
         self.0.path().join("test.db")
     }
 
     /// URL for a store.
-    #[must_use]
     pub fn url(&self) -> String {
         format!("sqlite:{}", self.path().display())
     }
@@ -35,7 +32,6 @@ impl SqliteFile {
     ///
     /// # Panics
     /// If the file cannot be opened.
-    #[must_use]
     pub fn connect(&self) -> Connection {
         Connection::open(self.path()).expect("an open file")
     }
@@ -52,7 +48,6 @@ impl SqliteFile {
     ///
     /// # Panics
     /// If the statement is invalid.
-    #[must_use]
     pub fn plan(&self, sql: &str) -> String {
         let connection = self.connect();
         // As on the connections of a store, the plan does not depend on parameters.

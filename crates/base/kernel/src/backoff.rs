@@ -39,7 +39,6 @@ impl Backoff {
     ///
     /// The delay is at most `base * 2^attempt` and at most `cap`. `random` is a uniformly distributed number for the jitter. The
     /// longest possible delay is 584 years.
-    #[must_use]
     pub fn pause(&self, attempt: u32, random: u64) -> Duration {
         let doubled = 2_u128.saturating_pow(attempt);
         let most = self.base.as_nanos().saturating_mul(doubled);
@@ -56,7 +55,6 @@ impl Backoff {
 
 impl Jitter {
     /// Name of the jitter.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Full => "full",
@@ -66,7 +64,6 @@ impl Jitter {
     }
 
     /// Parses a name.
-    #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         let mut all = [Self::Full, Self::Equal, Self::None].into_iter();
         all.find(|jitter| jitter.as_str() == name)

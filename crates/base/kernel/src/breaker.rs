@@ -100,7 +100,6 @@ impl Breaker {
     }
 
     /// Returns the state. An open breaker becomes half-open with the first call after its open time.
-    #[must_use]
     pub fn state(&self) -> State {
         self.lock().state
     }

@@ -57,7 +57,6 @@ pub struct Calls(Arc<(Clock, Duration, Mutex<Record>)>);
 
 impl Calls {
     /// Creates a recorder for a request that started at this monotonic time.
-    #[must_use]
     pub fn new(clock: Clock, started: Duration) -> Self {
         Self(Arc::new((clock, started, Mutex::default())))
     }
@@ -68,7 +67,6 @@ impl Calls {
     }
 
     /// Takes the record.
-    #[must_use]
     pub fn take(&self) -> Record {
         std::mem::take(&mut self.record())
     }
@@ -100,7 +98,6 @@ impl Drop for Running {
 }
 
 /// Starts a call of the current request.
-#[must_use]
 pub fn begin(kind: CallKind, name: &'static str) -> Option<Running> {
     let current = Calls::current()?;
     let mut record = current.record();

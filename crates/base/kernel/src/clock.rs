@@ -33,7 +33,6 @@ pub struct ManualClock(Arc<Times>);
 
 impl Clock {
     /// Returns the clock of the machine.
-    #[must_use]
     #[expect(clippy::disallowed_methods, reason = "this type replaces them")]
     pub fn system() -> Self {
         let origin = Instant::now();
@@ -42,7 +41,6 @@ impl Clock {
     }
 
     /// Creates a clock that starts at `start` and changes only through its [`ManualClock`].
-    #[must_use]
     pub fn manual(start: Timestamp) -> (Self, ManualClock) {
         let times = Arc::new(Times {
             wall_us: AtomicI64::new(start.as_micros()),
@@ -53,7 +51,6 @@ impl Clock {
     }
 
     /// Returns the wall time in UTC. It can jump back, so that it cannot measure durations.
-    #[must_use]
     #[expect(clippy::disallowed_methods, reason = "this type replaces them")]
     pub fn now(&self) -> Timestamp {
         match &self.0 {
@@ -68,7 +65,6 @@ impl Clock {
     }
 
     /// Returns the time since an arbitrary fixed moment. It never goes back.
-    #[must_use]
     pub fn monotonic(&self) -> Duration {
         match &self.0 {
             Source::System { origin, .. } => origin.elapsed(),
@@ -79,7 +75,6 @@ impl Clock {
     }
 
     /// Returns [`Clock::monotonic`] in microseconds, with an error of one timer interrupt: 10 ms at most. It is several times faster.
-    #[must_use]
     #[inline]
     pub fn coarse_us(&self) -> u64 {
         match &self.0 {
@@ -90,7 +85,6 @@ impl Clock {
 
     /// Like [`Clock::monotonic`], but includes the time during which the machine is suspended. On systems without such a clock,
     /// this is the monotonic time.
-    #[must_use]
     pub fn boot(&self) -> Duration {
         match &self.0 {
             Source::System { origin, .. } => since_boot(*origin),

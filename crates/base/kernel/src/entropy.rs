@@ -17,13 +17,11 @@ enum Source {
 
 impl Entropy {
     /// Returns the generator of the operating system, which is safe for secrets.
-    #[must_use]
     pub fn system() -> Self {
         Self(Source::System)
     }
 
     /// Creates a sequence that depends only on the seed. Never use it for secrets.
-    #[must_use]
     pub fn seeded(seed: u64) -> Self {
         Self(Source::Seeded(Arc::new(Mutex::new(StdRng::seed_from_u64(
             seed,
@@ -52,7 +50,6 @@ impl Entropy {
     }
 
     /// Returns `N` random bytes.
-    #[must_use]
     pub fn bytes<const N: usize>(&self) -> [u8; N] {
         let mut bytes = [0; N];
         self.fill(&mut bytes);
@@ -60,7 +57,6 @@ impl Entropy {
     }
 
     /// Returns a number in `0..bound`, or 0 if `bound` is 0. The bias is at most `bound / 2^64`.
-    #[must_use]
     pub fn below(&self, bound: u64) -> u64 {
         let wide = u128::from(u64::from_le_bytes(self.bytes()));
         u64::try_from((wide * u128::from(bound)) >> 64).unwrap_or_default()

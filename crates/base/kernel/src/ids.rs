@@ -27,7 +27,6 @@ const TAIL_MASK: u128 = (1 << TAIL_BITS) - 1;
 
 impl Ids {
     /// Creates a generator. Ids of its clones are also in order.
-    #[must_use]
     pub fn new(clock: Clock, entropy: Entropy) -> Self {
         Self {
             clock,
@@ -37,7 +36,6 @@ impl Ids {
     }
 
     /// Returns the next id.
-    #[must_use]
     pub fn next(&self) -> Uuid {
         let now = u64::try_from(self.clock.now().as_millis()).unwrap_or_default();
         let random = u128::from_le_bytes(self.entropy.bytes());

@@ -57,7 +57,6 @@ pub fn from_slice<T: DeserializeOwned>(text: &[u8]) -> Result<T, JsonError> {
 }
 
 /// Removes fields from a document, if it is an object.
-#[must_use]
 pub fn without(mut document: Value, names: &[&str]) -> Value {
     if let Some(fields) = document.as_object_mut() {
         fields.retain(|name, _| !names.contains(&name.as_str()));
@@ -76,7 +75,6 @@ pub fn from_value<T: DeserializeOwned>(document: &Value) -> Result<T, JsonError>
 
 impl JsonError {
     /// Converts an error of the syntax.
-    #[must_use]
     pub fn syntax(error: &serde_json::Error) -> Self {
         Self::Syntax {
             message: message(error),

@@ -20,7 +20,6 @@ pub struct Dependency {
 
 impl Dependency {
     /// Creates a dependency with an unknown state. `name` is its label.
-    #[must_use]
     pub const fn new(name: &'static str) -> Self {
         Self {
             name,
@@ -29,7 +28,6 @@ impl Dependency {
     }
 
     /// Returns all dependencies that this process has checked, each with the error that made it unreachable.
-    #[must_use]
     pub fn errors() -> BTreeMap<&'static str, Option<String>> {
         ERRORS
             .lock()
@@ -67,7 +65,6 @@ impl Dependency {
 /// * `stanchion_breakers`: number of breakers by state.
 /// * `stanchion_breaker_opened_total`: transitions to the open state by reason.
 /// * `stanchion_breaker_rejected_total`: calls that were not made.
-#[must_use]
 pub fn breaker(dependency: &'static str, config: BreakerConfig, clock: &Clock) -> Breaker {
     let states = State::ALL.map(|state| {
         let labels = [("dependency", dependency), ("state", state.as_str())];

@@ -24,7 +24,6 @@ pub struct Key {
 
 impl Key {
     /// Environment variable that overrides this key.
-    #[must_use]
     pub fn variable(&self) -> String {
         let upper = self.name.to_ascii_uppercase().replace('.', "__");
         format!("STANCHION_{upper}")
@@ -111,13 +110,11 @@ impl Secret {
     pub const HIDDEN: &str = "***";
 
     /// Wraps a string.
-    #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
     /// The text itself.
-    #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -145,7 +142,6 @@ pub fn first(found: impl IntoIterator<Item = (bool, Conflict)>) -> Option<Confli
 }
 
 /// Converts a default of a library to the value of a key that ends with `_ms`.
-#[must_use]
 pub fn millis(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

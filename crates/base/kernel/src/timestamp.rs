@@ -21,19 +21,16 @@ const MICROS_PER_SECOND: i64 = 1_000_000;
 
 impl Timestamp {
     /// Creates a time from microseconds since the Unix epoch.
-    #[must_use]
     pub const fn from_micros(micros: i64) -> Self {
         Self(micros)
     }
 
     /// Microseconds since the Unix epoch.
-    #[must_use]
     pub const fn as_micros(self) -> i64 {
         self.0
     }
 
     /// Whole milliseconds since the Unix epoch, rounded down.
-    #[must_use]
     pub const fn as_millis(self) -> i64 {
         self.0.div_euclid(1000)
     }
@@ -53,14 +50,12 @@ impl Timestamp {
     }
 
     /// Time between `earlier` and this time; zero if `earlier` is later.
-    #[must_use]
     pub fn since(self, earlier: Self) -> std::time::Duration {
         let micros = self.0.saturating_sub(earlier.0);
         std::time::Duration::from_micros(u64::try_from(micros).unwrap_or_default())
     }
 
     /// Converts to the type of the crate `time`, or to its nearest value.
-    #[must_use]
     pub fn to_datetime(self) -> OffsetDateTime {
         OffsetDateTime::from_unix_timestamp_nanos(i128::from(self.0) * 1000).unwrap_or(
             if self.0 < 0 {
@@ -72,7 +67,6 @@ impl Timestamp {
     }
 
     /// Converts from the type of the crate `time`, rounded down to a microsecond.
-    #[must_use]
     pub fn from_datetime(at: OffsetDateTime) -> Self {
         let micros = at.unix_timestamp() * MICROS_PER_SECOND + i64::from(at.microsecond());
         Self(micros)

@@ -40,7 +40,6 @@ pub enum RedisAddress {
 
 impl RedisAddress {
     /// Returns the address for the keys of a configuration: the nodes of a cluster, the Sentinels of a named primary, or one server.
-    #[must_use]
     pub fn new(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> Self {
         let mut urls: Vec<String> = urls.iter().map(|url| url.reveal().to_owned()).collect();
         match sentinel {
@@ -116,9 +115,6 @@ impl Connector {
     }
 
     /// Opens a new connection.
-    ///
-    /// # Errors
-    /// Errors of the connection.
     pub async fn connect(&mut self) -> RedisResult<MultiplexedConnection> {
         let client = match &mut self.route {
             Route::Direct(client) => Client::clone(client),

@@ -37,7 +37,6 @@ pub struct StoreConfig {
 
 impl StoreConfig {
     /// Default settings for a database at `url`.
-    #[must_use]
     pub fn new(url: impl Into<String>) -> Self {
         Self {
             url: url.into(),

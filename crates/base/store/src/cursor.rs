@@ -25,13 +25,11 @@ impl std::fmt::Debug for Cursors {
 
 impl Cursors {
     /// Creates cursors with a secret key.
-    #[must_use]
     pub fn new(key: [u8; 32]) -> Self {
         Self { key }
     }
 
     /// Writes a cursor: 128 bits of a keyed hash of query and position, then the position, in Base64.
-    #[must_use]
     pub fn write(&self, fingerprint: &[u8; 16], position: &impl Serialize) -> String {
         let position = serde_json::to_vec(position).unwrap_or_default();
         let mut bytes = self.check(fingerprint, &position).to_vec();
@@ -40,7 +38,6 @@ impl Cursors {
     }
 
     /// Reads a cursor; `None` if it has another key or belongs to another query.
-    #[must_use]
     pub fn read<T: DeserializeOwned>(&self, fingerprint: &[u8; 16], text: &str) -> Option<T> {
         if text.len() > MAX_TEXT {
             return None;

@@ -91,7 +91,6 @@ pub enum StoreError {
 
 impl StoreError {
     /// Time after which a retry of the same call can succeed; `None` if it cannot.
-    #[must_use]
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Busy(_)
@@ -105,7 +104,6 @@ impl StoreError {
 
     /// Whether the error is transient: it is caused by the state of the database and not by the request. Besides the errors with
     /// [`StoreError::retry_after`], these are a full disk and a statement timeout.
-    #[must_use]
     pub fn is_transient(&self) -> bool {
         self.retry_after().is_some() || matches!(self, Self::Full(_) | Self::StatementTimeout)
     }
@@ -149,7 +147,6 @@ impl StoreError {
     }
 
     /// Like `From`, for a commit or a statement with its own transaction. If the connection is lost, the outcome is unknown.
-    #[must_use]
     pub fn of_commit(error: sqlx::Error) -> Self {
         let response = match &error {
             sqlx::Error::Database(inner) => inner.try_downcast_ref::<PgDatabaseError>(),

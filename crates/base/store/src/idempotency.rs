@@ -149,9 +149,6 @@ impl IdempotencyKey {
     }
 
     /// Stores the response for a new key. Call it in the transaction of the claim.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn respond(&self, tx: &mut Tx, response: &StoredResponse) -> Result<(), StoreError> {
         match tx.kind() {
             TxKind::Sqlite(tx, _) => {
@@ -187,9 +184,6 @@ impl IdempotencyKey {
 
 impl Store {
     /// Begins a periodic task that one server runs for all. Returns `false` if a server has begun it less than `interval` ago.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn begin_periodic_task(
         &self,
         name: &str,
@@ -216,9 +210,6 @@ impl Store {
     }
 
     /// Deletes expired idempotency keys and returns their number.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn prune_idempotency_keys(&self) -> Result<u64, StoreError> {
         match self.backend() {
             Backend::Sqlite(sqlite) => {

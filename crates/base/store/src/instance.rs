@@ -33,7 +33,6 @@ impl Instance {
     /// Derives a key for one purpose from the configured secret, or from the secret in the database.
     ///
     /// `context` contains application, date and purpose, as BLAKE3 requires for key derivation.
-    #[must_use]
     pub fn derive_key(&self, context: &str) -> [u8; 32] {
         blake3::derive_key(context, &self.secret)
     }
@@ -41,9 +40,6 @@ impl Instance {
 
 impl Store {
     /// Reads the instance, or creates it at the first start.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub(crate) async fn read_instance(&self) -> Result<Instance, StoreError> {
         let (_, stored) = self.ensure_instance().await?;
         let secret = self.config().secret.clone().unwrap_or(stored);
@@ -69,9 +65,6 @@ impl Store {
 
     /// Gives the database a new incarnation, as after a restore. Consumers of the change feed are notified, and each `ETag` becomes
     /// invalid.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn renew_incarnation(&self) -> Result<(), StoreError> {
         let (id, _) = self.ensure_instance().await?;
         self.renew(id).await?;

@@ -34,9 +34,6 @@ pub struct Migrations {
 
 impl Migrations {
     /// Applies the missing steps to a SQLite file that no [`Store`] has opened, and returns their number. It begins no transaction.
-    ///
-    /// # Errors
-    /// Those of [`Store::migrate`].
     pub fn apply_to_file(self, connection: &rusqlite::Connection) -> Result<usize, StoreError> {
         apply_sqlite::apply_to_file(connection, self)
     }
@@ -68,9 +65,6 @@ struct Applied {
 impl Store {
     /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations are applied if `migrate` is set,
     /// and are an error otherwise.
-    ///
-    /// # Errors
-    /// As for [`Store::migrate`] and [`Store::check_schema`].
     pub async fn prepare(&self, tables: Migrations, migrate: bool) -> Result<(), StoreError> {
         let schema = [MIGRATIONS, tables];
         if migrate {
@@ -128,9 +122,6 @@ impl Store {
 
     /// Returns a warning if the database has steps that `sets` lack. That is safe after one release, but not after two, and the
     /// steps do not tell how many releases they span.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn describe_newer_schema(
         &self,
         sets: &[Migrations],
@@ -154,9 +145,6 @@ impl Store {
     }
 
     /// Logs the warning of [`Store::describe_newer_schema`].
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn warn_of_newer_schema(&self, sets: &[Migrations]) -> Result<(), StoreError> {
         if let Some(warning) = self.describe_newer_schema(sets).await? {
             tracing::warn!("{warning}");

@@ -145,9 +145,6 @@ impl Objects {
     }
 
     /// Whether the database refers to any object.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn has_references(store: &Store) -> Result<bool, StoreError> {
         Ok(!references::newest(store, Uuid::nil()).await?.is_empty())
     }
@@ -187,18 +184,12 @@ impl Objects {
     }
 
     /// Adds references from `owner` to objects. Missing objects must be written after the commit, not before.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn hold(tx: &mut Tx, owner: Uuid, keys: &[ObjectKey]) -> Result<(), StoreError> {
         references::hold(tx, owner, keys).await
     }
 
     /// Registers an object that will be written before it has a reference. It is collected after the grace period, unless it gets a
     /// reference.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn stage(&self, key: &ObjectKey) -> Result<(), StoreError> {
         let mut tx = self.store.begin().await?;
         let key = vec![key.to_string()];
@@ -209,9 +200,6 @@ impl Objects {
 
     /// Adds a reference from `owner` to a staged object that has been written. Returns `false`, without a reference, if the object has
     /// been collected after the grace period.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn adopt(tx: &mut Tx, owner: Uuid, key: &ObjectKey) -> Result<bool, StoreError> {
         let exists = references::unmark(tx, key.as_str()).await?;
         if exists {
@@ -221,25 +209,16 @@ impl Objects {
     }
 
     /// Whether `owner` has a reference to the object.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn refers(tx: &mut Tx, owner: Uuid, key: &ObjectKey) -> Result<bool, StoreError> {
         references::refers(tx, owner, key.as_str()).await
     }
 
     /// Removes all references of `owner`.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn release(tx: &mut Tx, owner: Uuid) -> Result<(), StoreError> {
         references::release(tx, owner).await
     }
 
     /// Writes an object atomically. Returns `false` if the key exists already.
-    ///
-    /// # Errors
-    /// [`ObjectsError::Unavailable`].
     pub async fn put(&self, key: &ObjectKey, bytes: Bytes) -> Result<bool, ObjectsError> {
         let options = PutOptions::from(PutMode::Create);
         let at = self.at(key.as_str());
@@ -252,9 +231,6 @@ impl Objects {
     }
 
     /// Writes a file as an object, atomically and in parts of 5 MiB. Returns `false` if the key exists already.
-    ///
-    /// # Errors
-    /// [`ObjectsError::File`], [`ObjectsError::Unavailable`].
     pub async fn put_file(&self, key: &ObjectKey, file: &FilePath) -> Result<bool, ObjectsError> {
         let mut file = tokio::fs::File::open(file).await?;
         let first = part(&mut file).await?;
@@ -432,7 +408,6 @@ impl Objects {
     }
 
     /// The object store and the prefix of all keys.
-    #[must_use]
     pub fn place(&self) -> place::Place {
         (Arc::clone(&self.objects), self.prefix.clone())
     }

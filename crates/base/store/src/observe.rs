@@ -30,7 +30,6 @@ pub(crate) fn read_only() -> Gauge {
 static IS_DAMAGED: AtomicBool = AtomicBool::new(false);
 
 /// Whether this process has found damage in a database.
-#[must_use]
 pub fn is_damaged() -> bool {
     IS_DAMAGED.load(Ordering::Relaxed)
 }

@@ -92,7 +92,6 @@ impl Postgres {
     }
 
     /// Returns the same database for work with a connection and a write permit of its own.
-    #[must_use]
     pub fn reserved(&self, work: Reserved) -> Self {
         let mut reserved = self.clone();
         reserved.pool.own = Some(self.reserves[work as usize].0.clone());
@@ -101,7 +100,6 @@ impl Postgres {
     }
 
     /// The pool, for statements without a transaction.
-    #[must_use]
     pub fn pool(&self) -> &Pool {
         &self.pool
     }
@@ -119,9 +117,6 @@ impl Postgres {
     }
 
     /// Updates `stanchion_db_round_trip_seconds`, and `stanchion_db_lock_waiters` if the role may read `pg_stat_activity`.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn probe(&self) -> Result<(), StoreError> {
         let mut connection = self.acquire().await?;
         let probe = async {
@@ -160,14 +155,12 @@ impl Postgres {
     }
 
     /// Whether the pool has a free connection. Callers that keep a connection between calls should return it if there is none.
-    #[must_use]
     pub fn has_spare(&self) -> bool {
         self.pool.has_spare()
     }
 
     /// Whether a write can begin without waiting for a permit. Callers that keep a connection between calls should return it
     /// otherwise, because it belongs to reads.
-    #[must_use]
     pub fn has_write_permit(&self) -> bool {
         self.writes.available_permits() > 0
     }
@@ -200,9 +193,6 @@ impl Postgres {
     }
 
     /// Begins a transaction.
-    ///
-    /// # Errors
-    /// The errors of [`Postgres::acquire`].
     pub async fn begin(&self) -> Result<sqlx::Transaction<'static, Pg>, StoreError> {
         let started = self.clock.monotonic();
         let begin = self.pool.begin();

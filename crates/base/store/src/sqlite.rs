@@ -135,7 +135,6 @@ impl Sqlite {
     }
 
     /// Returns the same file for work with a reader thread of its own.
-    #[must_use]
     pub fn reserved(&self, work: Reserved) -> Self {
         Self(Arc::clone(&self.0), Some(work))
     }
@@ -169,13 +168,11 @@ impl Sqlite {
     }
 
     /// Path of the file.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.0.path
     }
 
     /// Name of the file for `ATTACH`. Use it only within [`Sqlite::timed`].
-    #[must_use]
     pub fn name(&self) -> &Path {
         &self.0.source.name
     }
@@ -198,9 +195,6 @@ impl Sqlite {
 
     /// Runs `read`, which finds a few rows by their keys. It runs on the calling thread if a connection is free, because a change of
     /// threads would take longer than the read. Otherwise it runs on a reader thread.
-    ///
-    /// # Errors
-    /// The errors of [`Sqlite::read`].
     pub async fn look_up<T, E, F>(&self, name: &'static str, read: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -238,9 +232,6 @@ impl Sqlite {
     ///
     /// It first waits until the lock is free and then pauses, because other processes poll for the lock. They would never get it from
     /// one series of writes, and rarely from two that pass it to each other. Run one at a time.
-    ///
-    /// # Errors
-    /// The errors of [`Sqlite::write`].
     pub async fn write_many<T, E, F>(&self, name: &'static str, write: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -259,9 +250,6 @@ impl Sqlite {
 
     /// Like [`Sqlite::write`], but without a hint. Use it for writes without a change in the feed, or call
     /// [`Store::hint`](crate::Store::hint) later.
-    ///
-    /// # Errors
-    /// The errors of [`Sqlite::write`].
     pub async fn write_unhinted<T, E, F>(&self, name: &'static str, write: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -309,9 +297,6 @@ impl Sqlite {
 
     /// Runs a long read on its own thread and connection, in one transaction and without a timeout. It sorts in temporary files, so
     /// that its memory is bounded.
-    ///
-    /// # Errors
-    /// Errors of `read` or of the database.
     pub async fn survey<T, F>(&self, name: &'static str, read: F) -> Result<T, StoreError>
     where
         T: Send + 'static,
@@ -341,9 +326,6 @@ impl Sqlite {
     }
 
     /// Begins a transaction. Other writes wait until it ends.
-    ///
-    /// # Errors
-    /// The errors of [`Sqlite::write`].
     pub async fn begin(&self) -> Result<SqliteTx, StoreError> {
         let _wait = calls::begin(CallKind::Pool, "sqlite-write");
         self.0.writer.begin().await

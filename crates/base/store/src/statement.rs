@@ -25,7 +25,6 @@ pub struct Rendered {
 
 impl Statement {
     /// Creates a statement from the text of its file.
-    #[must_use]
     pub const fn new(name: &'static str, template: &'static str) -> Self {
         Self {
             name,
@@ -35,7 +34,6 @@ impl Statement {
     }
 
     /// Returns the text for SQLite. Callers must give the features in a fixed order.
-    #[must_use]
     pub fn sqlite(&self, features: &[&'static str]) -> Rendered {
         self.render(features, |line, parameters| {
             each_parameter(line, |name| {
@@ -48,7 +46,6 @@ impl Statement {
     }
 
     /// Returns the text for PostgreSQL. Callers must give the features in a fixed order.
-    #[must_use]
     pub fn postgres(&self, features: &[&'static str]) -> Rendered {
         self.render(features, |line, parameters| {
             each_parameter(line, |name| {

@@ -34,7 +34,6 @@ pub enum Backend {
 
 impl Backend {
     /// Returns the same database for work with a connection of its own.
-    #[must_use]
     pub fn reserved(&self, work: Reserved) -> Self {
         match self {
             Self::Sqlite(sqlite) => Self::Sqlite(sqlite.reserved(work)),
@@ -85,9 +84,6 @@ impl Store {
 
     /// Opens a database like [`Store::open`], with the clock and the randomness of the system. `database` is a URL or a
     /// [`StoreConfig`].
-    ///
-    /// # Errors
-    /// As for [`Store::open`].
     pub async fn connect(database: impl Into<StoreConfig>) -> Result<Self, StoreError> {
         Self::open(database.into(), Clock::system(), Entropy::system()).await
     }
@@ -95,9 +91,6 @@ impl Store {
     /// Reads the identity of the database. Call it once before use, with the schema of [`MIGRATIONS`](crate::MIGRATIONS).
     ///
     /// A read-only database is ready, too, if it has been used before. It has no [incarnation](Store::incarnation).
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn ready(&self) -> Result<(), StoreError> {
         let instance = self.read_instance().await?;
         // A standby has no position in the change feed, and a process that only reads the tables needs none.
@@ -110,7 +103,6 @@ impl Store {
 
     /// Incarnation of the database. It changes if versions may have decreased: with another database, after a failover, and after
     /// a restore. It is part of every `ETag`. Consumers of the change feed keep it up to date.
-    #[must_use]
     pub fn incarnation(&self) -> u64 {
         self.0.incarnation.load(Ordering::Relaxed)
     }
@@ -123,7 +115,6 @@ impl Store {
     ///
     /// # Panics
     /// If [`Store::ready`] has not succeeded yet.
-    #[must_use]
     pub fn instance(&self) -> &Instance {
         self.0
             .instance
@@ -150,9 +141,6 @@ impl Store {
     }
 
     /// Whether this process may write. A standby, a read-only file and a role without privileges can only be read.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn is_writable(&self) -> Result<bool, StoreError> {
         match &self.0.backend {
             Backend::Sqlite(sqlite) => {
@@ -193,9 +181,6 @@ impl Store {
     }
 
     /// Checks that the database responds.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn ping(&self) -> Result<(), StoreError> {
         match &self.0.backend {
             Backend::Sqlite(sqlite) => {
@@ -223,19 +208,16 @@ impl Store {
     }
 
     /// The database.
-    #[must_use]
     pub fn backend(&self) -> &Backend {
         &self.0.backend
     }
 
     /// Settings of the store.
-    #[must_use]
     pub fn config(&self) -> &StoreConfig {
         &self.0.config
     }
 
     /// Clock for metrics, and for SQLite, which does not have its own clock.
-    #[must_use]
     pub fn clock(&self) -> &Clock {
         &self.0.clock
     }
@@ -247,13 +229,11 @@ impl Store {
     }
 
     /// Subscribes to hints of all processes.
-    #[must_use]
     pub fn listen(&self) -> Listener {
         Listener::new(&self.0.hint)
     }
 
     /// Source of randomness for secrets and ids.
-    #[must_use]
     pub fn entropy(&self) -> &Entropy {
         &self.0.entropy
     }

@@ -49,15 +49,11 @@ impl Endpoint {
     }
 
     /// Whether this is a webhook, which cannot be received from.
-    #[must_use]
     pub fn is_webhook(&self) -> bool {
         matches!(self.address, Address::Webhook(_))
     }
 
     /// Connects, and checks the credentials and the queue or topic. Takes no message.
-    ///
-    /// # Errors
-    /// [`BrokerError::Config`], [`BrokerError::Unavailable`].
     pub async fn receiver(&self, settings: &Settings) -> Result<Box<dyn Receiver>, BrokerError> {
         match &self.address {
             #[cfg(feature = "amqp")]
@@ -74,9 +70,6 @@ impl Endpoint {
     }
 
     /// Connects, and checks the credentials and the exchange, queue or topic. A webhook gets no request before its first event.
-    ///
-    /// # Errors
-    /// [`BrokerError::Config`], [`BrokerError::Unavailable`].
     pub async fn sender(&self, settings: &Settings) -> Result<Box<dyn Sender>, BrokerError> {
         match &self.address {
             #[cfg(feature = "amqp")]
@@ -90,9 +83,6 @@ impl Endpoint {
     }
 
     /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may respond with any status.
-    ///
-    /// # Errors
-    /// As for [`Endpoint::sender`].
     pub async fn check_destination(&self, settings: &Settings) -> Result<(), BrokerError> {
         match &self.address {
             Address::Webhook(url) => webhook::Webhook::new(url, settings)?.reach().await,

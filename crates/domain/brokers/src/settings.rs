@@ -24,9 +24,6 @@ pub struct SigningKey(hmac::Key);
 
 impl SigningKey {
     /// Reads a secret: `whsec_` and 24 to 64 bytes in Base64.
-    ///
-    /// # Errors
-    /// [`BrokerError::Config`].
     pub fn parse(secret: &str) -> Result<Self, BrokerError> {
         let encoded = secret.strip_prefix("whsec_");
         let bytes = encoded.and_then(|encoded| BASE64_STANDARD.decode(encoded).ok());

@@ -57,7 +57,6 @@ where
     E: Send + Sync + 'static,
 {
     /// Creates an empty cache. `bytes` returns the size of a key and its value. `entropy` is not used for secrets.
-    #[must_use]
     pub fn new(
         config: CacheConfig,
         bytes: fn(&K, &V) -> usize,
@@ -113,9 +112,6 @@ where
 
     /// Like [`Cache::get`], but waits only for `max_wait` if [`Cache::get_stale`] has a value for `stale`, and then returns that value.
     /// The load continues for later callers.
-    ///
-    /// # Errors
-    /// As for [`Cache::get`].
     pub async fn get_or_stale<F>(
         &self,
         key: &K,
@@ -174,7 +170,6 @@ where
 
     /// Returns the entry of a key as [`Source::Stale`], instead of the error of a load. The entry can be expired, and outdated unless
     /// `need` is [`Need::Current`]. It is never further behind the database than the limit of the [`FeedAge`].
-    #[must_use]
     pub fn get_stale(&self, key: &K, need: Need) -> Option<Cached<V>> {
         let inner = &*self.0;
         let entry = inner.table.get(key)?;
@@ -184,9 +179,6 @@ where
     }
 
     /// Runs a load within the bound of all loads, and does not store its value. Like every load, it outlives its caller.
-    ///
-    /// # Errors
-    /// The error of `load`.
     pub async fn bypass<F>(&self, load: F) -> Result<Cached<V>, Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
@@ -207,9 +199,6 @@ where
     }
 
     /// Loads the value of a key if there is no usable entry. Unlike [`Cache::get`], this does not count as a read.
-    ///
-    /// # Errors
-    /// The error of `load`.
     pub async fn warm<F>(&self, key: &K, load: impl Fn() -> F) -> Result<(), Arc<E>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
@@ -292,7 +281,6 @@ where
     }
 
     /// Returns the value of a key if the cache has one without a known change.
-    #[must_use]
     pub fn peek(&self, key: &K) -> Option<V> {
         let inner = &*self.0;
         let now = inner.clock.monotonic();
@@ -302,7 +290,6 @@ where
     }
 
     /// Whether the cache has entries that it can return while the database is unavailable.
-    #[must_use]
     pub fn can_serve(&self) -> bool {
         self.0.feed.state(self.0.clock.monotonic()) != FeedState::Unknown
             && self.0.table.size().0 > 0

@@ -30,7 +30,6 @@ pub enum FeedState {
 impl FeedAge {
     /// Creates the age of a feed that is not followed yet. It is current for `current_for` after a read, and then stale for
     /// `stale_for`.
-    #[must_use]
     pub fn new(current_for: Duration, stale_for: Duration) -> Self {
         Self {
             read_at: AtomicU64::new(0),
@@ -52,13 +51,11 @@ impl FeedAge {
     }
 
     /// Whether the feed is followed and was read at least once.
-    #[must_use]
     pub fn is_followed(&self) -> bool {
         self.read_at.load(Ordering::Acquire) != 0
     }
 
     /// State of the feed at this monotonic time.
-    #[must_use]
     pub fn state(&self, now: Duration) -> FeedState {
         let Some(read_at) = self.read_at() else {
             return FeedState::Unknown;

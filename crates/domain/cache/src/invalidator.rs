@@ -34,14 +34,12 @@ pub enum Changes<'a> {
 
 impl Invalidator {
     /// Creates an invalidator that has not started yet. Entries can be used for `stale_if_error` after the last successful read.
-    #[must_use]
     pub fn new(store: &Store, stale_if_error: Duration) -> Self {
         Self::starting(store, stale_if_error, Start::Now)
     }
 
     /// Like [`Invalidator::new`], for caches that share values in Redis. It begins with the newest changes, so that a
     /// new server can use the values that were stored after the first of them.
-    #[must_use]
     pub fn sharing(store: &Store, stale_if_error: Duration) -> Self {
         Self::starting(store, stale_if_error, Start::Newest(HISTORY))
     }
@@ -57,7 +55,6 @@ impl Invalidator {
     }
 
     /// Time since the last successful read, for [`Cache::new`](crate::Cache::new).
-    #[must_use]
     pub fn age(&self) -> Arc<FeedAge> {
         Arc::clone(&self.age)
     }

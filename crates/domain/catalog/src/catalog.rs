@@ -51,7 +51,6 @@ impl Deref for Catalog {
 impl Catalog {
     /// Opens the catalog in `store`, which must be [ready](Store::ready) and have the schema of
     /// [`MIGRATIONS`](crate::MIGRATIONS).
-    #[must_use]
     pub fn new(store: &Store, ids: Ids) -> Self {
         let backend: Arc<dyn CatalogStore> = match store.backend() {
             Backend::Sqlite(sqlite) => Arc::new(SqliteCatalog::new(store.clone(), sqlite.clone())),
@@ -64,7 +63,6 @@ impl Catalog {
     }
 
     /// Creates a catalog on any backend. `cursor_key` is a secret that all servers of a database share.
-    #[must_use]
     pub fn with_port(
         backend: Arc<dyn CatalogStore>,
         ids: Ids,
@@ -86,7 +84,6 @@ impl Catalog {
     }
 
     /// The backend, for example to wrap it.
-    #[must_use]
     pub fn backend(&self) -> Arc<dyn CatalogStore> {
         Arc::clone(&self.backend)
     }
@@ -105,9 +102,6 @@ impl Catalog {
 
     /// Reads the products of a page in the order of `ids`; `None` for one that does not exist or is unreadable. Like a list, it ends
     /// early after [`MAX_PAGE_BYTES`].
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn page_of(&self, ids: &[Uuid]) -> Result<Vec<Option<Product>>, CatalogError> {
         let found = self.products(ids).await?.into_iter();
         let mut found: HashMap<Uuid, Product> =

@@ -66,7 +66,6 @@ pub enum CatalogError {
 
 impl CatalogError {
     /// Whether the other variants of its slug have prevented the write of a product.
-    #[must_use]
     pub fn is_group_conflict(&self) -> bool {
         matches!(self, Self::OptionsTaken { .. } | Self::TooManyVariants)
     }

@@ -39,7 +39,6 @@ pub struct GroupSummary {
 
 /// Returns a string that changes whenever one of the variants changes, or one is added or removed. Unreadable variants do not count,
 /// because readers do not get them.
-#[must_use]
 pub fn group_revision(variants: &[Product]) -> String {
     let mut hasher = blake3::Hasher::new();
     for variant in variants.iter().filter(|it| it.unreadable.is_empty()) {

@@ -48,9 +48,6 @@ impl Catalog {
 
     /// Recalculates the popularity of all products from their views of the last 30 days, and deletes older counts. Returns the number of
     /// products whose popularity has changed.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`].
     pub async fn update_popularity(&self) -> Result<u64, CatalogError> {
         let since = day(self.clock.now()) - DAYS + 1;
         let (mut after, mut changed) = (Uuid::nil(), 0);

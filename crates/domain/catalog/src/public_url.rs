@@ -17,7 +17,6 @@ impl Catalog {
     }
 
     /// Gives the renditions of a product from the backend their public URLs.
-    #[must_use]
     pub fn published(&self, mut product: Product) -> Product {
         let images = product.images.iter_mut();
         for rendition in images.flat_map(|image| &mut image.renditions) {
@@ -33,25 +32,16 @@ impl Catalog {
     }
 
     /// Reads products by id, in any order, without those that are missing, deleted or unreadable.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn products(&self, ids: &[Uuid]) -> Result<Vec<Product>, CatalogError> {
         Ok(self.all_published((**self).products(ids).await?))
     }
 
     /// Reads the variants of slugs like [`GroupStore::variants`](crate::backend::GroupStore::variants), without those that are unreadable.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn variants(&self, slugs: &[&str]) -> Result<Vec<Product>, CatalogError> {
         Ok(self.all_published((**self).variants(slugs).await?))
     }
 
     /// Reads the product of an image; `None` if the image is missing or the product is deleted.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         let product = (**self).product_of_image(id).await?;
         Ok(product.map(|it| self.published(it)))

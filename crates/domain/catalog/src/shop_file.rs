@@ -235,9 +235,6 @@ pub struct Reader<R> {
 
 impl<R: Read + Seek> Reader<R> {
     /// Reads the whole input once from its start, so an unreadable file fails before its first product. The input needs no buffer.
-    ///
-    /// # Errors
-    /// Any [`ShopFileError`].
     pub fn open(input: R, options: &Options) -> Result<Self, ShopFileError> {
         let currency = options.currency.to_uppercase();
         if !currency::is_known(&currency) {
@@ -283,7 +280,6 @@ impl<R: Read + Seek> Reader<R> {
     }
 
     /// Number of rows of the file, without the header.
-    #[must_use]
     pub fn rows(&self) -> u64 {
         self.mapper.index.rows
     }
@@ -294,7 +290,6 @@ impl<R: Read + Seek> Reader<R> {
     }
 
     /// Reports on the products that were read so far.
-    #[must_use]
     pub fn report(&self) -> Report {
         Report {
             warnings: self.mapper.warnings.to_vec(),

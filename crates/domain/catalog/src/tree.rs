@@ -214,9 +214,6 @@ pub(crate) fn names(products: &[Prepared]) -> Vec<&str> {
 
 impl Catalog {
     /// Lists the categories that have an active product, in them or in a descendant, by name.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn visible_categories(&self) -> Result<Vec<Category>, CatalogError> {
         let active = self.active_categories().await?;
         let tree = Tree::new(self.categories().await?, self.clock.now());

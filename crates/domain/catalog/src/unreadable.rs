@@ -95,15 +95,11 @@ impl Catalog {
     }
 
     /// Returns the ids of the unreadable products that reads have met, at most 1,000.
-    #[must_use]
     pub fn known_unreadable(&self) -> BTreeSet<Uuid> {
         self.unreadable.ids().clone()
     }
 
     /// Reads the known unreadable products again, and forgets those that are repaired or deleted.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the database fails.
     pub async fn forget_repaired(&self) -> Result<(), CatalogError> {
         for ids in Vec::from_iter(self.known_unreadable()).chunks(CHUNK) {
             let mut found = self.backend().products(ids).await?;

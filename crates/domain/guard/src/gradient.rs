@@ -75,7 +75,6 @@ struct Window {
 
 impl Gradient {
     /// Creates a limit without a baseline.
-    #[must_use]
     pub fn new(config: GradientConfig) -> Self {
         let mut gradient = Self {
             config,
@@ -89,7 +88,6 @@ impl Gradient {
     }
 
     /// Returns the number of requests that may run now, at least 1.
-    #[must_use]
     pub fn limit(&self) -> usize {
         let limit = (self.limit + 0.5) as usize;
         match self.until_probe {
@@ -100,7 +98,6 @@ impl Gradient {
     }
 
     /// Returns the latency without load; `None` before the first complete window.
-    #[must_use]
     pub fn baseline(&self) -> Option<Duration> {
         self.baseline.map(Duration::from_secs_f64)
     }

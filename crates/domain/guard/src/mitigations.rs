@@ -85,9 +85,6 @@ struct Inner {
 
 impl Mitigations {
     /// Loads the present state. The schema of [`MIGRATIONS`](crate::MIGRATIONS) must exist.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn open(
         store: &Store,
         ids: Ids,
@@ -109,31 +106,26 @@ impl Mitigations {
     }
 
     /// Returns the name of this server.
-    #[must_use]
     pub fn server(&self) -> &str {
         &self.0.config.server
     }
 
     /// Returns the longest time to live of a mitigation.
-    #[must_use]
     pub fn max_ttl(&self) -> Duration {
         self.0.config.max_ttl
     }
 
     /// Registers a route, for example `GET /v1/products`. Returns `None` for [`Class::Control`], which cannot be limited.
-    #[must_use]
     pub fn route(&self, name: String, class: Class) -> Option<Arc<Route>> {
         (class != Class::Control).then(|| self.0.traffic.route(name, class))
     }
 
     /// Lists the registered routes of a class, in any order.
-    #[must_use]
     pub fn routes_of(&self, class: Class) -> Vec<String> {
         self.0.traffic.routes_of(class)
     }
 
     /// Counts a request that depends on a switch, and returns the value of the switch.
-    #[must_use]
     pub fn check_switch(&self, switch: &Switch) -> SwitchState {
         let now_us = self.now_us();
         self.0.traffic.of_switch(switch).add(now_us);
@@ -167,13 +159,11 @@ impl Mitigations {
     }
 
     /// Returns the value of a switch, without counting a request.
-    #[must_use]
     pub fn switch(&self, switch: &Switch) -> SwitchState {
         self.state().switch(switch, self.now_us()).0
     }
 
     /// Lists the fixed switches, and the switches of queues that are set.
-    #[must_use]
     pub fn switches(&self) -> BTreeSet<Switch> {
         self.state()
             .set_switches(self.now_us())
@@ -182,7 +172,6 @@ impl Mitigations {
     }
 
     /// Lists the mitigations in effect.
-    #[must_use]
     pub fn active(&self) -> Vec<Active> {
         let (state, now_us) = (self.state(), self.now_us());
         let active = state.active(now_us).map(|(mitigation, held)| Active {
@@ -196,9 +185,6 @@ impl Mitigations {
 
     /// Checks a mitigation without starting it. Returns the number of requests to this server in the last 60 seconds that it would have
     /// changed. For an address, a key or a queue the number can be too high, because they share 1,024 counters.
-    ///
-    /// # Errors
-    /// As for [`Mitigations::apply`].
     pub fn dry_run(&self, mitigation: &Mitigation, origin: &Origin) -> Result<u64, GuardError> {
         origin.check(true)?;
         let (traffic, now_us) = (&self.0.traffic, self.now_us());
@@ -249,9 +235,6 @@ impl Mitigations {
     }
 
     /// Reads up to `limit` entries of the audit trail, newest first, before the id `before`.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn history(
         &self,
         before: Option<Uuid>,

@@ -130,7 +130,6 @@ pub struct Slot {
 
 impl Shedder {
     /// Creates a shedder. Install the metrics recorder before.
-    #[must_use]
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
         // More searches than CPUs would interrupt each other, which only lengthens the slowest ones.
         let searches = std::thread::available_parallelism().map_or(1, usize::from);
@@ -170,9 +169,6 @@ impl Shedder {
 
     /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue.
     /// Takes no lock while the class is not overloaded.
-    ///
-    /// # Errors
-    /// If the request is rejected.
     pub fn check(&self, class: Class, client: ClientId) -> Result<(), Overloaded> {
         let is_rejected = match &self.classes[class as usize].queue {
             Some(queue) => {
@@ -203,7 +199,6 @@ impl Shedder {
     }
 
     /// Returns the present load of a class.
-    #[must_use]
     pub fn load(&self, class: Class) -> ClassLoad {
         let state = &self.classes[class as usize];
         let load = state.queue.as_ref().map(|queue| lock(queue).load());
@@ -248,7 +243,6 @@ impl Shedder {
     }
 
     /// Whether a request of this class was rejected within the last second.
-    #[must_use]
     pub fn is_overloaded(&self, class: Class) -> bool {
         let until_us = self.classes[class as usize]
             .overloaded_until_us
@@ -267,7 +261,6 @@ impl Shedder {
 
 impl Slot {
     /// Whether the class of this slot has a limit.
-    #[must_use]
     pub fn is_limited(&self) -> bool {
         self.queue.is_some()
     }

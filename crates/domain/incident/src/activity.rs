@@ -37,7 +37,6 @@ pub struct Activity {
 impl Window {
     /// Returns the activity of a service in the five minutes before `now`, oldest first. The newest slot is left out, because its
     /// requests may not have been collected yet.
-    #[must_use]
     pub fn activity(&self, service: &Name, now: Micros) -> Vec<Activity> {
         let end = floor(now - SLOT, STEP);
         let point = |start| {

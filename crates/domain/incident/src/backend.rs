@@ -31,9 +31,6 @@ pub const TOPIC: &str = "incident";
 const LIST: &str = "SELECT id, incident FROM stanchion_incident.incidents WHERE id <= $1 ORDER BY id DESC LIMIT $2";
 
 /// Creates or replaces an incident, announces its start and its end once, and deletes incidents that are older than the newest 1,000.
-///
-/// # Errors
-/// Errors of the database.
 pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> {
     let id = incident.id;
     let json = serde_json::to_string(incident).expect("all keys are strings");
@@ -96,9 +93,6 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
 }
 
 /// Reads up to `limit` incidents, newest first, from the id `newest`. Incidents with values of a newer release are `None`.
-///
-/// # Errors
-/// Errors of the database.
 pub async fn list(
     store: &Store,
     newest: Uuid,
@@ -114,9 +108,6 @@ pub async fn list(
 
 /// Acquires or extends the lease for automatic mitigations. Returns a fence that is greater than all earlier ones; `None` if another
 /// server holds the lease.
-///
-/// # Errors
-/// Errors of the database.
 pub async fn acquire(
     store: &Store,
     holder: &str,

@@ -78,7 +78,6 @@ struct Sample {
 impl Detector {
     /// Finds the shifts that last until the end of a period. The endpoint with the most additional time is first, and a failure counts
     /// as one second.
-    #[must_use]
     pub fn shifts(self, window: &Window, period: &Period) -> Vec<Question> {
         let services = window.services().into_iter();
         ranked(services.flat_map(|service| self.shifts_in(window, service, period)))

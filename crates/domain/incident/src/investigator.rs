@@ -46,7 +46,6 @@ pub struct InvestigatorConfig {
 
 impl InvestigatorConfig {
     /// Creates settings that only suggest mitigations of five minutes.
-    #[must_use]
     pub fn new(service: &str) -> Self {
         Self {
             service: service.into(),
@@ -108,7 +107,6 @@ struct Watch {
 
 impl Investigator {
     /// Creates an investigator without incidents.
-    #[must_use]
     pub fn new(config: InvestigatorConfig, ids: Ids) -> Self {
         Self {
             config,
@@ -240,7 +238,6 @@ impl Investigator {
     }
 
     /// Returns the burn rates for one hour, six hours and three days of each service. The own service is first.
-    #[must_use]
     pub fn burn_rates(&self, now: Micros) -> Vec<BurnRate> {
         let mut services = Vec::from_iter(&self.services);
         services.sort_by_key(|(service, _)| **service != self.config.service);

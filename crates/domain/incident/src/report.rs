@@ -26,7 +26,6 @@ enum Block<'a> {
 }
 
 /// Returns the cause of an incident as text.
-#[must_use]
 pub fn verdict(incident: &Incident) -> String {
     incident
         .cause
@@ -35,7 +34,6 @@ pub fn verdict(incident: &Incident) -> String {
 }
 
 /// Formats a time without fractions of a second.
-#[must_use]
 pub fn time(at: Timestamp) -> String {
     let text = Timestamp::from_micros(crate::window::floor(at.as_micros(), SECOND)).to_string();
     text.replace(".000000", "")

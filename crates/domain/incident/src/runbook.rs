@@ -121,7 +121,6 @@ impl<'a> Context<'a> {
 }
 
 /// Runs all steps, and ranks the causes. The result has no suggestion and no verification.
-#[must_use]
 pub fn investigate(window: &Window, question: &Question, slo: Slo) -> Incident {
     run(&Context::new(window, question), slo).0
 }

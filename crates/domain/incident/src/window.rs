@@ -82,7 +82,6 @@ pub enum Defect {
 
 impl Defect {
     /// Returns the label for metrics.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Invalid => "invalid",
@@ -130,7 +129,6 @@ pub struct Window {
 
 impl Window {
     /// Creates an empty window. It accepts any time until the first call of [`Window::advance`].
-    #[must_use]
     pub fn new(config: WindowConfig) -> Self {
         Self {
             accepted: -(1 << 55)..1 << 55,
@@ -150,7 +148,6 @@ impl Window {
 
     /// Creates a window that can justify automatic mitigations. It keeps the telemetry from [`Window::add_own`] a second time, within
     /// the same bounds, so that other senders can neither add to it nor displace a part of it.
-    #[must_use]
     pub fn with_trusted_copy(config: WindowConfig) -> Self {
         Self {
             trusted: Some(Box::new(Self::new(config.clone()))),
@@ -336,13 +333,11 @@ impl Window {
     }
 
     /// Whether sampling cannot free memory for more traces. Senders should retry after ten seconds.
-    #[must_use]
     pub fn is_full(&self) -> bool {
         self.traces.is_full
     }
 
     /// Returns the estimated memory of the traces.
-    #[must_use]
     pub fn trace_bytes(&self) -> usize {
         self.traces.bytes + self.trusted.as_ref().map_or(0, |it| it.traces.bytes)
     }

@@ -141,7 +141,6 @@ pub enum ErrorClass {
 
 impl MediaError {
     /// Returns the class of the error.
-    #[must_use]
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::TooManyBytes { .. } => ErrorClass::TooLarge,

@@ -15,13 +15,11 @@ pub struct ContentHash(pub [u8; 32]);
 
 impl ContentHash {
     /// Hashes a complete file.
-    #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self(*blake3::hash(bytes).as_bytes())
     }
 
     /// Returns the 32 bytes of the hash.
-    #[must_use]
     pub fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
@@ -70,7 +68,6 @@ impl Hasher {
     }
 
     /// Returns the hash of all bytes that were added.
-    #[must_use]
     pub fn finish(&self) -> ContentHash {
         ContentHash(*self.0.finalize().as_bytes())
     }
@@ -90,7 +87,6 @@ pub enum Key {
 
 impl Key {
     /// Returns whether the file can be read without authorization.
-    #[must_use]
     pub fn is_public(&self) -> bool {
         matches!(self, Self::Rendition(..))
     }

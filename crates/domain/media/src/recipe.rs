@@ -20,7 +20,6 @@ impl Encoding {
     pub const ALL: [Self; 2] = [Self::Jpeg, Self::Webp];
 
     /// Returns the file extension.
-    #[must_use]
     pub fn extension(self) -> &'static str {
         match self {
             Self::Jpeg => "jpg",
@@ -29,7 +28,6 @@ impl Encoding {
     }
 
     /// Returns the media type.
-    #[must_use]
     pub fn media_type(self) -> &'static str {
         match self {
             Self::Jpeg => "image/jpeg",
@@ -61,7 +59,6 @@ pub enum JpegCodec {
 
 impl JpegCodec {
     /// Returns whether this build includes the library.
-    #[must_use]
     pub fn is_built(self) -> bool {
         self == Self::Rust || cfg!(feature = "turbojpeg")
     }
@@ -91,7 +88,6 @@ pub struct Rendition {
 
 impl Rendition {
     /// Returns the size.
-    #[must_use]
     pub fn size(&self) -> Size {
         Size {
             width: self.width,
@@ -168,7 +164,6 @@ impl Recipe {
     ///
     /// Widths above the width of the image are replaced by a single rendition in its own width. The renditions of a very tall
     /// image are narrower, so that they have at most 16,383 rows.
-    #[must_use]
     pub fn renditions(&self, upright: Size, encoding: Encoding) -> Vec<Rendition> {
         let widest = self.widest(upright);
         let mut widths: Vec<u32> = self

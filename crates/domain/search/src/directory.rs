@@ -20,7 +20,6 @@ pub struct Location(Option<(PathBuf, File)>);
 
 impl Location {
     /// Keeps the index in memory.
-    #[must_use]
     pub fn memory() -> Self {
         Self(None)
     }

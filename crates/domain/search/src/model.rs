@@ -127,7 +127,6 @@ pub struct Query {
 
 impl Query {
     /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query with the same hash.
-    #[must_use]
     pub fn fingerprint(&self) -> [u8; 16] {
         let mut fingerprint = [0; 16];
         let hash = blake3::hash(&serde_json::to_vec(self).unwrap_or_default());

@@ -109,7 +109,6 @@ impl Snapshot {
     }
 
     /// Returns the number of variants with any status.
-    #[must_use]
     pub fn variants(&self) -> u64 {
         self.searcher.as_ref().map_or(0, Searcher::num_docs)
     }
@@ -258,9 +257,6 @@ impl Snapshot {
     }
 
     /// Returns the [items](crate::Variant::item) of those variants that are in the index.
-    ///
-    /// # Errors
-    /// If the index cannot be read.
     pub fn items(&self, ids: &[Uuid]) -> Result<Vec<Vec<u8>>, SearchError> {
         let terms: Vec<_> = ids.iter().map(|id| Tag::Id.text(&id_text(*id))).collect();
         let docs = self.with_any(FIELDS.tags, &terms)?;

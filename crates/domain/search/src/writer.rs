@@ -38,9 +38,6 @@ impl std::fmt::Debug for Writer {
 
 impl Writer {
     /// Creates an empty index that replaces the one at `location`. Snapshots of the old index stay usable.
-    ///
-    /// # Errors
-    /// Errors of the file system.
     pub fn create(location: &Location, analyzer: Analyzer) -> Result<Self, SearchError> {
         let settings = IndexSettings {
             docstore_blocksize: BLOCK_BYTES,
@@ -131,9 +128,6 @@ impl Writer {
     }
 
     /// Makes the changes visible to new snapshots. [`Writer::open`] returns `note`, for example a position in a change feed.
-    ///
-    /// # Errors
-    /// Errors of the file system.
     pub fn commit(&mut self, note: &str) -> Result<(), SearchError> {
         let payload = format(&self.snapshot.analyzer) + note;
         let mut commit = self.writer.prepare_commit()?;
@@ -154,15 +148,11 @@ impl Writer {
     }
 
     /// Replaces the parent of each category. There are none after the index is opened, and they need no commit.
-    ///
-    /// # Errors
-    /// If the index cannot be read.
     pub fn set_parents(&mut self, parents: BTreeMap<String, String>) -> Result<(), SearchError> {
         self.snapshot.set_parents(parents)
     }
 
     /// Returns the state of the last commit, with the present availability, popularity and categories.
-    #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         self.snapshot.clone()
     }

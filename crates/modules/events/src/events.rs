@@ -222,9 +222,6 @@ pub struct Events {
 
 impl Events {
     /// Stores the cursors of new subscriptions. Call it before the server accepts writes, so that they miss none.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn open(
         host: &Host,
         jobs_api: &Arc<JobsApi>,
@@ -283,7 +280,6 @@ impl Events {
     }
 
     /// Returns the sources as this server sees them, by name.
-    #[must_use]
     pub fn sources(&self) -> Vec<SourceStatus> {
         self.plan
             .sources
@@ -293,9 +289,6 @@ impl Events {
     }
 
     /// Returns the subscriptions, by name.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn subscriptions(&self) -> Result<Vec<SubscriptionStatus>, StoreError> {
         let mut all = Vec::new();
         for subscription in &self.plan.subscriptions {
@@ -306,9 +299,6 @@ impl Events {
 
     /// Moves a subscription to the present, and returns it; `None` if there is none with this name. Its subscriber gets `feed.gap`
     /// instead of the waiting events.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn skip(&self, name: &str) -> Result<Option<SubscriptionStatus>, StoreError> {
         let Some(subscription) = self.subscription(name) else {
             return Ok(None);

@@ -22,7 +22,6 @@ use crate::{Events, Services};
 pub(crate) const EVENTS_QUEUE: &str = "stanchion.events";
 
 /// Returns the kinds of jobs of this module.
-#[must_use]
 pub fn job_kinds() -> Vec<OwnKind> {
     vec![
         OwnKind::internal::<DeliverEvent>(),
@@ -164,9 +163,6 @@ pub(crate) fn dead_letter(
 impl Events {
     /// Returns the handlers for the queue `stanchion.events`. Run them in a worker of their own, so that a hanging webhook takes no
     /// capacity from images.
-    ///
-    /// # Errors
-    /// Those of [`Handlers::with`].
     pub(crate) fn handlers(&self) -> Result<Handlers, Invalid> {
         let (deliver, decode) = (self.clone(), self.clone());
         Handlers::new()

@@ -10,9 +10,6 @@ pub const ALL_SWITCHES: [Switch; 2] = [Switch::Sources, Switch::Subscriptions];
 
 /// Pauses everything in a backup that is being restored, so that a staging copy neither takes the messages of production nor calls its
 /// webhooks. The pause is part of the restored data, so no crash can separate the two.
-///
-/// # Errors
-/// Errors of the database.
 pub fn pause_restored(backup: &Connection, id: Uuid, at: Timestamp) -> Result<(), StoreError> {
     ALL_SWITCHES.into_iter().try_for_each(|switch| {
         let origin = Origin {

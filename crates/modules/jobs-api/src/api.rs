@@ -36,7 +36,6 @@ pub struct JobsApi {
 
 impl JobsApi {
     /// Opens the job queue. `link_trace` continues the trace of a request in each attempt of its job.
-    #[must_use]
     pub fn new(
         host: &Host,
         settings: &JobsSection,
@@ -71,7 +70,6 @@ impl JobsApi {
     }
 
     /// Returns `[jobs]`.
-    #[must_use]
     pub fn settings(&self) -> &JobsSection {
         &self.settings
     }

@@ -32,7 +32,6 @@ struct PublicKind {
 
 impl OwnKind {
     /// Declares a kind that only the server enqueues. A caller could otherwise have any event signed, for example.
-    #[must_use]
     pub fn internal<J: Job>() -> Self {
         Self {
             name: J::KIND,
@@ -43,7 +42,6 @@ impl OwnKind {
     }
 
     /// Declares a kind that sources may enqueue, and callers that have this scope in addition to `jobs:work`.
-    #[must_use]
     pub fn public<J: Job>(scope: Scope) -> Self {
         let public = PublicKind {
             scope,
@@ -178,7 +176,6 @@ pub struct JobRequest<'a> {
 
 impl<'a> JobRequest<'a> {
     /// Creates a request for a job that starts now, with the default policy of its kind.
-    #[must_use]
     pub fn new(kind: Kind, queue: QueueName, args: &'a RawValue) -> Self {
         Self {
             kind,
@@ -191,9 +188,6 @@ impl<'a> JobRequest<'a> {
     }
 
     /// Checks the request and creates its job.
-    ///
-    /// # Errors
-    /// Any [`Refusal`].
     pub fn into_job(self, id: JobId, own_kinds: &OwnKinds) -> Result<NewJob, Refusal> {
         own_kinds.check_kind(&self.kind, &self.queue)?;
         let mut job = NewJob::new(id, self.kind, self.queue, Args::compact(self.args)?);

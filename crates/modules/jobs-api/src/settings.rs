@@ -79,7 +79,6 @@ fn worker() -> WorkerConfig {
 
 impl JobsSection {
     /// Returns the settings of a supervisor that runs this number of worker processes for these queues.
-    #[must_use]
     pub fn fleet_config(
         &self,
         workers: RangeInclusive<u32>,

@@ -34,9 +34,6 @@ pub enum Duty {
 
 impl JobsApi {
     /// Starts the worker of a server. It maintains the queue even without `jobs.embedded_worker`, because remote workers cannot do so.
-    ///
-    /// # Errors
-    /// Those of [`JobsApi::start_worker`].
     pub fn start_embedded_worker(&self, mut work: Work) -> anyhow::Result<()> {
         if !self.settings.embedded_worker {
             (work.handlers, work.queues) = (Handlers::new(), Vec::new());
@@ -45,9 +42,6 @@ impl JobsApi {
     }
 
     /// Starts a worker as a background task of the host.
-    ///
-    /// # Errors
-    /// Those of [`JobsApi::start_worker`].
     pub fn start_in_background(&self, role: &str, duty: Duty, work: Work) -> anyhow::Result<()> {
         let worker = self.start_worker(&self.worker_name(role), duty, work)?;
         self.host.background.finish(async {
@@ -100,7 +94,6 @@ impl JobsApi {
     }
 
     /// Returns a unique name for a worker of this process. The process id is not enough, because it is 1 in every container.
-    #[must_use]
     pub fn worker_name(&self, role: &str) -> String {
         let unique = u32::from_le_bytes(self.host.entropy.bytes());
         format!("{role}-{}-{unique:08x}", std::process::id())

@@ -29,7 +29,6 @@ const END_WITHIN: Duration = Duration::from_secs(2);
 const OLD_PRIMARY_WRITES: Duration = Duration::from_secs(3);
 
 /// Buckets in this server's memory. They are empty at first, so create them early in the start.
-#[must_use]
 pub fn local(section: &LimiterSection, clock: &Clock) -> Arc<dyn Backend> {
     let config = memory_config(section);
     Arc::new(Memory::new(config, clock.clone()))
@@ -227,7 +226,6 @@ async fn started_redis(host: &Host, section: &LimiterSection) -> Result<Redis, L
 }
 
 /// Settings of the buckets in Redis.
-#[must_use]
 pub fn redis_config(section: &LimiterSection) -> RedisConfig {
     let is_cluster = section.backend == BackendWord::RedisCluster;
     let place = RedisAddress::new(&section.urls, section.sentinel.as_deref(), is_cluster);

@@ -107,7 +107,6 @@ struct Inner {
 
 impl RateLimit {
     /// Creates a service that selects limits of `limiter` by `rules`.
-    #[must_use]
     pub fn new(limiter: Limiter, rules: Rules, config: RateLimitConfig) -> Self {
         Self(Arc::new(Inner {
             limiter,

@@ -66,7 +66,6 @@ pub struct IncidentList {
 
 impl Incidents {
     /// Creates the service. The schema of [`stanchion_incident::MIGRATIONS`] must exist.
-    #[must_use]
     pub fn new(
         store: &Store,
         mitigations: Mitigations,
@@ -94,7 +93,6 @@ impl Incidents {
     }
 
     /// Returns the collector for the requests of this server.
-    #[must_use]
     pub fn tap(&self) -> &Tap {
         &self.0.tap
     }
@@ -102,7 +100,6 @@ impl Incidents {
     /// Adds telemetry of another process. Returns the numbers of dropped items; `None` if the window is full. The call blocks.
     ///
     /// Only a peer can send telemetry with the service name of this server, because mitigations are based on it.
-    #[must_use]
     pub fn receive(&self, mut batch: Batch, is_peer: bool) -> Option<BTreeMap<Defect, u64>> {
         let (window, _) = &mut *lock(&self.0.analysis);
         if !batch.spans.is_empty() && window.is_full() {
@@ -248,7 +245,6 @@ impl Incidents {
     }
 
     /// Returns the burn rates of the error budget; none before the first step.
-    #[must_use]
     pub fn burn_rates(&self) -> Vec<BurnRate> {
         lock(&self.0.published).burn_rates.clone()
     }

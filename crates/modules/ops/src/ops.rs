@@ -60,7 +60,6 @@ pub struct OpsConfig {
 
 impl Ops {
     /// Creates the module. `openapi` is the document of all routes.
-    #[must_use]
     pub fn new(host: &Host, auth: Authenticator, openapi: String, config: OpsConfig) -> Self {
         let mut investigator = config.incident.investigator(&config.service_name);
         let max_ttl = u32::try_from(host.guard.mitigations.max_ttl().as_secs());

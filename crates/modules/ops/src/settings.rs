@@ -57,7 +57,6 @@ impl IncidentSection {
     }
 
     /// Returns the rule that detects a latency shift.
-    #[must_use]
     pub fn detector(&self) -> Detector {
         Detector {
             min_shift: i64::from(self.min_shift_ms) * 1_000,
@@ -65,7 +64,6 @@ impl IncidentSection {
     }
 
     /// Returns the service level objective.
-    #[must_use]
     pub fn slo(&self) -> Slo {
         Slo {
             latency: i64::from(self.slo_latency_ms) * 1_000,

@@ -110,19 +110,16 @@ impl Telemetry {
     }
 
     /// Handle that renders `/metrics`.
-    #[must_use]
     pub fn metrics(&self) -> &PrometheusHandle {
         &self.metrics
     }
 
     /// Collector for the telemetry window. It receives all log messages.
-    #[must_use]
     pub fn tap(&self) -> &Tap {
         &self.tap
     }
 
     /// Hook for each request that continues the trace of the client in the exported span.
-    #[must_use]
     pub fn adopt_context(&self) -> Option<AdoptContext> {
         #[cfg(feature = "otlp")]
         if self.exporter.is_some() {
@@ -132,7 +129,6 @@ impl Telemetry {
     }
 
     /// Hook for each attempt of a job that continues the trace of the request that enqueued it.
-    #[must_use]
     pub fn adopt_job(&self) -> Option<AdoptJob> {
         #[cfg(feature = "otlp")]
         if self.exporter.is_some() {

@@ -7,9 +7,6 @@ use crate::ShopError;
 const PAGE: u32 = 100;
 
 /// Audits the ledger, and finds units without a product and unreadable products. Returns up to `limit` findings.
-///
-/// # Errors
-/// Errors of the catalog and of the stock.
 pub async fn audit(
     catalog: &Catalog,
     stock: &Stock,

@@ -30,7 +30,6 @@ impl From<Level> for Availability {
 
 impl Availability {
     /// Returns the availability of a tracked SKU. Without a row, it has never received stock and is sold out.
-    #[must_use]
     pub fn of(row: Option<&StockRow>) -> Self {
         row.map_or(Level::SoldOut, StockRow::level).into()
     }

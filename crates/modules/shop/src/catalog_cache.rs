@@ -82,9 +82,6 @@ pub struct CachedProduct {
 
 impl CachedProduct {
     /// Writes a product as JSON.
-    ///
-    /// # Errors
-    /// If the product cannot be written.
     pub fn new(product: &Product) -> Result<Self, CatalogError> {
         let json = json(product)?;
         Ok(Self {
@@ -119,9 +116,6 @@ impl CachedList {
 }
 
 /// Writes a value of the catalog as JSON.
-///
-/// # Errors
-/// If the value cannot be written.
 pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
     let written = serde_json::to_vec(value);
     let written = written.map_err(|error| StoreError::Corrupt(error.to_string()))?;
@@ -186,7 +180,6 @@ pub struct CatalogCache {
 
 impl CatalogCache {
     /// Creates an empty cache for the catalog of `host`. `entropy` is not used for secrets. `redis` needs PostgreSQL.
-    #[must_use]
     pub fn new(
         host: &Host,
         catalog: Catalog,
@@ -246,9 +239,6 @@ impl CatalogCache {
     }
 
     /// Removes a product and all lists, or everything, from the caches of all servers. They learn of it through the change feed.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn purge(store: &Store, id: Option<Uuid>) -> Result<(), StoreError> {
         let purge = Change {
             topic: PURGE.into(),
@@ -263,9 +253,6 @@ impl CatalogCache {
     }
 
     /// Removes all lists from the caches of all servers.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn purge_lists(store: &Store) -> Result<(), StoreError> {
         // No product has this id.
         Self::purge(store, Some(Uuid::nil())).await
@@ -315,9 +302,6 @@ impl CatalogCache {
 
     /// Loads the `count` most popular active products, one page after another. Returns their number. The guard does not limit these loads,
     /// because the server does not accept requests yet.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.invalidator.started().await;
         let mut query = ListQuery {
@@ -363,7 +347,6 @@ impl CatalogCache {
     }
 
     /// Like [`CatalogCache::product`], but returns `None` if the result needs the database.
-    #[must_use]
     pub fn try_product(
         &self,
         id: Uuid,
@@ -431,7 +414,6 @@ impl CatalogCache {
     }
 
     /// Whether products can be read while the database is unavailable.
-    #[must_use]
     pub fn can_serve(&self) -> bool {
         self.products.can_serve()
     }

@@ -46,7 +46,6 @@ pub use settings::ImageSettings;
 pub use upload::Upload;
 
 /// Returns the kinds of jobs of the shop.
-#[must_use]
 pub fn job_kinds() -> Vec<OwnKind> {
     vec![
         OwnKind::internal::<RenderImage>(),
@@ -71,7 +70,6 @@ pub struct Images {
 
 impl Images {
     /// Joins the catalog, the job queue and the object store of one database.
-    #[must_use]
     pub fn new(products: &Products, jobs: Jobs, objects: Objects, settings: ImageSettings) -> Self {
         let settings = Arc::new(settings);
         Self {
@@ -88,15 +86,11 @@ impl Images {
     }
 
     /// The settings.
-    #[must_use]
     pub fn settings(&self) -> &ImageSettings {
         &self.settings
     }
 
     /// Checks that the object store responds and contains the newest images.
-    ///
-    /// # Errors
-    /// Errors of the object store.
     pub async fn ping(&self) -> Result<(), ShopError> {
         self.objects.ping().await?;
         match self.objects.check_content().await {

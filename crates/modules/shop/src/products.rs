@@ -98,19 +98,16 @@ impl Products {
     }
 
     /// Returns the catalog, for reads that bypass the cache. A write to it skips the rules of this type.
-    #[must_use]
     pub fn catalog(&self) -> &Catalog {
         &self.0.catalog
     }
 
     /// Returns the cache of products and lists.
-    #[must_use]
     pub fn cache(&self) -> &CatalogCache {
         &self.0.cache
     }
 
     /// Returns the stock, for reads. [`Sales`](crate::Sales) changes it.
-    #[must_use]
     pub fn stock(&self) -> &Stock {
         &self.0.stock
     }
@@ -184,9 +181,6 @@ impl Products {
 
     /// Counts a view. It changes neither the version of the product nor the cache. With `read-only` the view is dropped, because a
     /// storefront could do nothing about an error.
-    ///
-    /// # Errors
-    /// [`CatalogError::NotFound`], errors of the database.
     pub async fn count_view(&self, view: View) -> Result<(), ShopError> {
         if self.check_writable().is_err() {
             return Ok(());

@@ -34,7 +34,6 @@ pub struct Sales {
 
 impl Sales {
     /// Sells these products.
-    #[must_use]
     pub fn new(products: Products) -> Self {
         let stock = products.stock().clone();
         Self {
@@ -45,9 +44,6 @@ impl Sales {
     }
 
     /// Returns whether a product with any status has this SKU.
-    ///
-    /// # Errors
-    /// Errors of the catalog.
     pub async fn has_product(&self, sku: &str) -> Result<bool, CatalogError> {
         Ok(self.products.statuses(&[sku]).await? != [None])
     }
@@ -173,9 +169,6 @@ impl Sales {
     }
 
     /// Commits or releases a reservation; with `if_version`, only if it still has that version.
-    ///
-    /// # Errors
-    /// Errors of the stock.
     pub async fn settle(
         &self,
         id: Uuid,

@@ -136,7 +136,6 @@ impl Search {
     }
 
     /// Returns the progress of the first index, while the server waits for it.
-    #[must_use]
     pub fn progress(&self) -> Option<String> {
         let state = self.0.state.borrow();
         let is_missing = self.0.settings.enabled && state.index.is_none();

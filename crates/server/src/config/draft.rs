@@ -47,7 +47,6 @@ impl Draft {
     }
 
     /// Whether a value contains a password or a secret.
-    #[must_use]
     pub fn has_secret(&self) -> bool {
         let mut settings = self.settings.iter();
         settings.any(|(name, (value, _))| {

@@ -3,7 +3,6 @@
 use super::{Config, keys};
 
 /// Markdown tables of all keys, one for each section: default, environment variable, values and documentation.
-#[must_use]
 pub fn markdown() -> String {
     let defaults = Config {
         sources: [("NAME".to_owned(), Default::default())].into(),

@@ -89,7 +89,6 @@ impl Attributes {
     }
 
     /// Returns the value of an attribute.
-    #[must_use]
     pub fn get(&self, name: &str) -> Option<&Attribute> {
         self.iter()
             .find(|(own, _)| *own == name)

@@ -22,7 +22,6 @@ pub enum Access {
 
 impl Access {
     /// Required scope, or the first of two.
-    #[must_use]
     pub const fn scope(self) -> Option<Scope> {
         match self {
             Self::Open | Self::AnyKey => None,
@@ -32,7 +31,6 @@ impl Access {
     }
 
     /// Whether credentials with these scopes have this access.
-    #[must_use]
     pub fn is_granted_by(self, scopes: ScopeSet) -> bool {
         matches!(self, Self::Either(_, second) if scopes.allows(second))
             || self.scope().is_none_or(|scope| scopes.allows(scope))

@@ -12,7 +12,6 @@ use serde_json::value::RawValue;
 const MAX_DEPTH: u32 = 16;
 
 /// Hashes the path parameter, the `If-Match` header and the JSON body of a request.
-#[must_use]
 pub fn fingerprint(target: Option<&str>, headers: &HeaderMap, body: &[u8]) -> [u8; 32] {
     let mut hasher = Hasher::new();
     add(&mut hasher, b'/', target.unwrap_or_default().as_bytes());

@@ -78,7 +78,6 @@ problem_kinds! {
 
 impl ProblemKind {
     /// Creates a type.
-    #[must_use]
     pub const fn new(name: &'static str, status: StatusCode, title: &'static str) -> Self {
         Self {
             name,
@@ -88,19 +87,16 @@ impl ProblemKind {
     }
 
     /// Name in the field `type`: `/problems/NAME`.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         self.name
     }
 
     /// HTTP status.
-    #[must_use]
     pub const fn status(self) -> StatusCode {
         self.status
     }
 
     /// Summary, which is the same for all occurrences.
-    #[must_use]
     pub const fn title(self) -> &'static str {
         self.title
     }

@@ -36,7 +36,6 @@ struct Run {
 
 impl Simulation {
     /// Runs the simulation.
-    #[must_use]
     pub fn run(self) -> History {
         let mut run = Run::new(self.seed, self.profile, self.wrong);
         let mut scaler = Autoscaler::new(run.rules);

@@ -49,7 +49,6 @@ impl Simulation {
     ///
     /// # Panics
     /// When the limiter panics.
-    #[must_use]
     pub fn run(self) -> History {
         on_paused_time(self.play())
     }

@@ -21,7 +21,6 @@ pub enum Wrong {
 
 impl Wrong {
     /// The store that can have it.
-    #[must_use]
     pub fn store(self) -> Store {
         match self {
             Self::DeletesUsedRows => Store::Database,

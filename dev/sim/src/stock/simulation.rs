@@ -35,7 +35,6 @@ impl Simulation {
     ///
     /// # Panics
     /// Panics if the ledger panics.
-    #[must_use]
     pub fn run(self) -> History {
         self.play(async |dice| {
             let client = self.client(&dice, FaultRates::of(&dice), config(&dice));
@@ -48,7 +47,6 @@ impl Simulation {
     ///
     /// # Panics
     /// Panics if the ledger panics.
-    #[must_use]
     pub fn run_beside_a_locked_row(self) -> History {
         self.play(async |dice| {
             let config = StockConfig {

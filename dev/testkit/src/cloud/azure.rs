@@ -47,13 +47,11 @@ impl Azure {
     }
 
     /// URL of the container, with a prefix.
-    #[must_use]
     pub fn url(&self, prefix: &str) -> String {
         format!("az://{BUCKET}/{prefix}")
     }
 
     /// Endpoint and credentials as environment variables.
-    #[must_use]
     pub fn settings(&self) -> Vec<(String, String)> {
         let endpoint = format!("http://127.0.0.1:{}/{ACCOUNT}", self.port);
         settings([

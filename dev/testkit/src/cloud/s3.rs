@@ -36,13 +36,11 @@ impl S3 {
     }
 
     /// URL of the bucket, with a prefix.
-    #[must_use]
     pub fn url(&self, prefix: &str) -> String {
         format!("s3://{BUCKET}/{prefix}")
     }
 
     /// Endpoint and credentials as environment variables.
-    #[must_use]
     pub fn settings(&self) -> Vec<(String, String)> {
         settings([
             (

@@ -18,13 +18,11 @@ pub struct Database {
 
 impl Database {
     /// URL for connections: `postgres://postgres@127.0.0.1:PORT/NAME?…`.
-    #[must_use]
     pub fn url(&self) -> &str {
         &self.url
     }
 
     /// Name of the database.
-    #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }

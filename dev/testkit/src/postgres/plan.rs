@@ -31,7 +31,6 @@ impl Plan {
 }
 
 /// Finds the first step of a plan that reads one of the tables or indexes `of` completely.
-#[must_use]
 pub fn full_scan<'p>(plan: &'p str, of: &[&str]) -> Option<&'p str> {
     let lines: Vec<&str> = plan.lines().collect();
     let steps = lines.iter().enumerate();

@@ -8,9 +8,6 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs one command on a new connection. Returns one line for each element of a list, and an empty text for nil.
-///
-/// # Errors
-/// The error of the server or of the connection.
 pub(super) fn ask(
     port: u16,
     password: Option<&str>,

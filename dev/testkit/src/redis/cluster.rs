@@ -43,13 +43,11 @@ impl RedisCluster {
     }
 
     /// All nodes.
-    #[must_use]
     pub fn nodes(&self) -> &[Redis] {
         &self.nodes
     }
 
     /// URLs of all nodes.
-    #[must_use]
     pub fn urls(&self) -> Vec<String> {
         self.nodes.iter().map(Redis::url).collect()
     }

@@ -82,13 +82,11 @@ impl Sentinels {
     }
 
     /// Name of the primary for clients.
-    #[must_use]
     pub fn name(&self) -> &str {
         NAME
     }
 
     /// URLs of the Sentinels.
-    #[must_use]
     pub fn urls(&self) -> Vec<String> {
         self.sentinels.iter().map(Server::url).collect()
     }

@@ -26,7 +26,6 @@ impl BreakerConfig {
     ///
     /// The breaker opens if 10 of 20 calls fail, or if 16 of 20 take half of the timeout. The open time grows to a quarter of the timeout,
     /// and to one second at most. Longer pauses would only delay the recovery, because three trials are little load.
-    #[must_use]
     pub fn for_timeout(timeout: Duration) -> Self {
         let cap = (timeout / 4).min(Duration::from_secs(1));
         Self {
@@ -95,7 +94,6 @@ impl State {
     pub const ALL: [Self; 3] = [Self::Closed, Self::Open, Self::HalfOpen];
 
     /// Returns the label for metrics.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Closed => "closed",
@@ -110,7 +108,6 @@ impl Reason {
     pub const ALL: [Self; 3] = [Self::Errors, Self::SlowCalls, Self::TrialDeadline];
 
     /// Returns the label for metrics.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Errors => "errors",

@@ -26,7 +26,6 @@ const MAX_FILE_BYTES: usize = 64 << 10;
 /// Returns the environment variables, with the [`CREDENTIALS`] from files.
 ///
 /// It skips a file that it cannot read, so check each one with [`read_secret_file`] at the start.
-#[must_use]
 pub fn variables() -> Vec<(String, String)> {
     let read = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
         Some((name.into_string().ok()?, value.into_string().ok()?))

@@ -31,13 +31,11 @@ pub struct ServerUrl(String);
 
 impl ServerUrl {
     /// Wraps a URL.
-    #[must_use]
     pub fn new(url: impl Into<String>) -> Self {
         Self(url.into())
     }
 
     /// The URL with its password.
-    #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -89,7 +87,6 @@ pub fn check_password(url: &str) -> Result<(), &'static str> {
 /// assert_eq!(redact(error), "cannot open postgres://shop:***@db.internal/shop: timeout");
 /// assert_eq!(redact("postgres://shop:hunter2"), "postgres://shop:***");
 /// ```
-#[must_use]
 pub fn redact(text: &str) -> Cow<'_, str> {
     if !text.contains("://") && !text.contains('@') {
         return Cow::Borrowed(text);

@@ -10,9 +10,6 @@ const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, ver
     SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::text[])";
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
-///
-/// # Errors
-/// Errors of the database.
 pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError> {
     match tx.kind() {
         TxKind::Sqlite(tx, clock) => {
@@ -26,9 +23,6 @@ pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError>
 
 /// Appends changes in the current transaction. Call it after the rows are locked or written, so that the numbers of a row's changes
 /// increase in commit order.
-///
-/// # Errors
-/// Errors of the database.
 pub fn append_sqlite(
     connection: &Connection,
     now: Timestamp,
@@ -49,9 +43,6 @@ pub fn append_sqlite(
 }
 
 /// Appends changes in the current transaction, like [`append_sqlite`].
-///
-/// # Errors
-/// Errors of the database.
 pub async fn append_postgres(
     connection: &mut PgConnection,
     changes: &[Change],

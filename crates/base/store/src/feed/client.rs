@@ -19,7 +19,6 @@ impl ClientPosition {
     pub const UNKNOWN: Self = Self(Position::UNKNOWN);
 
     /// Returns the incarnation of the database, within which the numbers of entries are unique.
-    #[must_use]
     pub fn incarnation(&self) -> u64 {
         self.0.incarnation
     }
@@ -50,9 +49,6 @@ impl Store {
 
     /// Reads up to `limit` changes after a position; `None` if some may be missing, because they were pruned, or because the
     /// database was restored or failed over.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn changes(
         &self,
         after: &ClientPosition,
@@ -72,13 +68,11 @@ impl Store {
     }
 
     /// Writes a position as a cursor.
-    #[must_use]
     pub fn change_cursor(&self, position: &ClientPosition) -> String {
         self.change_cursors().write(&FINGERPRINT, &position.0)
     }
 
     /// Reads a cursor of [`Store::change_cursor`]; `None` if it is invalid.
-    #[must_use]
     pub fn read_change_cursor(&self, cursor: &str) -> Option<ClientPosition> {
         let position = self.change_cursors().read(&FINGERPRINT, cursor);
         position.map(ClientPosition)

@@ -11,9 +11,6 @@ const CHUNK: i64 = 5_000;
 
 impl Store {
     /// Deletes entries that are older than `feed_retention`, in short transactions. Returns their number.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn prune_feed(&self) -> Result<u64, StoreError> {
         let mut pruned = 0;
         loop {

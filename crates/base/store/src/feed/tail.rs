@@ -42,9 +42,6 @@ impl Store {
     /// Starts a consumer. `name` is a label for metrics.
     ///
     /// On a standby, polls fail until the promotion. The next one is then [lagged](Polled::lagged).
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn tail(&self, name: &'static str, start: Start) -> Result<Tail, StoreError> {
         let position = match position_at(self, start).await {
             Err(StoreError::ReadOnly(_)) => Position::UNKNOWN,
@@ -93,7 +90,6 @@ impl Tail {
     }
 
     /// Transactions that this consumer has read. A poll that [continues](Polled::continues) does not change them.
-    #[must_use]
     pub fn transactions(&self) -> Transactions {
         self.position.transactions()
     }
@@ -128,9 +124,6 @@ impl Tail {
     }
 
     /// Polls once, without waiting.
-    ///
-    /// # Errors
-    /// As for [`Tail::next`].
     pub async fn poll(&mut self) -> Result<Polled, StoreError> {
         let started = self.now();
         let polled = self.read().await;

@@ -67,7 +67,6 @@ pub enum ObjectsError {
 
 impl ObjectsError {
     /// Whether a full disk caused the error, in the object store or in a local file.
-    #[must_use]
     pub fn is_full_disk(&self) -> bool {
         match self {
             Self::Full(_) => true,

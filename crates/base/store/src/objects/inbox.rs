@@ -23,9 +23,6 @@ impl Inbox {
     }
 
     /// Checks that the inbox exists and can be read.
-    ///
-    /// # Errors
-    /// Those of [`place::probe`].
     pub async fn probe(&self) -> Result<(), ObjectsError> {
         place::probe(&self.0).await
     }

@@ -18,7 +18,6 @@ pub struct NotAKey;
 
 impl ObjectKey {
     /// The key as text.
-    #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -20,9 +20,6 @@ pub struct Pause {
 
 impl Pause {
     /// Begins a pause. Objects that have references after this call are kept until its end.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn begin(store: &Store) -> Result<Self, StoreError> {
         let ids = Ids::new(store.clock().clone(), store.entropy().clone());
         let pause = Self {
@@ -48,9 +45,6 @@ impl Pause {
     }
 
     /// Extends the pause. Returns `false` if it had ended.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn extend(&self) -> Result<bool, StoreError> {
         let sql = "UPDATE stanchion_store.collection_pauses SET ends_at = now() + $2 WHERE id = $1 AND ends_at > now() RETURNING id";
         let extended = self.query(sql).write(&self.store, |_| Ok(()));
@@ -58,9 +52,6 @@ impl Pause {
     }
 
     /// Ends the pause, and deletes those of killed processes.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn end(self) -> Result<(), StoreError> {
         let sql = "DELETE FROM stanchion_store.collection_pauses WHERE id = $1 OR ends_at <= now()";
         let end = Query::new("collection_pause", sql).bind(self.id);

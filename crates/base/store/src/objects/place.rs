@@ -16,7 +16,6 @@ pub type Place = (Arc<dyn ObjectStore>, Path);
 pub type Setting = (String, String);
 
 /// Returns the directory of a `file:` URL.
-#[must_use]
 pub fn directory(url: &str) -> Option<&str> {
     url.strip_prefix("file:")
 }
@@ -79,7 +78,6 @@ fn cloud(url: &str, settings: &[Setting]) -> Result<(String, Place), ObjectsErro
 }
 
 /// Place of an object in an object store.
-#[must_use]
 pub fn at((store, prefix): &Place, key: &str) -> Place {
     (Arc::clone(store), join(prefix, key))
 }

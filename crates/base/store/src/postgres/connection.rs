@@ -37,9 +37,6 @@ impl Connection {
     }
 
     /// Ends a successful statement. Returns the connection if it can be used again.
-    ///
-    /// # Errors
-    /// Errors of the commit.
     pub async fn finish(mut self) -> Result<Option<Self>, Error> {
         match self.inner.take() {
             Some(inner) => inner.finish().await,

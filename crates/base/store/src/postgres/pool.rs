@@ -61,13 +61,11 @@ impl Pool {
     }
 
     /// Number of open connections. Reserved ones count only for their own work.
-    #[must_use]
     pub fn size(&self) -> u32 {
         self.own.as_ref().unwrap_or(&self.connections).size()
     }
 
     /// Number of those that are free.
-    #[must_use]
     pub fn num_idle(&self) -> usize {
         self.own.as_ref().unwrap_or(&self.connections).num_idle()
     }

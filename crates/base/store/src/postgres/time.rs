@@ -18,7 +18,6 @@ pub struct StoredTime(Timestamp);
 
 impl StoredTime {
     /// Returns the time.
-    #[must_use]
     pub const fn get(self) -> Timestamp {
         self.0
     }

@@ -40,7 +40,6 @@ fn check_restored(path: &Path) -> Result<(), StoreError> {
 }
 
 /// Path of the file that marks an incomplete restore to `path`.
-#[must_use]
 pub fn restore_mark(path: &Path) -> PathBuf {
     with_suffix(path, "-restore")
 }

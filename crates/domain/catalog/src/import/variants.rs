@@ -20,9 +20,6 @@ use crate::{Catalog, CatalogError, Product};
 #[async_trait]
 pub trait ImportTarget: Send + Sync {
     /// Checks that the import can continue.
-    ///
-    /// # Errors
-    /// The reason to stop.
     fn check(&self) -> io::Result<()>;
 
     /// Applies a patch with another SKU to a product, and moves its stock along. `on_hand` is the quantity of its row.

@@ -24,7 +24,6 @@ pub struct PrivateAttributes(#[serde(serialize_with = "hide")] pub(crate) Option
 
 impl PrivateAttributes {
     /// Returns the attributes; `None` if there are none.
-    #[must_use]
     pub fn reveal(&self) -> Option<&AttributesJson> {
         self.0.as_ref()
     }
@@ -71,19 +70,16 @@ impl Attributes {
     }
 
     /// Returns the value of an attribute.
-    #[must_use]
     pub fn get(&self, name: &str) -> Option<&AttributeValue> {
         self.0.get(name)
     }
 
     /// Number of attributes.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
     /// Whether there are no attributes.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -129,7 +125,6 @@ impl FromIterator<(String, AttributeValue)> for Attributes {
 
 impl AttributeValue {
     /// Returns the single value or the list as a slice.
-    #[must_use]
     pub fn scalars(&self) -> &[Scalar] {
         match self {
             Self::One(scalar) => std::slice::from_ref(scalar),
@@ -151,7 +146,6 @@ impl fmt::Display for Scalar {
 
 impl Scalar {
     /// Values that match `text` in a filter: the text, and the number or boolean with this text form.
-    #[must_use]
     pub fn meanings(text: &str) -> Vec<Self> {
         let mut meanings = vec![Self::Text(text.to_owned())];
         if let Ok(other @ (Self::Bool(_) | Self::Integer(_) | Self::Decimal(_))) =

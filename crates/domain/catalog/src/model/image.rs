@@ -198,9 +198,6 @@ pub struct ImagePatch {
 
 impl ImageEdit {
     /// Checks an edit that sets the given fields and removes none.
-    ///
-    /// # Errors
-    /// [`CatalogError::Invalid`].
     pub fn new(fields: ImagePatch) -> Result<Self, CatalogError> {
         let mut errors = Vec::new();
         if let Some(alt) = &fields.alt {

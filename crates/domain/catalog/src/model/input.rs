@@ -245,7 +245,6 @@ impl ProductInput {
 }
 
 /// Whether `text` is a valid slug.
-#[must_use]
 pub fn is_slug(text: &str) -> bool {
     // Persian words contain the zero-width non-joiner.
     let is_allowed =
@@ -276,7 +275,6 @@ fn check_names<'a>(
 }
 
 /// Normalizes a SKU to Unicode NFC, the form in which it is stored. `Ü` is then the same SKU with one code point or two.
-#[must_use]
 pub fn normalize_sku(sku: String) -> String {
     if sku.is_ascii() {
         sku
@@ -363,7 +361,6 @@ fn check_attributes(errors: &mut Vec<FieldError>, field: &str, attributes: &Attr
 }
 
 /// Whether an attribute can have this name.
-#[must_use]
 pub fn is_attribute_name(name: &str) -> bool {
     !name.is_empty()
         && !longer_than(name, MAX_ATTRIBUTE_NAME)

@@ -122,7 +122,6 @@ pub struct Revision {
 
 impl Product {
     /// Revision of this product.
-    #[must_use]
     pub fn revision(&self) -> Revision {
         Revision {
             version: self.version,
@@ -131,7 +130,6 @@ impl Product {
     }
 
     /// Returns the product in a form whose JSON contains the private attributes. Only callers with `catalog:write` may get it.
-    #[must_use]
     pub fn with_private_attributes(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Revealed<'a> {
@@ -215,7 +213,6 @@ impl Status {
     pub const ALL: [Self; 3] = [Self::Draft, Self::Active, Self::Archived];
 
     /// Name of the status.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Draft => "draft",

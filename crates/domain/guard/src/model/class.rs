@@ -33,7 +33,6 @@ impl Class {
     ];
 
     /// Returns the name for metrics and scopes.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Control => "control",
@@ -47,7 +46,6 @@ impl Class {
     }
 
     /// Returns the number of open requests of all classes at which this class is rejected. The rest is kept for higher classes.
-    #[must_use]
     pub fn share_of(self, max_in_flight: usize) -> usize {
         let kept_percent = match self {
             Self::Control => return max_in_flight + CONTROL_RESERVE,

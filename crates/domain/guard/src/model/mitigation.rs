@@ -113,9 +113,6 @@ impl Origin {
     }
 
     /// Checks the author and the reason.
-    ///
-    /// # Errors
-    /// [`GuardError::Invalid`].
     pub fn check(&self, needs_reason: bool) -> Result<(), GuardError> {
         let is_invalid = |text: &String| {
             text.trim().is_empty()

@@ -30,13 +30,11 @@ as_text!(Scope);
 
 impl Scope {
     /// Returns the scope of an IPv4 address, or of the /64 network of an IPv6 address.
-    #[must_use]
     pub fn client(address: IpAddr) -> Self {
         Self::Client(Self::network(address))
     }
 
     /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can choose any address.
-    #[must_use]
     pub fn network(address: IpAddr) -> IpAddr {
         match address.to_canonical() {
             IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),

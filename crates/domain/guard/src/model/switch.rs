@@ -49,7 +49,6 @@ impl Switch {
     ];
 
     /// Whether the switch is enabled in normal operation.
-    #[must_use]
     pub fn is_enabled_by_default(&self) -> bool {
         !matches!(self, Self::StaleReads | Self::ReadOnly)
     }

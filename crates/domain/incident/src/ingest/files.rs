@@ -198,7 +198,6 @@ impl Recording {
 
     /// Returns the question for the known onset. Without it, the onset is that of the first latency shift, or else the time with the
     /// strongest evidence.
-    #[must_use]
     pub fn question(&self, detector: Detector) -> Question {
         match (self.onset, self.first_shift(detector)) {
             (Some(onset), shift) => Question {

@@ -43,7 +43,6 @@ impl Signal {
     pub const ALL: [Self; 3] = [Self::Traces, Self::Metrics, Self::Logs];
 
     /// Returns the path for OTLP/HTTP.
-    #[must_use]
     pub fn http_path(self) -> &'static str {
         match self {
             Self::Traces => "/v1/traces",
@@ -53,7 +52,6 @@ impl Signal {
     }
 
     /// Returns the path for OTLP/gRPC.
-    #[must_use]
     pub fn grpc_path(self) -> &'static str {
         match self {
             Self::Traces => "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
@@ -74,7 +72,6 @@ pub enum Encoding {
 
 impl Encoding {
     /// Returns the media type for OTLP/HTTP.
-    #[must_use]
     pub fn media_type(self) -> &'static str {
         match self {
             Self::Protobuf => "application/x-protobuf",
@@ -123,7 +120,6 @@ impl Encoding {
     }
 
     /// Encodes the response to an export request with the number of dropped items.
-    #[must_use]
     pub fn response(self, signal: Signal, rejected: u64, reason: &str) -> Vec<u8> {
         let field = match signal {
             Signal::Traces => "rejectedSpans",
@@ -142,7 +138,6 @@ impl Encoding {
     }
 
     /// Encodes the body of an error response.
-    #[must_use]
     pub fn error(self, message: &str) -> Vec<u8> {
         match self {
             Self::Protobuf => Status {

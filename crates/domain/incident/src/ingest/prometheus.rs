@@ -64,7 +64,6 @@ pub struct RangeSeries {
 }
 
 /// Returns the queries for the known metrics among all names of a Prometheus server.
-#[must_use]
 pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
     let exists = |name: &str| names.contains(name) || names.contains(&format!("{name}_sum"));
     let signals = SIGNALS.iter().filter(|signal| exists(signal.parts().0));
@@ -175,7 +174,6 @@ fn share(part: &str, counter: &str, by: &str) -> String {
 }
 
 /// Removes the namespace from a `job` that was translated from OpenTelemetry.
-#[must_use]
 pub fn service_of_job(job: &str) -> Name {
     job.rsplit('/').next().unwrap_or(job).into()
 }
@@ -191,7 +189,6 @@ impl Query {
     }
 
     /// Converts a series of the result. It has no points if it belongs to no service, as the total of a pod or a node does.
-    #[must_use]
     pub fn points(&self, series: &RangeSeries) -> Vec<Point> {
         let label = |names: &[&str]| {
             names

@@ -21,7 +21,6 @@ pub struct Scraper {
 
 impl Scraper {
     /// Creates a scraper for one process.
-    #[must_use]
     pub fn new(service: Name, instance: Name, entropy: Entropy) -> Self {
         Self {
             service,

@@ -58,7 +58,6 @@ pub struct SampledRequest {
 
 impl Tap {
     /// Registers a route, for example `GET /v1/products`.
-    #[must_use]
     pub fn route(&self, name: &str) -> Arc<RouteTap> {
         let counts = (0..BUCKETS * OUTCOMES.len())
             .map(|_| AtomicU32::new(0))
@@ -90,7 +89,6 @@ impl Tap {
     }
 
     /// Takes the telemetry since the last call. Each request gets the `tags`.
-    #[must_use]
     pub fn drain(&self, service: &Name, tags: &[(Tag, Name)]) -> Batch {
         let (lines, count) = std::mem::take(&mut *lock(&self.0.lines));
         let weight = count as f32 / lines.len() as f32;

@@ -63,7 +63,6 @@ pub enum IncidentStatus {
 
 impl IncidentStatus {
     /// Returns the name.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Open => "open",
@@ -74,7 +73,6 @@ impl IncidentStatus {
     }
 
     /// Whether the incident no longer changes.
-    #[must_use]
     pub fn is_final(self) -> bool {
         matches!(self, Self::Recovered | Self::Unverified)
     }

@@ -63,13 +63,11 @@ pub struct Batch {
 
 impl Batch {
     /// Returns the number of spans, points and log lines.
-    #[must_use]
     pub fn count(&self) -> usize {
         self.spans.len() + self.points.len() + self.logs.len()
     }
 
     /// Removes the telemetry of a service, and returns it.
-    #[must_use]
     pub fn take_service(&mut self, service: &Name) -> Self {
         let spans = (self.spans).extract_if(.., |it| it.operation.service == *service);
         let points = (self.points).extract_if(.., |it| it.key.service == *service);
@@ -109,7 +107,6 @@ pub struct Operation {
 
 impl Operation {
     /// Creates an operation. Both strings are shortened as for any [`Name`].
-    #[must_use]
     pub fn new(service: &str, name: &str) -> Self {
         Self {
             service: service.into(),
@@ -145,7 +142,6 @@ pub struct Span {
 
 impl Span {
     /// Creates a successful request without a parent.
-    #[must_use]
     pub fn request(trace: u128, operation: Operation, start: Micros, duration: Micros) -> Self {
         Self {
             trace,
@@ -236,7 +232,6 @@ impl Tag {
     ];
 
     /// Returns the name of the attribute in OTLP; empty if the value contains it.
-    #[must_use]
     pub const fn attribute(self) -> &'static str {
         match self {
             Self::Client => "client.address",

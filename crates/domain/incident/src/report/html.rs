@@ -8,7 +8,6 @@ const WIDTH: f64 = 360.0;
 const HEIGHT: f64 = 130.0;
 
 /// Returns the report as one HTML file without scripts and external resources.
-#[must_use]
 pub fn html(incident: &Incident) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n\

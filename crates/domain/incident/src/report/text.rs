@@ -3,13 +3,11 @@ use crate::Incident;
 use crate::statistics::number;
 
 /// Returns the report as Markdown.
-#[must_use]
 pub fn markdown(incident: &Incident) -> String {
     render(incident, escape, escape_item, "\n\n")
 }
 
 /// Returns the report for a terminal. It is Markdown without escapes and with fewer empty lines.
-#[must_use]
 pub fn plain(incident: &Incident) -> String {
     render(incident, str::to_owned, str::to_owned, "\n")
 }

@@ -15,7 +15,6 @@ pub enum Format {
 
 impl Format {
     /// Returns the media type.
-    #[must_use]
     pub fn media_type(self) -> &'static str {
         match self {
             Self::Jpeg => "image/jpeg",
@@ -54,7 +53,6 @@ pub enum Channels {
 
 impl Channels {
     /// Returns the number of channels.
-    #[must_use]
     pub fn count(self) -> usize {
         match self {
             Self::Gray => 1,
@@ -65,7 +63,6 @@ impl Channels {
     }
 
     /// Returns whether the last channel is opacity.
-    #[must_use]
     pub fn has_alpha(self) -> bool {
         matches!(self, Self::GrayAlpha | Self::Rgba)
     }

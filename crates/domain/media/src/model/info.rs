@@ -11,7 +11,6 @@ pub struct Size {
 
 impl Size {
     /// Returns the number of pixels.
-    #[must_use]
     pub fn pixels(self) -> u64 {
         u64::from(self.width) * u64::from(self.height)
     }
@@ -47,7 +46,6 @@ pub struct ImageInfo {
 
 impl ImageInfo {
     /// Returns the size of the stored image.
-    #[must_use]
     pub fn stored(&self) -> Size {
         Size {
             width: self.width,
@@ -56,7 +54,6 @@ impl ImageInfo {
     }
 
     /// Returns the size of the upright image.
-    #[must_use]
     pub fn upright(&self) -> Size {
         if self.orientation.transposes() {
             self.stored().transposed()

@@ -33,13 +33,11 @@ impl Orientation {
     ];
 
     /// Returns the orientation for a value of the tag, 1 to 8.
-    #[must_use]
     pub fn from_tag(tag: u16) -> Option<Self> {
         Self::ALL.get(usize::from(tag).checked_sub(1)?).copied()
     }
 
     /// Returns whether rows become columns.
-    #[must_use]
     pub fn transposes(self) -> bool {
         self as u8 >= 5
     }

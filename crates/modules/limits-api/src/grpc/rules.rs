@@ -129,7 +129,6 @@ impl Rules {
     /// Finds the limit and the bucket key of a descriptor, and whether it is postpaid; `None` if no rule matches.
     ///
     /// A rule with a value takes precedence over a rule that matches any value. The first entry with a difference decides.
-    #[must_use]
     pub fn find(&self, domain: &str, entries: &[Entry]) -> Option<(&LimitName, String, bool)> {
         let matchers = self.domains.get(domain)?;
         let matcher = matchers.iter().find(|matcher| matcher.is_for(entries))?;

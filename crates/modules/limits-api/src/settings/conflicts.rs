@@ -4,7 +4,6 @@ use super::{BackendWord, LimiterSection};
 
 impl LimiterSection {
     /// Returns the first key that conflicts with another one, and the reason.
-    #[must_use]
     pub fn conflict(&self) -> Option<(&'static str, String)> {
         let envoy = || {
             let orphans = self.envoy_listen.is_none() && !self.envoy_rules.is_empty();

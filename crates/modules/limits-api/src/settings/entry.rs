@@ -115,7 +115,6 @@ impl LimitEntry {
     }
 
     /// Whether the limit applies to routes.
-    #[must_use]
     pub fn is_in_front(&self) -> bool {
         self.enabled && self.per != Per::Check
     }
@@ -130,9 +129,6 @@ impl LimitEntry {
     }
 
     /// Converts the entry to a [`Limit`] for a backend.
-    ///
-    /// # Errors
-    /// Returns an error if a value is out of range.
     pub fn limit(&self, backend: BackendWord) -> Result<Limit, InvalidLimit> {
         let limit = Limit::new(&self.name, self.rate.0, self.burst)?;
         let limit = limit.in_parts(self.parts.get())?;

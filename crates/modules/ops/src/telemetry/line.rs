@@ -29,7 +29,6 @@ pub struct Line<'a> {
 
 impl Line<'_> {
     /// Formats the line, with a line break, in at most 16 KiB.
-    #[must_use]
     pub fn format(&self, format: LogFormat) -> Vec<u8> {
         let mut line = match format {
             LogFormat::Text => self.text(),

@@ -9,9 +9,6 @@ use crate::ShopError;
 
 impl Images {
     /// Returns the reason why an image has failed. Messages of transient errors are left out, because they can name servers.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn failure(&self, image: Uuid) -> Result<String, ShopError> {
         let Some(job) = self.jobs.job_store().job(JobId(image)).await? else {
             return Ok("the job of the image ended without a result and was deleted".to_owned());

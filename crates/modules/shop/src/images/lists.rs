@@ -64,9 +64,6 @@ impl Products {
     ///
     /// Call it after the products are committed, also for unchanged ones, so that a second import repairs a crash in between. No SKU
     /// may occur twice, and an unknown one is ignored. A `dry_run` writes nothing, and counts an unknown SKU as a new product.
-    ///
-    /// # Errors
-    /// Errors of the database.
     pub async fn state_images(
         &self,
         products: &[ProductImages],

@@ -76,9 +76,6 @@ impl Job for RenderImage {
 
 impl Images {
     /// Adds the handlers of all kinds in [`job_kinds`](super::job_kinds) to the handlers of a worker.
-    ///
-    /// # Errors
-    /// Those of [`Handlers::with`].
     pub fn handlers(&self, handlers: Handlers) -> Result<Handlers, Invalid> {
         let images = self.clone();
         let handlers = handlers.with::<ImportImage>(move |args, context: Context| {

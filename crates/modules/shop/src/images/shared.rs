@@ -26,9 +26,6 @@ impl Images {
     /// Renders an image once, as JPEG only, and adds it to all `products` in one transaction, ready for use.
     ///
     /// It needs no job, so that it delays no upload. It is decoded outside the sandbox, so `original` must never come from a client.
-    ///
-    /// # Errors
-    /// As for [`Images::upload`].
     pub async fn add_trusted(&self, products: &[Uuid], original: Bytes) -> Result<(), ShopError> {
         let add = async {
             let shared = self.store_trusted(original).await?;

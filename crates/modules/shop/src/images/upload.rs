@@ -61,9 +61,6 @@ impl Images {
 
     /// Writes an image to the working directory and checks it. A wrong header ends the upload after the first megabyte.
     /// While checks wait for memory, they take turns by `sender`, so that one API key cannot block the others.
-    ///
-    /// # Errors
-    /// As for [`Images::upload`].
     pub async fn receive<E: From<ShopError>>(
         &self,
         sender: &str,
@@ -124,9 +121,6 @@ impl Images {
     /// Stores the originals, then adds all images to the product in one transaction. Returns their ids in the same order.
     ///
     /// A known image keeps its id, and starts again if it has failed. It is replaced if its job was cancelled or completed.
-    ///
-    /// # Errors
-    /// As for [`Images::upload`].
     pub async fn add(
         &self,
         product: Uuid,

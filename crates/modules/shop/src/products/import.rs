@@ -115,7 +115,6 @@ impl Import {
     }
 
     /// Whether the input is read while it is imported, so that its position shows the progress.
-    #[must_use]
     pub fn is_streamed(&self) -> bool {
         matches!(self.source, Source::Lines(_))
     }

@@ -66,9 +66,6 @@ impl Replays {
 
 impl Sales {
     /// Looks up the idempotency key of a change of stock, within the deadline of the stock. Concurrent lookups share a statement.
-    ///
-    /// # Errors
-    /// Errors of the stock.
     pub async fn look_up(&self, key: &IdempotencyKey) -> Result<KeyLookup, ShopError> {
         self.products.check_writable()?;
         let look_up = async {
@@ -94,9 +91,6 @@ impl Sales {
     }
 
     /// Responds to the retry of a new or changed reservation with the first refusal, or with the reservation in its present state.
-    ///
-    /// # Errors
-    /// Errors of the stock.
     pub async fn replay_reservation(&self, outcome: Outcome) -> Result<Reservation, ShopError> {
         let first = Reservation::try_from(outcome)?;
         Ok(self.stock.refresh(&first).await?)

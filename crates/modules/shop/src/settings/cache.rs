@@ -38,7 +38,6 @@ section! {
 
 impl CacheSection {
     /// Returns the settings of the Redis in which servers share values of this `format`; `None` if there is none.
-    #[must_use]
     pub fn redis_config(&self, format: &str) -> Option<RedisConfig> {
         let (urls, sentinel) = (&self.redis_urls, self.redis_sentinel.as_deref());
         (!urls.is_empty()).then(|| RedisConfig {

@@ -82,15 +82,11 @@ impl MediaSection {
     }
 
     /// Returns the directory for temporary files.
-    #[must_use]
     pub fn directory(&self) -> PathBuf {
         self.directory.clone().unwrap_or_else(std::env::temp_dir)
     }
 
     /// Creates the directory for temporary files.
-    ///
-    /// # Errors
-    /// Errors of the file system.
     pub fn create_directory(&self) -> anyhow::Result<PathBuf> {
         let directory = self.directory();
         let failure = || {

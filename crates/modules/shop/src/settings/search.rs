@@ -17,7 +17,6 @@ stanchion_kernel::section! {
 
 impl SearchSection {
     /// Returns the key with a wrong value, and the reason.
-    #[must_use]
     pub fn conflict(&self) -> Option<(&'static str, String)> {
         let wrong = Analyzer::new(Language::None, &self.synonyms).err()?;
         Some((

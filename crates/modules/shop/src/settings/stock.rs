@@ -20,7 +20,6 @@ stanchion_kernel::section! {
 
 impl StockSection {
     /// Returns the settings of the ledger.
-    #[must_use]
     pub fn config(&self) -> StockConfig {
         StockConfig {
             batch_queues: self.batch_queues,
