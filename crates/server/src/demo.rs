@@ -22,7 +22,7 @@ const VARIANTS: usize = 2 * SIZES;
 
 /// Generates `count` products, evenly distributed over the categories.
 pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
-    let dice = Dice(Entropy::seeded(seed));
+    let dice = Random(Entropy::seeded(seed));
     let categories = VOCABULARY.categories.as_slice();
     let mut groups: Vec<Option<Product>> = vec![None; categories.len()];
     (0..count).map(move |index| {
@@ -116,7 +116,7 @@ pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     ]
 }
 
-fn compose(dice: &Dice, words: &'static Category<'static>, serial: usize) -> Product {
+fn compose(dice: &Random, words: &'static Category<'static>, serial: usize) -> Product {
     let noun = &words.nouns[dice.index(words.nouns.len())];
     let properties = Properties {
         quality: dice.word(&words.traits),
@@ -149,7 +149,7 @@ struct Properties {
     size: &'static str,
 }
 
-fn name(dice: &Dice, words: &Category<'_>, noun: &Noun<'_>, properties: &Properties) -> String {
+fn name(dice: &Random, words: &Category<'_>, noun: &Noun<'_>, properties: &Properties) -> String {
     let maker = dice.word(&VOCABULARY.makers);
     let Properties {
         quality,
@@ -167,7 +167,7 @@ fn name(dice: &Dice, words: &Category<'_>, noun: &Noun<'_>, properties: &Propert
 }
 
 fn description(
-    dice: &Dice,
+    dice: &Random,
     words: &'static Category<'static>,
     noun: &Noun<'_>,
     properties: &Properties,
@@ -208,7 +208,7 @@ fn is_plural(noun: &str) -> bool {
 }
 
 /// Draws a price with a usual ending, as in `12.90` or `49.00`.
-fn price(dice: &Dice, noun: &Noun<'_>) -> i64 {
+fn price(dice: &Random, noun: &Noun<'_>) -> i64 {
     const ENDINGS: &[u64] = &[0, 0, 50, 90, 95, 99];
     let (low, high) = noun.cents;
     let whole = dice.between(low, high) / 100 * 100;
@@ -217,7 +217,7 @@ fn price(dice: &Dice, noun: &Noun<'_>) -> i64 {
 }
 
 fn attributes(
-    dice: &Dice,
+    dice: &Random,
     words: &'static Category<'static>,
     noun: &Noun<'_>,
     properties: &Properties,
@@ -243,7 +243,7 @@ fn attributes(
     Attributes(list)
 }
 
-fn roll(dice: &Dice, extra: &'static Extra<'static>) -> (&'static str, Attribute) {
+fn roll(dice: &Random, extra: &'static Extra<'static>) -> (&'static str, Attribute) {
     match extra {
         Extra::Flag { flag } => (flag, Attribute::Flag(dice.chance(50))),
         Extra::Count {
@@ -266,7 +266,7 @@ fn roll(dice: &Dice, extra: &'static Extra<'static>) -> (&'static str, Attribute
 }
 
 /// Draws a status: 3 % drafts, 2 % archived products, the rest active.
-fn status(dice: &Dice) -> Status {
+fn status(dice: &Random) -> Status {
     match dice.below(100) {
         0..3 => Status::Draft,
         3..5 => Status::Archived,
@@ -275,9 +275,9 @@ fn status(dice: &Dice) -> Status {
 }
 
 /// Seeded random choices.
-struct Dice(Entropy);
+struct Random(Entropy);
 
-impl Dice {
+impl Random {
     fn below(&self, bound: u64) -> u64 {
         self.0.below(bound)
     }

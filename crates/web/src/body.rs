@@ -114,9 +114,9 @@ impl Drainable {
         })
     }
 
-    /// Reads and drops the remaining data, up to `most` bytes.
-    pub async fn drain(&self, most: u64) {
-        let mut left = most;
+    /// Reads and drops the remaining data, up to `byte_limit` bytes.
+    pub async fn drain(&self, byte_limit: u64) {
+        let mut left = byte_limit;
         let mut body = self.0.lock().await;
         while let Some(Ok(chunk)) = body.next().await {
             left = left.saturating_sub(chunk.len() as u64);

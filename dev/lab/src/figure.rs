@@ -45,14 +45,14 @@ fn draw_panel<'a>(
     area: &Area<'a>,
     panel: &Panel,
 ) -> Result<(), DrawingAreaErrorKind<<SVGBackend<'a> as DrawingBackend>::ErrorType>> {
-    let (x_name, most) = panel.x;
+    let (x_name, maximum) = panel.x;
     let (y_name, (low, high)) = panel.y;
     let mut chart = ChartBuilder::on(area)
         .caption(&panel.title, ("sans-serif", 18))
         .margin(12)
         .x_label_area_size(40)
         .y_label_area_size(80)
-        .build_cartesian_2d((0.9..most).log_scale(), (low..high).log_scale())?;
+        .build_cartesian_2d((0.9..maximum).log_scale(), (low..high).log_scale())?;
     chart
         .configure_mesh()
         .light_line_style(WHITE)

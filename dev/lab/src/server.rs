@@ -152,13 +152,13 @@ impl Server {
         self.running.pid()
     }
 
-    pub(crate) fn kill9(&self) {
-        self.running.kill9();
+    pub(crate) fn sigkill(&self) {
+        self.running.sigkill();
     }
 
     /// Kills the server and waits for its end, so that its files are unlocked.
     pub(crate) async fn end(self) {
-        self.kill9();
+        self.sigkill();
         self.running.wait(START).await;
     }
 

@@ -5,7 +5,7 @@
 pub(crate) struct Summary {
     pub median: f64,
     pub least: f64,
-    pub most: f64,
+    pub maximum: f64,
 }
 
 impl Summary {
@@ -14,7 +14,7 @@ impl Summary {
         Self {
             median: median(values),
             least: values.iter().copied().fold(f64::INFINITY, f64::min),
-            most: values.iter().copied().fold(0.0, f64::max),
+            maximum: values.iter().copied().fold(0.0, f64::max),
         }
     }
 
@@ -22,9 +22,9 @@ impl Summary {
         let Self {
             median,
             least,
-            most,
+            maximum,
         } = self;
-        format!("{median:.0}/s ({least:.0} to {most:.0})")
+        format!("{median:.0}/s ({least:.0} to {maximum:.0})")
     }
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use stanchion_guard::{Gradient, GradientConfig, Sample};
 
 use crate::Breach;
-use crate::dice::Dice;
+use crate::random::Random;
 
 pub use wrong::Wrong;
 
@@ -22,7 +22,7 @@ const BOUNDS: GradientConfig = GradientConfig {
     max: 200,
 };
 /// Number of clients during an overload.
-const CROWD: u64 = 500;
+const CLIENTS: u64 = 500;
 /// Numbers of completed requests at which the phases begin, and at which the run ends.
 const DISTURBED: u64 = 3_000;
 const ADAPTING: u64 = 8_000;
@@ -80,9 +80,9 @@ impl Limit for Gradient {
 }
 
 struct Backend {
-    dice: Dice,
-    /// State of a linear congruential generator, because `dice` is too slow for 10^8 requests.
-    random: u64,
+    random: Random,
+    /// State of a linear congruential generator, because `random` is too slow for 10^8 requests.
+    state: u64,
     /// Time at which each worker is free.
     workers: BinaryHeap<Reverse<u64>>,
     mean_us: u64,
@@ -92,31 +92,31 @@ struct Backend {
 
 impl Backend {
     fn new(seed: u64) -> Self {
-        let dice = Dice::new(seed);
+        let random = Random::new(seed);
         Self {
-            workers: vec![Reverse(0); dice.between(2, 24) as usize].into(),
-            mean_us: dice.between(30_000, 60_000),
+            workers: vec![Reverse(0); random.between(2, 24) as usize].into(),
+            mean_us: random.between(30_000, 60_000),
             running: BinaryHeap::new(),
-            random: dice.between(0, u64::MAX),
-            dice,
+            state: random.between(0, u64::MAX),
+            random,
         }
     }
 
     /// Starts a request. Its work takes from half to one and a half of the mean.
     fn start(&mut self, now_us: u64) {
-        self.random = self
-            .random
+        self.state = self
+            .state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
         let Reverse(free_us) = self.workers.pop().unwrap_or_default();
-        let end_us = free_us.max(now_us) + self.mean_us / 2 + (self.random >> 32) % self.mean_us;
+        let end_us = free_us.max(now_us) + self.mean_us / 2 + (self.state >> 32) % self.mean_us;
         self.workers.push(Reverse(end_us));
         self.running.push(Reverse((end_us, Some(end_us - now_us))));
     }
 
     fn step(&mut self) {
         let workers = self.workers.len();
-        match self.dice.index(3) {
+        match self.random.index(3) {
             0 => self.workers = self.workers.drain().take((workers / 2).max(2)).collect(),
             1 => self.workers.extend(vec![Reverse(0); workers]),
             _ => self.mean_us *= 3,
@@ -139,7 +139,7 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
             Case::SlowCreep if done < JUDGED => {
                 1 + done * 3 * backend.workers.len() as u64 / ADAPTING
             }
-            _ => CROWD,
+            _ => CLIENTS,
         };
         if case == Case::CapacityStep && done == ADAPTING {
             backend.step();

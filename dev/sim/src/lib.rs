@@ -2,9 +2,9 @@
 
 pub mod autoscale;
 mod breach;
-mod dice;
 pub mod guard;
 pub mod limiter;
+mod random;
 mod recorder;
 pub mod stock;
 mod time;

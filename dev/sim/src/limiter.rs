@@ -2,6 +2,7 @@
 
 mod client;
 mod failover;
+mod fault_rates;
 mod history;
 mod lender;
 mod node;
@@ -10,7 +11,6 @@ mod pair;
 mod server;
 mod setup;
 mod simulation;
-mod weather;
 mod world;
 mod wrong;
 

@@ -152,13 +152,13 @@ impl Broker {
     }
 
     /// Kills the broker with SIGKILL and waits until its port is closed.
-    pub async fn kill9(&self) {
-        self.running().kill9();
+    pub async fn sigkill(&self) {
+        self.running().sigkill();
         let is_closed = || async { !listens(self.server_port).await };
         eventually("the broker's port is closed", DEADLINE, is_closed).await;
     }
 
-    /// Starts the broker after [`Broker::kill9`], with the same port and all confirmed messages.
+    /// Starts the broker after [`Broker::sigkill`], with the same port and all confirmed messages.
     ///
     /// # Panics
     /// If it still runs, or is not ready within two minutes.

@@ -173,7 +173,7 @@ impl Postgres {
     ///
     /// # Panics
     /// If the server is not running.
-    pub async fn kill9(&self) {
+    pub async fn sigkill(&self) {
         self.command("crash").await;
     }
 

@@ -227,7 +227,7 @@ impl Running {
     }
 
     /// Kills the process with SIGKILL and waits until it has ended.
-    pub fn kill9(&self) {
+    pub fn sigkill(&self) {
         let mut child = self.child();
         // Both calls succeed for a process that has ended already.
         let _killed = child.kill();
@@ -312,7 +312,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.kill9();
+        self.sigkill();
         // This line ends the watchdog. The process has ended already.
         if let Some(mut pipe) = self.watchdog.stdin.take() {
             let _ended = pipe.write_all(b"\n");

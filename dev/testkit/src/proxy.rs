@@ -85,11 +85,11 @@ impl Proxy {
 
     /// Drops all bytes of the open connections for ever, without closing them. New connections reach the target. This
     /// simulates a server whose address moved to another machine.
-    pub fn vanish(&self) {
+    pub fn blackhole(&self) {
         self.shared.change(faults::Faults::vanish);
     }
 
-    /// Ends all faults except [`Proxy::vanish`]. Connections that lost bytes are closed, because their streams are incomplete.
+    /// Ends all faults except [`Proxy::blackhole`]. Connections that lost bytes are closed, because their streams are incomplete.
     ///
     /// # Panics
     /// If another process took the port after [`Proxy::cut`].

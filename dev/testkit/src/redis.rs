@@ -90,7 +90,7 @@ impl Redis {
         self.server.url()
     }
 
-    /// Process id; `None` after [`Redis::kill9`] and [`Redis::stop`].
+    /// Process id; `None` after [`Redis::sigkill`] and [`Redis::stop`].
     pub fn pid(&self) -> Option<u32> {
         self.server.pid()
     }
@@ -130,8 +130,8 @@ impl Redis {
     ///
     /// # Panics
     /// If the server is not running.
-    pub fn kill9(&self) {
-        self.server.kill9();
+    pub fn sigkill(&self) {
+        self.server.sigkill();
     }
 
     /// Stops the server. It waits for a few seconds until its replicas have all data.

@@ -41,13 +41,13 @@ impl Backoff {
     /// longest possible delay is 584 years.
     pub fn pause(&self, attempt: u32, random: u64) -> Duration {
         let doubled = 2_u128.saturating_pow(attempt);
-        let most = self.base.as_nanos().saturating_mul(doubled);
-        let most = most.min(self.cap.as_nanos());
-        let most = u64::try_from(most).unwrap_or(u64::MAX);
+        let max_nanos = self.base.as_nanos().saturating_mul(doubled);
+        let max_nanos = max_nanos.min(self.cap.as_nanos());
+        let max_nanos = u64::try_from(max_nanos).unwrap_or(u64::MAX);
         let pause = match self.jitter {
-            Jitter::Full => share(most, random),
-            Jitter::Equal => most / 2 + share(most - most / 2, random),
-            Jitter::None => most,
+            Jitter::Full => share(max_nanos, random),
+            Jitter::Equal => max_nanos / 2 + share(max_nanos - max_nanos / 2, random),
+            Jitter::None => max_nanos,
         };
         Duration::from_nanos(pause)
     }

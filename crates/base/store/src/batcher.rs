@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 /// Time after which the next batch starts although one is running, for example because it waits for the lock of another client.
-const PATIENCE: Duration = Duration::from_millis(100);
+const SLOW_BATCH_TIMEOUT: Duration = Duration::from_millis(100);
 /// Maximum number of running batches.
 const MAX_RUNNING: usize = 8;
 
@@ -17,7 +17,7 @@ const MAX_RUNNING: usize = 8;
 /// Calls that arrive while a batch runs form the next batch; there is no timer, and a single caller does not wait. A batch starts
 /// after all its calls.
 pub struct Batcher<I, O> {
-    most: usize,
+    max_batch_size: usize,
     run: Run<I, O>,
     calls: OnceLock<mpsc::Sender<Call<I, O>>>,
 }
@@ -30,13 +30,13 @@ struct Call<I, O> {
 }
 
 impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
-    /// Creates a batcher. `run` returns one result for each item, in the same order. No call joins a batch that has `most` items.
-    pub fn new<F>(most: usize, run: impl Fn(Vec<I>) -> F + Send + Sync + 'static) -> Self
+    /// Creates a batcher. `run` returns one result for each item, in the same order. No call joins a batch that has `max_batch_size` items.
+    pub fn new<F>(max_batch_size: usize, run: impl Fn(Vec<I>) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Vec<O>> + Send + 'static,
     {
         Self {
-            most: most.max(1),
+            max_batch_size: max_batch_size.max(1),
             run: Arc::new(move |items| run(items).boxed()),
             calls: OnceLock::new(),
         }
@@ -50,7 +50,7 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
         let (response, answered) = oneshot::channel();
         let calls = self
             .calls
-            .get_or_init(|| start(self.most, Arc::clone(&self.run)));
+            .get_or_init(|| start(self.max_batch_size, Arc::clone(&self.run)));
         calls.send(Call { items, response }).await.ok()?;
         answered.await.ok().filter(|results| results.len() == count)
     }
@@ -59,17 +59,17 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
 impl<I, O> fmt::Debug for Batcher<I, O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Batcher")
-            .field("most", &self.most)
+            .field("most", &self.max_batch_size)
             .finish_non_exhaustive()
     }
 }
 
 /// Starts the task that runs the batches. It ends with the last sender.
 fn start<I: Send + 'static, O: Send + 'static>(
-    most: usize,
+    max_batch_size: usize,
     run: Run<I, O>,
 ) -> mpsc::Sender<Call<I, O>> {
-    let (sender, mut calls) = mpsc::channel::<Call<I, O>>(most);
+    let (sender, mut calls) = mpsc::channel::<Call<I, O>>(max_batch_size);
     let running = Arc::new(Semaphore::new(MAX_RUNNING));
     tokio::spawn(async move {
         while let Some(Call {
@@ -81,7 +81,7 @@ fn start<I: Send + 'static, O: Send + 'static>(
             // Callers that are ready to run can join this batch.
             tokio::task::yield_now().await;
             let mut responses = vec![(items.len(), response)];
-            while items.len() < most
+            while items.len() < max_batch_size
                 && let Ok(call) = calls.try_recv()
             {
                 responses.push((call.items.len(), call.response));
@@ -97,7 +97,10 @@ fn start<I: Send + 'static, O: Send + 'static>(
             };
             // After a panic, the callers of the batch get no results.
             let mut batch = AssertUnwindSafe(batch).catch_unwind().boxed();
-            if tokio::time::timeout(PATIENCE, &mut batch).await.is_err() {
+            if tokio::time::timeout(SLOW_BATCH_TIMEOUT, &mut batch)
+                .await
+                .is_err()
+            {
                 tokio::spawn(batch);
             }
         }
@@ -118,13 +121,13 @@ mod tests {
     type Sizes = Arc<Mutex<Vec<usize>>>;
 
     /// Doubles numbers, and records the sizes of the batches. Each batch needs a permit.
-    fn doubling(most: usize) -> (Batcher<u32, u32>, Arc<Semaphore>, Sizes) {
+    fn doubling(max_batch_size: usize) -> (Batcher<u32, u32>, Arc<Semaphore>, Sizes) {
         let (permits, sizes) = (
             Arc::new(Semaphore::new(0)),
             Arc::<Mutex<Vec<usize>>>::default(),
         );
         let (wait, record) = (Arc::clone(&permits), Arc::clone(&sizes));
-        let batcher = Batcher::new(most, move |items: Vec<u32>| {
+        let batcher = Batcher::new(max_batch_size, move |items: Vec<u32>| {
             record.lock().unwrap().push(items.len());
             let wait = Arc::clone(&wait);
             async move {
@@ -163,7 +166,7 @@ mod tests {
         let release = async {
             let are_running = || async { sizes.lock().unwrap().len() == MAX_RUNNING };
             eventually("the batches run", Duration::from_secs(20), are_running).await;
-            hold("the next batch has to wait", 10 * PATIENCE).await;
+            hold("the next batch has to wait", 10 * SLOW_BATCH_TIMEOUT).await;
             assert_eq!(sizes.lock().unwrap().len(), MAX_RUNNING);
             permits.add_permits(100);
         };

@@ -428,8 +428,8 @@ fn breaker(store: &Store, timeout: Duration) -> Arc<Breaker> {
 
 /// Reads the next part of a file. The last one is shorter.
 async fn part(file: &mut tokio::fs::File) -> std::io::Result<Bytes> {
-    let most = u64::try_from(PART_BYTES).unwrap_or(u64::MAX);
+    let byte_limit = u64::try_from(PART_BYTES).unwrap_or(u64::MAX);
     let mut part = Vec::with_capacity(PART_BYTES);
-    file.take(most).read_to_end(&mut part).await?;
+    file.take(byte_limit).read_to_end(&mut part).await?;
     Ok(part.into())
 }

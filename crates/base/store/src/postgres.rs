@@ -84,7 +84,7 @@ impl Postgres {
             pool,
             clock: clock.clone(),
             timeouts,
-            writes: Arc::new(Semaphore::new(most_writes(config.max_connections))),
+            writes: Arc::new(Semaphore::new(max_writes(config.max_connections))),
             reserves,
             reserved: None,
             acquire_timeout: config.acquire_timeout,
@@ -271,9 +271,9 @@ impl Postgres {
 }
 
 /// Number of concurrent writes. One connection belongs to the listener of the change feed, and a quarter is kept for reads.
-fn most_writes(max_connections: u32) -> usize {
-    let most = max_connections - max_connections / 4;
-    most.saturating_sub(1).max(1) as usize
+fn max_writes(max_connections: u32) -> usize {
+    let writes = max_connections - max_connections / 4;
+    writes.saturating_sub(1).max(1) as usize
 }
 
 fn connections(config: &StoreConfig, size: u32, hosts: &Hosts, timeouts: &Timeouts) -> PgPool {

@@ -99,7 +99,7 @@ pub struct View {
     /// Id of the product.
     pub product: Uuid,
     /// Whether the viewer sees products with any status, and not only active ones.
-    pub sees_everything: bool,
+    pub can_read_inactive: bool,
 }
 
 /// A product in a list, with its position in the sort order.

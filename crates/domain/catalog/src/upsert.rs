@@ -48,7 +48,7 @@ impl Catalog {
             edit,
             mode,
             open: (0..skus.len()).collect(),
-            most: skus.len(),
+            batch_size: skus.len(),
             failures: 0,
             outcomes: skus.iter().map(|_| None).collect(),
             surprises: vec![Vec::new(); skus.len()],
@@ -145,7 +145,7 @@ struct Edits<'a, F> {
     /// Edits that are not finished.
     open: Vec<usize>,
     /// Largest number of products to request at once. The database would otherwise send large products again and again.
-    most: usize,
+    batch_size: usize,
     /// Number of attempts since the last one that finished an edit.
     failures: u32,
     /// Outcomes of finished edits.
@@ -165,7 +165,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
                 }
                 Ok(()) => Conflict("other clients change the same products all the time".into()),
                 Err(CatalogError::Store(error @ (Busy(_) | Conflict(_) | StatementTimeout))) => {
-                    self.open.rotate_left(self.most.min(before));
+                    self.open.rotate_left(self.batch_size.min(before));
                     error
                 }
                 Err(error) => return Err(error),
@@ -175,7 +175,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
                 return Err(error.into());
             }
             tracing::debug!(%error, "repeating a write of products");
-            self.most = 1;
+            self.batch_size = 1;
         }
         Ok(())
     }
@@ -183,7 +183,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
     /// Reads some products, edits and writes them. Those that another client has changed in the meantime stay open, as do all after
     /// an error.
     async fn write_next(&mut self, catalog: &Catalog) -> Result<(), CatalogError> {
-        let next = self.open.iter().take(self.most);
+        let next = self.open.iter().take(self.batch_size);
         let skus: Vec<&str> = next.map(|at| self.skus[*at]).collect();
         let stored = catalog.backend().products_by_sku(&skus, MAX_BYTES).await?;
         let (mut written, mut batch, mut finished) = (Vec::new(), Vec::new(), Vec::new());
@@ -227,7 +227,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
             (Err(error), _) if is_rejection(&error) => return Ok(()),
             (versions, _) => versions?,
         };
-        self.most = 2 * stored.len();
+        self.batch_size = 2 * stored.len();
         self.open.drain(..stored.len());
         for (at, version) in written.into_iter().zip(versions) {
             match version {

@@ -148,12 +148,12 @@ impl Gradient {
             };
             self.follow(gradient, headroom);
             // A large delay can also come from a dependency that has become slower for all requests.
-            let most = if gradient < 0.7 {
+            let ceiling = if gradient < 0.7 {
                 PROBE_SOON
             } else {
                 PROBE_EVERY
             };
-            self.until_probe = most.min(self.until_probe - 1);
+            self.until_probe = ceiling.min(self.until_probe - 1);
             if self.until_probe == 0 {
                 self.window.skip = 2 * window.most_running;
             }

@@ -188,9 +188,9 @@ impl Mitigations {
     pub fn dry_run(&self, mitigation: &Mitigation, origin: &Origin) -> Result<u64, GuardError> {
         origin.check(true)?;
         let (traffic, now_us) = (&self.0.traffic, self.now_us());
-        let most = self.0.config.max_ttl.as_secs();
-        if !(1..=most).contains(&mitigation.ttl_seconds.into()) {
-            let (field, why) = ("ttl_seconds", format!("must be from 1 to {most}"));
+        let max_seconds = self.0.config.max_ttl.as_secs();
+        if !(1..=max_seconds).contains(&mitigation.ttl_seconds.into()) {
+            let (field, why) = ("ttl_seconds", format!("must be from 1 to {max_seconds}"));
             return Err(GuardError::Invalid { field, why });
         }
         self.state()

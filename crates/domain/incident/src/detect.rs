@@ -219,7 +219,7 @@ fn change(samples: &[Sample], min_shift: f64) -> Option<(Period, f64)> {
     if after.len() < MIN_POINTS
         || quantile(after, 0.2) < high
         || median(&after[after.len() - 3..]) < high
-        || calmest(&samples[split..], high).p95() < high
+        || fastest_period(&samples[split..], high).p95() < high
     {
         return None;
     }
@@ -239,7 +239,7 @@ fn change(samples: &[Sample], min_shift: f64) -> Option<(Period, f64)> {
 /// Merges the two fifths of the samples with the fewest slow requests.
 ///
 /// One outlier can raise the p95 of a sample. Such samples before or after a short spike would make it look like a lasting shift.
-fn calmest(samples: &[Sample], slow: f64) -> Sketch {
+fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
     let share = |sketch: &Sketch| sketch.slower_than(slow) / sketch.admitted();
     let mut sketches: Vec<_> = samples.iter().map(|sample| &sample.sketch).collect();
     sketches.sort_by(|one, other| share(one).total_cmp(&share(other)));

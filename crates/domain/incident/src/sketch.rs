@@ -44,8 +44,8 @@ impl Sketch {
     }
 
     /// Counts requests with these outcomes and at most this duration.
-    fn count(&self, outcomes: &[Outcome], most: f64) -> f64 {
-        let limit = most.log2() * PER_OCTAVE;
+    fn count(&self, outcomes: &[Outcome], upper_bound: f64) -> f64 {
+        let limit = upper_bound.log2() * PER_OCTAVE;
         let counts = self
             .counts
             .iter()

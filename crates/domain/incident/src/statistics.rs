@@ -66,7 +66,7 @@ impl Share {
 }
 
 /// Reduces large log-likelihood ratios, because requests are not independent.
-pub(crate) fn temper(ratio: f64) -> f64 {
+pub(crate) fn dampen(ratio: f64) -> f64 {
     4.0 * (ratio.min(100.0) / 4.0).asinh()
 }
 

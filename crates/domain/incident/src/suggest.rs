@@ -98,7 +98,7 @@ pub(crate) fn suggest(
 
 /// Replaces a mitigation that affects all callers by a limit on the few that cause the load, if there are any.
 fn narrow(reach: &Reach<'_>, broad: Choice) -> Choice {
-    let Some(limit) = callers::restrain(reach, &broad) else {
+    let Some(limit) = callers::limit_callers(reach, &broad) else {
         return broad;
     };
     // The shop's backend can flood one route. A limit on its API key would also reject its sales.

@@ -29,29 +29,29 @@ pub(crate) struct Claims<'a> {
 }
 
 impl Claims<'_> {
-    /// Claims up to `most` suspects while it is their turn, and passes them to `take`. They have not started. Those with a
+    /// Claims up to `max_jobs` suspects while it is their turn, and passes them to `take`. They have not started. Those with a
     /// quarantined input become dead letters.
     ///
     /// Returns whether it was the turn of a suspect. The database withholds other jobs from a worker that must make room for it.
     pub(crate) async fn claim_suspects(
         &self,
-        mut most: u32,
+        mut max_jobs: u32,
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Claimed),
     ) -> Result<bool, StoreError> {
         let (job_store, queues) = (self.job_store, || self.queues.to_vec());
         let mut has_taken = false;
         for _ in 0..MAX_SUSPECTS {
-            if most == 0 || !job_store.has_suspected(queues(), self.aging).await? {
+            if max_jobs == 0 || !job_store.has_suspected(queues(), self.aging).await? {
                 return Ok(has_taken);
             }
             match job_store.claim_suspected(queues(), holder()).await? {
                 Some(job) if job.crashes >= self.rules.crashes_to_quarantine => {
-                    self.bury(&job).await?;
+                    self.move_to_dead_letters(&job).await?;
                 }
                 Some(job) => {
                     take(job);
-                    (most, has_taken) = (most - 1, true);
+                    (max_jobs, has_taken) = (max_jobs - 1, true);
                 }
                 None => break,
             }
@@ -60,7 +60,7 @@ impl Claims<'_> {
     }
 
     /// Makes a job whose input is quarantined a dead letter.
-    async fn bury(&self, claimed: &Claimed) -> Result<(), StoreError> {
+    async fn move_to_dead_letters(&self, claimed: &Claimed) -> Result<(), StoreError> {
         let outcome = poisoned(claimed.crashes);
         let settlement = Settlement {
             fence: claimed.fence,
@@ -74,11 +74,11 @@ impl Claims<'_> {
         Ok(())
     }
 
-    /// Claims up to `most` jobs and passes them to `take` after each call. With `starts` they count as started. Returns whether
+    /// Claims up to `max_jobs` jobs and passes them to `take` after each call. With `starts` they count as started. Returns whether
     /// there were as many as requested.
     pub(crate) async fn claim(
         &self,
-        (most, starts): (u32, bool),
+        (max_jobs, starts): (u32, bool),
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Vec<Claimed>),
     ) -> Result<bool, StoreError> {
@@ -86,7 +86,7 @@ impl Claims<'_> {
             return Ok(false);
         }
         let shares = || self.shares.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut left = most;
+        let mut left = max_jobs;
         for _ in 0..MAX_CALLS {
             let began = self.clock.monotonic();
             let request = shares().request(left, began);
@@ -95,7 +95,7 @@ impl Claims<'_> {
             let claim = Claim {
                 holder: holder(),
                 quotas,
-                most: left,
+                max_jobs: left,
                 starts,
             };
             let claimed = self.job_store.claim(claim).await?;

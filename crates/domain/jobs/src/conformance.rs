@@ -218,7 +218,7 @@ impl Subject {
                 priority: Priority::NORMAL,
                 jobs,
             }],
-            most: jobs,
+            max_jobs: jobs,
             starts: true,
         }
     }

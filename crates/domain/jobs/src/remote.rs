@@ -52,7 +52,7 @@ pub struct RemoteConfig {
     /// Time after which a waiting job counts as one priority more urgent.
     pub aging: Duration,
     /// Time for which parked jobs wait for a suitable worker. Afterwards other workers get them.
-    pub patience: Duration,
+    pub max_parked_time: Duration,
     /// Rules for inputs on which processes died.
     pub rules: RescueRules,
     /// Queues that appear empty at present.
@@ -66,7 +66,7 @@ impl Default for RemoteConfig {
             poll: Duration::from_secs(1),
             longest_wait: Duration::from_secs(10),
             aging: Duration::from_mins(1),
-            patience: Duration::from_mins(1),
+            max_parked_time: Duration::from_mins(1),
             rules: RescueRules::default(),
             paused: PausedQueues::default(),
         }
@@ -81,13 +81,13 @@ pub struct ClaimRequest {
     /// Name of the worker, the same for all requests of a process and unique among processes. The database counts leases by it.
     pub worker: Worker,
     /// Maximum number of jobs; the limit is [`MAX_CLAIM`].
-    pub most: u32,
+    pub max_jobs: u32,
     /// Lease of the jobs; `None` uses [`RemoteConfig::lease`].
     pub lease: Option<Duration>,
     /// Time to wait for the first job; the limit is [`RemoteConfig::longest_wait`].
     pub wait: Duration,
     /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is empty, parked jobs of all
-    /// kinds return once in each [`RemoteConfig::patience`].
+    /// kinds return once in each [`RemoteConfig::max_parked_time`].
     pub kinds: Vec<Kind>,
 }
 
@@ -296,10 +296,10 @@ impl RemoteWorkers {
             aging: config.aging,
             rules: config.rules,
         };
-        let (most, mut claimed) = (request.most.min(MAX_CLAIM), Vec::new());
+        let (max_jobs, mut claimed) = (request.max_jobs.min(MAX_CLAIM), Vec::new());
         let holder = || self.holder(request);
         let has_suspects = claims
-            .claim_suspects(most, holder, |job| claimed.push(job))
+            .claim_suspects(max_jobs, holder, |job| claimed.push(job))
             .await;
         let soon = config.poll.min(SUSPECT_POLL);
         if !claimed.is_empty() {
@@ -307,7 +307,7 @@ impl RemoteWorkers {
         }
         let poll = if has_suspects? { soon } else { config.poll };
         let take = |jobs| claimed.extend(jobs);
-        match claims.claim((most, true), holder, take).await {
+        match claims.claim((max_jobs, true), holder, take).await {
             // Jobs of the calls before the error are held already.
             Err(error) if claimed.is_empty() => Err(error.into()),
             _ => Ok((claimed, poll)),

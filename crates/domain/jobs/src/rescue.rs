@@ -13,13 +13,13 @@ pub struct RescueRules {
     pub crashes_to_quarantine: u32,
     /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
     /// and the holders keep their leases.
-    pub patience: Duration,
+    pub search_timeout: Duration,
 }
 
 impl RescueRules {
     /// Whether the search for expired leases was fast enough.
     pub(crate) fn is_in_time(&self, began: Duration, ended: Duration) -> bool {
-        ended.saturating_sub(began) <= self.patience
+        ended.saturating_sub(began) <= self.search_timeout
     }
 }
 
@@ -27,7 +27,7 @@ impl Default for RescueRules {
     fn default() -> Self {
         Self {
             crashes_to_quarantine: 2,
-            patience: Duration::MAX,
+            search_timeout: Duration::MAX,
         }
     }
 }

@@ -31,12 +31,12 @@ pub struct Shares {
 /// Quotas of a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// Quotas in the order in which they are served. Their sum can exceed `most`.
+    /// Quotas in the order in which they are served. Their sum can exceed `max_jobs`.
     pub quotas: Vec<Quota>,
     /// Maximum number of jobs in total.
-    pub most: u32,
+    pub max_jobs: u32,
     /// Priority of each queue that gets the additional share.
-    favoured: Vec<Option<usize>>,
+    favored: Vec<Option<usize>>,
 }
 
 impl Shares {
@@ -49,19 +49,23 @@ impl Shares {
         }
     }
 
-    /// Returns the quotas for a claim of at most `most` jobs. `now` is monotonic.
+    /// Returns the quotas for a claim of at most `max_jobs` jobs. `now` is monotonic.
     #[must_use]
-    pub fn request(&self, most: u32, now: Duration) -> Request {
+    pub fn request(&self, max_jobs: u32, now: Duration) -> Request {
         let queues = self.queues.iter();
-        let favoured: Vec<_> = queues.map(|one| one.favoured(now, self.aging)).collect();
-        let mut quotas = self.turns(most, &favoured);
+        let favored: Vec<_> = queues.map(|one| one.favored(now, self.aging)).collect();
+        let mut quotas = self.turns(max_jobs, &favored);
         let is_idle = quotas.is_empty();
         let count = u32::try_from(self.queues.len()).unwrap_or(u32::MAX).max(1);
         let mut queues: Vec<_> = self.queues.iter().collect();
         queues.sort_by_key(|queue| queue.pass);
         for queue in queues {
             // If no priority is known to have jobs, each one may fill the whole claim.
-            let whole = if is_idle { most } else { most.div_ceil(count) };
+            let whole = if is_idle {
+                max_jobs
+            } else {
+                max_jobs.div_ceil(count)
+            };
             for (probe, is_owed) in queue.probes(whole, is_idle) {
                 // A priority that has had no more than the others is probed before them.
                 let place = if is_owed {
@@ -77,8 +81,8 @@ impl Shares {
         }
         Request {
             quotas,
-            most,
-            favoured,
+            max_jobs,
+            favored,
         }
     }
 
@@ -106,9 +110,9 @@ impl Shares {
             let count = of(quota).count();
             let shortest_wait = of(quota).map(|job| job.claimed_at.since(job.run_at)).min();
             // If the claim was filled, quotas behind the last one with jobs were not tried.
-            let was_tried = total < request.most || last.is_some_and(|last| place < last);
+            let was_tried = total < request.max_jobs || last.is_some_and(|last| place < last);
             let queue = &mut self.queues[at];
-            queue.charge(quota.priority, count, request.favoured[at]);
+            queue.charge(quota.priority, count, request.favored[at]);
             if let Some(wait) = shortest_wait {
                 queue.has_jobs(quota.priority, wait, now);
             }
@@ -116,26 +120,26 @@ impl Shares {
                 queue.is_empty(quota.priority);
             }
         }
-        self.normalise();
+        self.normalize();
         if self.queues.iter().any(QueueShares::expects_any) {
-            request.most.saturating_sub(total)
+            request.max_jobs.saturating_sub(total)
         } else {
             0
         }
     }
 
     /// Returns the quotas of the priorities that are expected to have jobs, in the order of their turns.
-    fn turns(&self, most: u32, favoured: &[Option<usize>]) -> Vec<Quota> {
+    fn turns(&self, max_jobs: u32, favored: &[Option<usize>]) -> Vec<Quota> {
         let mut queues = self.queues.clone();
         let mut quotas: Vec<Quota> = Vec::new();
-        for _ in 0..most {
-            let expected = queues.iter_mut().zip(favoured);
+        for _ in 0..max_jobs {
+            let expected = queues.iter_mut().zip(favored);
             let expected = expected.filter(|(queue, _)| queue.expects_any());
             let next = expected.min_by_key(|(queue, _)| queue.pass);
-            let Some((queue, favoured)) = next else {
+            let Some((queue, favored)) = next else {
                 break;
             };
-            let Some(priority) = queue.next(*favoured) else {
+            let Some(priority) = queue.next(*favored) else {
                 break;
             };
             let mut known = quotas.iter_mut();
@@ -157,8 +161,8 @@ impl Shares {
     }
 
     /// Counts passes from the lowest one again, so that an idle queue or priority gains no advantage.
-    fn normalise(&mut self) {
-        self.queues.iter_mut().for_each(QueueShares::normalise);
+    fn normalize(&mut self) {
+        self.queues.iter_mut().for_each(QueueShares::normalize);
         let expected = self.queues.iter().filter(|queue| queue.expects_any());
         let lowest = expected.map(|queue| queue.pass).min().unwrap_or(u64::MAX);
         for queue in &mut self.queues {

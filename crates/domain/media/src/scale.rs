@@ -29,7 +29,7 @@ pub(crate) fn divisor(format: Format, upright: Size, recipe: &Recipe) -> u32 {
 /// Returns the most pixels that are decoded of this image or of a smaller one with the same proportions.
 ///
 /// The divisor grows in steps, so a smaller image can have more decoded pixels.
-pub(crate) fn most_pixels(format: Format, upright: Size, recipe: &Recipe) -> u64 {
+pub(crate) fn max_pixels(format: Format, upright: Size, recipe: &Recipe) -> u64 {
     // An image of twice the needed width gets the next divisor.
     let below_twice = |needed: u32| {
         let width = upright.width.min(2 * needed);

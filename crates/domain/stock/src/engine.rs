@@ -93,12 +93,12 @@ impl Engine {
     ) -> Result<bool, StoreError> {
         let locks = self.backend.locked_by_others(skus).await?;
         let found = !locks.is_empty();
-        self.keep_out(locks);
+        self.block_locked_rows(locks);
         Ok(found)
     }
 
     /// Keeps the SKUs of locked rows out of the queues until their locks are free.
-    pub(crate) fn keep_out(self: &Arc<Self>, locks: Vec<RowLock>) {
+    pub(crate) fn block_locked_rows(self: &Arc<Self>, locks: Vec<RowLock>) {
         if self.locked.add(locks) {
             drop(tokio::spawn(watch_locks(Arc::downgrade(self))));
         }

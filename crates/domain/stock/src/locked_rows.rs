@@ -16,7 +16,7 @@ use crate::observe;
 pub(crate) const LOCK_WAIT: Duration = Duration::from_millis(100);
 /// Number of rows above which a check drops those without a waiting command. It bounds the cost of a check while another
 /// client has locked the whole table.
-const MOST_IDLE: usize = 1000;
+const MAX_IDLE: usize = 1000;
 
 /// The locked rows by SKU.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl LockedRows {
         let locks = locks.into_iter().map(|lock| (lock.sku, lock.holder));
         let holders: BTreeMap<String, Option<i64>> = locks.collect();
         let mut rows = self.rows();
-        let is_full = rows.len() > MOST_IDLE;
+        let is_full = rows.len() > MAX_IDLE;
         rows.retain(|sku, row| {
             let is_locked = row.holder.is_some() && holders.get(sku) == Some(&row.holder);
             let is_idle = Arc::strong_count(&row.freed) == 1;
@@ -87,9 +87,9 @@ impl LockedRows {
         self.blocking(command).is_some()
     }
 
-    /// Waits until a command needs no locked row. Returns `false` if that takes longer than `patience`, or if too many
+    /// Waits until a command needs no locked row. Returns `false` if that takes longer than `max_wait`, or if too many
     /// commands wait already.
-    pub(crate) async fn wait(&self, command: &Command, patience: Duration) -> bool {
+    pub(crate) async fn wait(&self, command: &Command, max_wait: Duration) -> bool {
         if !self.block(command) {
             return true;
         }
@@ -101,7 +101,7 @@ impl LockedRows {
                 let _is_closed = freed.acquire().await;
             }
         };
-        tokio::time::timeout(patience, free).await.is_ok()
+        tokio::time::timeout(max_wait, free).await.is_ok()
     }
 
     /// The semaphore of the first locked row that a command needs.
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
     use crate::command::Action;
 
-    const PATIENCE: Duration = Duration::from_secs(20);
+    const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
     fn command(sku: &str) -> Command {
         let (sku, threshold) = (sku.to_owned(), 1);
@@ -149,11 +149,11 @@ mod tests {
         let rows = LockedRows::new(1);
         assert!(rows.add(locks(2)));
         let first = command("SKU-0000");
-        let waiting = rows.wait(&first, PATIENCE);
+        let waiting = rows.wait(&first, TEST_TIMEOUT);
         tokio::pin!(waiting);
         assert!(futures_util::poll!(&mut waiting).is_pending());
-        assert!(!rows.wait(&command("SKU-0001"), PATIENCE).await);
-        assert!(rows.wait(&command("FREE"), PATIENCE).await);
+        assert!(!rows.wait(&command("SKU-0001"), TEST_TIMEOUT).await);
+        assert!(rows.wait(&command("FREE"), TEST_TIMEOUT).await);
         // Another transaction has locked the first row since. The second row was not checked.
         let other = RowLock {
             holder: Some(8),
@@ -168,15 +168,15 @@ mod tests {
     #[tokio::test]
     async fn only_rows_with_waiting_commands_are_checked_while_the_whole_table_is_locked() {
         let rows = LockedRows::new(1);
-        rows.add(locks(MOST_IDLE));
-        assert!(!rows.update(&rows.skus(), locks(MOST_IDLE)));
-        assert_eq!(rows.skus().len(), MOST_IDLE);
+        rows.add(locks(MAX_IDLE));
+        assert!(!rows.update(&rows.skus(), locks(MAX_IDLE)));
+        assert_eq!(rows.skus().len(), MAX_IDLE);
         let last = command("SKU-1000");
-        rows.add(locks(MOST_IDLE + 1));
-        let waiting = rows.wait(&last, PATIENCE);
+        rows.add(locks(MAX_IDLE + 1));
+        let waiting = rows.wait(&last, TEST_TIMEOUT);
         tokio::pin!(waiting);
         assert!(futures_util::poll!(&mut waiting).is_pending());
-        assert!(!rows.update(&rows.skus(), locks(MOST_IDLE + 1)));
+        assert!(!rows.update(&rows.skus(), locks(MAX_IDLE + 1)));
         assert_eq!(rows.skus(), ["SKU-1000"]);
     }
 }

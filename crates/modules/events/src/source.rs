@@ -173,7 +173,7 @@ impl Source {
     ///
     /// It is at most a tenth of `max_backlog`, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
-        let most = u64::from(self.max_backlog);
+        let max_count = u64::from(self.max_backlog);
         let room = match services.jobs.job_store().depth(self.max_backlog).await {
             Ok(depths) => {
                 let waiting = |depth: &QueueDepth| match (&depth.queue, depth.priority) {
@@ -185,8 +185,10 @@ impl Source {
                     _ => 0,
                 };
                 let waiting: u64 = depths.iter().map(waiting).sum();
-                self.state().is_full = waiting >= most;
-                most.saturating_sub(waiting).min(most.div_ceil(10))
+                self.state().is_full = waiting >= max_count;
+                max_count
+                    .saturating_sub(waiting)
+                    .min(max_count.div_ceil(10))
             }
             Err(error) => {
                 self.report(&format!("cannot count the waiting jobs: {error}"));

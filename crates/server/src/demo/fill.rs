@@ -22,7 +22,7 @@ const BATCH: usize = 500;
 /// One of this number of products has views. It is prime, so that they belong to different categories.
 const VIEWED: usize = 23;
 /// Number of views of the most popular product.
-const MOST_VIEWS: usize = 200;
+const MAX_VIEWS: usize = 200;
 /// Threshold of low stock for the SKUs that have sold most of their units.
 const LOW_STOCK: i64 = 5;
 /// Number of keys in one query.
@@ -73,7 +73,7 @@ async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
             .await
             .context("cannot fill the demo catalog")?;
     }
-    stock_up(stock, &products)
+    add_stock(stock, &products)
         .await
         .context("cannot add the demo stock")?;
     let viewed: Vec<&str> = products
@@ -103,7 +103,7 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
 }
 
 /// Adds 20 to 219 units of each SKU that has no stock movement yet. Some SKUs then sell out, or sell down to low stock.
-async fn stock_up(stock: &Stock, products: &[NewProduct]) -> Result<(), StockError> {
+async fn add_stock(stock: &Stock, products: &[NewProduct]) -> Result<(), StockError> {
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = products.iter().enumerate().map(|(index, product)| {
         let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
@@ -157,9 +157,9 @@ async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
     let views = views.flat_map(|(rank, product)| {
         let view = View {
             product: product.id,
-            sees_everything: true,
+            can_read_inactive: true,
         };
-        std::iter::repeat_n(view, MOST_VIEWS / (rank + 1))
+        std::iter::repeat_n(view, MAX_VIEWS / (rank + 1))
     });
     let mut counted = stream::iter(views)
         .map(|view| catalog.count_view(view))

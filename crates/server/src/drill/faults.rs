@@ -12,7 +12,7 @@ use super::Drills;
 use super::shop::{BESTSELLERS, Sender, Shop, job, new_key};
 
 /// Number of concurrent requests of buyers or of the crawler.
-const CROWD: usize = 600;
+const CONCURRENT_SEARCHES: usize = 600;
 
 /// Creates the condition that a fault needs. It also applies to the baseline, and ends on drop.
 pub(super) fn prepare(fault: DrillFault) -> Option<StatementDelay> {
@@ -79,10 +79,10 @@ async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
 /// Sends concurrent searches with the key of a crawler, or else concurrent reservations. A rejected sender pauses.
 async fn crowd(shop: &Arc<Shop>, crawler: Option<String>) {
     let mut senders = JoinSet::new();
-    for first in 0..CROWD {
+    for first in 0..CONCURRENT_SEARCHES {
         let (shop, crawler) = (Arc::clone(shop), crawler.clone());
         senders.spawn(async move {
-            for number in (100_000_000 + first..).step_by(CROWD) {
+            for number in (100_000_000 + first..).step_by(CONCURRENT_SEARCHES) {
                 let response = match &crawler {
                     Some(key) => shop.search(Sender::Key(key), number).await,
                     None => shop.reserve_hot_product(number).await,

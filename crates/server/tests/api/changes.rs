@@ -119,7 +119,7 @@ async fn a_waiting_request_gets_the_next_change_of_its_topic(feed: Feed) {
 #[ignore = "needs PostgreSQL"]
 async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on_postgres() {
     // Three quarters of all slots.
-    const MOST: usize = 192;
+    const MAX_WAITING: usize = 192;
     let options = Options {
         // The requests wait for up to 20 seconds, so that a busy machine has time for the test.
         http: HttpConfig {
@@ -133,7 +133,7 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
     let feed = Feed::from_world(World::with(options).await).await;
     let query = format!("topic=product&after={}", feed.now().await);
     let wait = || tokio::spawn(feed.request(&query).timeout(Duration::from_mins(1)).fetch());
-    let waiting: Vec<_> = (0..MOST + 10).map(|_| wait()).collect();
+    let waiting: Vec<_> = (0..MAX_WAITING + 10).map(|_| wait()).collect();
     let refused = async || waiting.iter().filter(|it| it.is_finished()).count() == 10;
     eventually("10 requests are refused", SOON, refused).await;
     let other = feed.world.key(&[Scope::ChangesRead]).await;
@@ -152,7 +152,7 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
             problem(response, "overloaded").await;
         }
     }
-    assert_eq!(answered, MOST);
+    assert_eq!(answered, MAX_WAITING);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

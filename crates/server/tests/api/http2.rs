@@ -15,12 +15,12 @@ const WHOLE: u8 = 5;
 /// Entry of the static table: `:status: 200`.
 const OK: u8 = 0x88;
 
-pub(crate) struct Unreading {
+pub(crate) struct NonReadingClient {
     raw: Raw,
     next_stream: u32,
 }
 
-impl Unreading {
+impl NonReadingClient {
     pub(crate) async fn connect(address: SocketAddr) -> Self {
         let mut raw = Raw::connect(address).await;
         let settings = frame(SETTINGS, 0, 0, &NO_WINDOW);

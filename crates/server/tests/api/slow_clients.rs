@@ -5,7 +5,7 @@ use stanchion_testkit::{assert_contains, eventually};
 use stanchion_web::auth::Scope;
 use tokio::sync::Mutex;
 
-use crate::http2::Unreading;
+use crate::http2::NonReadingClient;
 use crate::listener::begun;
 use crate::raw::Raw;
 use crate::world::{Fetch as _, SOON, World, client, problem};
@@ -15,7 +15,7 @@ const EMPTY: &str = "/docs";
 const PROBE: &str = "GET /healthz HTTP/1.1\r\nhost: x\r\n\r\n";
 
 /// Sends PING frames until the server closes the connection.
-async fn is_closed_soon(client: Unreading) {
+async fn is_closed_soon(client: NonReadingClient) {
     let client = Mutex::new(client);
     eventually("the server closes the connection", SOON, || async {
         client.lock().await.ping().await
@@ -30,7 +30,7 @@ async fn pings_do_not_keep_a_connection_open() {
     // The client acknowledges no PING, like one that is in the middle of a header block.
     let slow = World::with_http(|http| http.header_read_timeout_ms = 500).await;
     for (world, path) in [(unread, "/openapi.json"), (idle, ""), (slow, EMPTY)] {
-        let mut client = Unreading::connect(world.address).await;
+        let mut client = NonReadingClient::connect(world.address).await;
         if !path.is_empty() {
             client.get(path, "").await;
         }
@@ -43,7 +43,7 @@ async fn memory_of_unread_responses_is_bounded() {
     let world = World::with_http(|http| http.max_unread_bytes = 1 << 20).await;
     let document = world.get("/openapi.json").fetch().await;
     let size = document.bytes().await.unwrap().len();
-    let mut client = Unreading::connect(world.address).await;
+    let mut client = NonReadingClient::connect(world.address).await;
     for _ in 0..=(1 << 20) / size {
         client.get("/openapi.json", "").await;
     }
@@ -132,7 +132,7 @@ async fn a_connection_ends_at_its_maximum_age_without_failed_requests() {
         response = first.until("ok\n").await;
     }
     assert_eq!(first.rest().await, "");
-    let mut second = Unreading::connect(world.address).await;
+    let mut second = NonReadingClient::connect(world.address).await;
     second.get(EMPTY, "").await;
     is_closed_soon(second).await;
 }
@@ -145,7 +145,7 @@ async fn a_draining_server_moves_its_clients_and_still_serves_them() {
     let second = client().http2_prior_knowledge().build().unwrap();
     let ask = || second.get(world.url("/healthz")).fetch();
     assert_eq!(ask().await.status(), StatusCode::OK);
-    let mut old = Unreading::connect(world.address).await;
+    let mut old = NonReadingClient::connect(world.address).await;
     old.get(EMPTY, "").await;
     assert!(!old.is_ok().await, "the response is a redirect");
     world.draining.begin();
@@ -169,7 +169,7 @@ async fn an_unread_export_releases_its_permit() {
     .await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
-    let mut holder = Unreading::connect(world.address).await;
+    let mut holder = NonReadingClient::connect(world.address).await;
     holder.get("/v1/products/export", &key).await;
     assert!(holder.is_ok().await);
     // Uploads have their own permits.
@@ -193,7 +193,7 @@ async fn one_key_cannot_use_all_streams() {
         world.key(&[Scope::CatalogRead]).await,
     ];
     world.product(&keys[0], "A", "active").await;
-    let mut holder = Unreading::connect(world.address).await;
+    let mut holder = NonReadingClient::connect(world.address).await;
     holder.get("/v1/products/export", &keys[0]).await;
     assert!(holder.is_ok().await);
     let export = |key: &str| world.get_as(key, "/v1/products/export").fetch();

@@ -263,7 +263,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
 }
 
 /// Sells, uploads and deletes until `end` is true.
-async fn trade(server: &Server, end: &AtomicBool) {
+async fn buy_and_edit(server: &Server, end: &AtomicBool) {
     let mut number = 1;
     while !end.load(Ordering::Relaxed) {
         number += 1;
@@ -294,7 +294,7 @@ async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
             }
             end.store(true, Ordering::Relaxed);
         };
-        tokio::join!(trade(&server, &end), back_up);
+        tokio::join!(buy_and_edit(&server, &end), back_up);
         for name in &names {
             let restored = format!("sqlite:{name}.db");
             succeed(process(directory, &restored, &["restore", name])).await;

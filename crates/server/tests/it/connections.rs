@@ -9,7 +9,7 @@ use crate::server::Server;
 use crate::site::Site;
 
 /// `database.max_connections`, three reserved connections, and three for the leases of jobs.
-const MOST: usize = 8 + 3 + 3;
+const MAX_CONNECTIONS: usize = 8 + 3 + 3;
 const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
     WHERE datname = current_database() AND pid <> pg_backend_pid()";
 
@@ -34,6 +34,6 @@ async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
         .trim()
         .parse()
         .expect("a number");
-    assert!((8..=MOST).contains(&open), "{open} connections");
+    assert!((8..=MAX_CONNECTIONS).contains(&open), "{open} connections");
     server.stop().await;
 }

@@ -230,7 +230,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     assert!((metric(&server, DATABASE_UP).await - 1.0).abs() < f64::EPSILON);
     wait_for_counted_jobs(&server).await;
 
-    postgres.kill9().await;
+    postgres.sigkill().await;
     let list = server.anonymous(Method::GET, "/v1/products");
     let response = list.fetch().await;
     assert_eq!(response.status(), 503);

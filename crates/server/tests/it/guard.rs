@@ -108,7 +108,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
 
     postgres.pause().await;
     hold("the cache of keys expires", Duration::from_secs(1)).await;
-    servers[0].running.kill9();
+    servers[0].running.sigkill();
     let complaint = fail(on_both(NO_SEARCH).arg("1h")).await;
     assert_contains(&complaint, &servers[0].base);
     assert!(is_search_off(&servers[1]).await);

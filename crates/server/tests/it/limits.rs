@@ -238,7 +238,7 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let first = Server::start(process()).await;
     let second = Server::start(process()).await;
     let key = &new_key(stanchion(site.path()), "limits:check").await;
-    redis.kill9();
+    redis.sigkill();
     let check = async |server: &Server, cost: u64| {
         let request = server.with(key, Method::POST, "/v1/limits/check");
         let request = request.json(&json!({"limit": "mails", "key": "k", "cost": cost}));
@@ -270,7 +270,7 @@ async fn anonymous_reads_fail_open_during_an_outage_of_the_database() {
     let key = new_key(process.without_args(), "limits:admin").await;
     let server = Server::start(process).await;
     assert_eq!(server.status("/v1/products").await, 200);
-    postgres.kill9().await;
+    postgres.sigkill().await;
     assert_eq!(admitted(&server, "/v1/products").await, 2, "one more burst");
     let with_key = server.with(&key, Method::GET, "/v1/limits");
     assert_eq!(status(with_key).await, 503, "a valid key is no guess");

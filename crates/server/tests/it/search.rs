@@ -36,7 +36,7 @@ async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted
     import(stanchion(path), &lines("Bocaux", 30)).await;
     let server = start(serve(path), ("bocaux", 30), Some("missing")).await;
     import(stanchion(path), &lines("Kettle", 500)).await;
-    server.running.kill9();
+    server.running.sigkill();
     server.running.wait(DEADLINE).await;
     import(stanchion(path), &lines("Kettles", 20)).await;
     start(serve(path), ("kettle", 520), None).await.stop().await;

@@ -149,7 +149,7 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
         check(&server, key, "deny", 1).await.1
     })
     .await;
-    redis.kill9();
+    redis.sigkill();
     eventually("the failure of Redis is detected", DEADLINE, || async {
         check(&server, key, "deny", 1).await.0 == 503
     })

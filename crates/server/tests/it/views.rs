@@ -36,7 +36,7 @@ async fn acknowledged_views_survive_a_kill() {
     let kill = async {
         let is_busy = || async { acknowledged.load(Ordering::SeqCst) >= VIEWS };
         eventually("the views are counted", DEADLINE, is_busy).await;
-        server.running.kill9();
+        server.running.sigkill();
     };
     tokio::join!(join_all((0..CLIENTS).map(|_| view())), kill);
 

@@ -103,7 +103,7 @@ async fn workers_end_when_their_supervisor_is_killed() {
     let site = Site::new().migrated().await;
     let (supervisor, pids) = two_workers(site.path()).await;
     assert!(pids.iter().all(|pid| is_running(*pid)));
-    supervisor.kill9();
+    supervisor.sigkill();
     eventually("both workers have ended", DEADLINE, || async {
         !pids.iter().any(|pid| is_running(*pid))
     })

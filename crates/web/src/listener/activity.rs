@@ -91,21 +91,21 @@ impl Activity {
     }
 
     /// Completes when the server has waited for the client for too long.
-    pub(super) async fn overdue(&self, patience: Timeouts) {
+    pub(super) async fn overdue(&self, timeouts: Timeouts) {
         loop {
-            let most = if self.unread.load(Ordering::Relaxed) > 0 {
-                patience.unread
+            let time_limit = if self.unread.load(Ordering::Relaxed) > 0 {
+                timeouts.unread
             } else if self.awaits_head.load(Ordering::Relaxed) {
-                patience.head
+                timeouts.head
             } else {
-                patience.idle
+                timeouts.idle
             };
-            let left = most.saturating_sub(self.waited().unwrap_or_default());
+            let left = time_limit.saturating_sub(self.waited().unwrap_or_default());
             if left.is_zero() {
                 return;
             }
             // A request head or a response can start at any time, and then has its own limit.
-            tokio::time::sleep(left.min(patience.unread).min(patience.head)).await;
+            tokio::time::sleep(left.min(timeouts.unread).min(timeouts.head)).await;
         }
     }
 

@@ -48,7 +48,7 @@ const GRACE: Duration = Duration::from_secs(1);
 /// Settings of connections.
 pub(super) struct Settings {
     protocol: Builder<TokioExecutor>,
-    patience: Timeouts,
+    timeouts: Timeouts,
     max_age: Duration,
 }
 
@@ -87,7 +87,7 @@ impl Settings {
             .max_header_list_size(u32::try_from(header_bytes).unwrap_or(u32::MAX));
         Self {
             protocol,
-            patience: Timeouts {
+            timeouts: Timeouts {
                 head: head.min(idle),
                 idle,
                 unread: config.request_timeout(),
@@ -114,15 +114,15 @@ pub(super) async fn serve(
     // Responses are written at once, so that waiting for more data would only delay them.
     let _ = stream.set_nodelay(true);
     let Some(tls) = tls else {
-        return speak(settings, (stream, peer), router, open, ending).await;
+        return serve_http(settings, (stream, peer), router, open, ending).await;
     };
-    let handshake = tokio::time::timeout(settings.patience.head, tls.accept(stream));
+    let handshake = tokio::time::timeout(settings.timeouts.head, tls.accept(stream));
     let handshake = tokio::select! {
         () = ending.stop.cancelled() => return,
         handshake = handshake => handshake,
     };
     match handshake {
-        Ok(Ok(stream)) => speak(settings, (stream, peer), router, open, ending).await,
+        Ok(Ok(stream)) => serve_http(settings, (stream, peer), router, open, ending).await,
         Ok(Err(_)) | Err(_) => counter!("stanchion_http_tls_handshakes_failed_total").increment(1),
     }
 }
@@ -148,7 +148,7 @@ async fn speak<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     tokio::select! {
         // Errors of a connection are caused by the client, or were reported in a response.
         _ = connection.as_mut() => return,
-        () = activity.overdue(settings.patience) => {
+        () = activity.overdue(settings.timeouts) => {
             counter!("stanchion_http_connections_idled_total").increment(1);
         }
         () = leave(activity, &ending.draining, max_age) => {}
@@ -158,12 +158,12 @@ async fn speak<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     // Open requests can finish.
     let overdue = async {
         tokio::time::sleep(GRACE).await;
-        let patience = Timeouts {
+        let timeouts = Timeouts {
             head: GRACE,
             idle: GRACE,
-            ..settings.patience
+            ..settings.timeouts
         };
-        activity.overdue(patience).await;
+        activity.overdue(timeouts).await;
     };
     tokio::select! {
         _ = connection => {}

@@ -31,11 +31,11 @@ pub fn check(history: &History) -> Result<(), Breach> {
 
 /// There are at most 1.2 times as many workers as the highest demand so far, rounded up.
 fn overshoot(history: &History) -> Result<(), Breach> {
-    let mut most: f64 = 1.0;
+    let mut maximum: f64 = 1.0;
     for moment in &history.moments {
-        most = most.max(moment.steady + moment.extra);
-        if f64::from(moment.wanted) > (OVERSHOOT * most).ceil() {
-            let what = format!("{} workers where {most:.1} were needed", moment.wanted);
+        maximum = maximum.max(moment.steady + moment.extra);
+        if f64::from(moment.wanted) > (OVERSHOOT * maximum).ceil() {
+            let what = format!("{} workers where {maximum:.1} were needed", moment.wanted);
             return breach(history, moment, what);
         }
     }
@@ -49,8 +49,8 @@ fn settles(history: &History) -> Result<(), Breach> {
         let Some(first) = phase.first() else { continue };
         let settled = phase.iter().filter(|one| one.at >= first.at + SETTLING);
         for moment in settled {
-            let most = ((OVERSHOOT * moment.steady).ceil() + 1.0).max(moment.busy.ceil());
-            if f64::from(moment.wanted) > most && moment.extra < 1.0 {
+            let maximum = ((OVERSHOOT * moment.steady).ceil() + 1.0).max(moment.busy.ceil());
+            if f64::from(moment.wanted) > maximum && moment.extra < 1.0 {
                 let (wanted, steady) = (moment.wanted, moment.steady);
                 let what = format!("still {wanted} workers where {steady:.1} are needed");
                 return breach(history, moment, what);
@@ -91,8 +91,8 @@ fn interrupts(history: &History) -> Result<(), Breach> {
 /// Between two changes of the load, the number of workers changes its direction at most [`TURNS`] times.
 fn oscillation(history: &History) -> Result<(), Breach> {
     for phase in phases(history) {
-        for (swing, most) in [(2, TURNS), (1, SMALL_TURNS)] {
-            if let Some(moment) = turns(phase, swing).nth(most) {
+        for (swing, maximum) in [(2, TURNS), (1, SMALL_TURNS)] {
+            if let Some(moment) = turns(phase, swing).nth(maximum) {
                 let what = "the number of workers oscillates".to_owned();
                 return breach(history, moment, what);
             }

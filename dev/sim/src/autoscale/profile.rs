@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Course of the arrivals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,12 +39,12 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    pub(super) fn new(profile: Profile, dice: &Dice) -> Self {
-        let low_per_s = dice.between(10, 100) as f64 / 10.0;
-        let times = dice.between(20, 60) as f64 / 10.0;
+    pub(super) fn new(profile: Profile, random: &Random) -> Self {
+        let low_per_s = random.between(10, 100) as f64 / 10.0;
+        let times = random.between(20, 60) as f64 / 10.0;
         let (low_per_s, burst) = match profile {
-            Profile::Long => (0.0, dice.between(60, 90)),
-            _ => (low_per_s, dice.between(600, 3000)),
+            Profile::Long => (0.0, random.between(60, 90)),
+            _ => (low_per_s, random.between(600, 3000)),
         };
         Self {
             profile,

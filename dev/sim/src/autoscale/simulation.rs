@@ -7,7 +7,7 @@ use super::history::{History, Moment};
 use super::profile::{Arrivals, END, Profile};
 use super::workers::{RunTime, Workers};
 use super::wrong::Wrong;
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Seventeen minutes of an autoscaler with its workers.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,7 @@ const TICKS_PER_MEASUREMENT: u32 = 10;
 
 /// State of a running simulation.
 struct Run {
-    dice: Dice,
+    random: Random,
     arrivals: Arrivals,
     run_time: RunTime,
     rules: Rules,
@@ -67,15 +67,15 @@ impl Simulation {
 
 impl Run {
     fn new(seed: u64, profile: Profile, wrong: Option<Wrong>) -> Self {
-        let dice = Dice::new(seed);
+        let random = Random::new(seed);
         let (slots, mean) = match profile {
-            Profile::Long => (1, dice.millis(300_000, 600_000)),
-            _ => (dice.between(1, 4), dice.millis(100, 2000)),
+            Profile::Long => (1, random.millis(300_000, 600_000)),
+            _ => (random.between(1, 4), random.millis(100, 2000)),
         };
         let slots = u32::try_from(slots).unwrap_or(1);
         let run_time = RunTime {
             mean,
-            varies: dice.permille(500),
+            varies: random.permille(500),
         };
         let mut rules = Rules {
             max: 1000,
@@ -87,10 +87,10 @@ impl Run {
             rules.assumed_service = mean;
         }
         Self {
-            arrivals: Arrivals::new(profile, &dice),
-            workers: Workers::new(dice.clone(), slots, run_time),
+            arrivals: Arrivals::new(profile, &random),
+            workers: Workers::new(random.clone(), slots, run_time),
             rules: wrong.map_or(rules, |wrong| wrong.rules(rules)),
-            dice,
+            random,
             run_time,
             wrong,
         }
@@ -101,7 +101,7 @@ impl Run {
         let mut left = self.arrivals.per_s(now) * TICK.as_secs_f64();
         let mut jobs = self.arrivals.burst(now);
         loop {
-            let chance = self.dice.between(1, 1_000_000) as f64 / 1e6;
+            let chance = self.random.between(1, 1_000_000) as f64 / 1e6;
             left += chance.ln();
             if left <= 0.0 {
                 break;

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use stanchion_jobs::load::Load;
 
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Lease of the jobs: those of a dead worker wait again after it.
 const LEASE: Duration = Duration::from_secs(10);
@@ -12,7 +12,7 @@ const GRACE: Duration = Duration::from_secs(20);
 /// Workers and their queue.
 #[derive(Debug)]
 pub(super) struct Workers {
-    dice: Dice,
+    random: Random,
     slots: usize,
     run_time: RunTime,
     workers: Vec<Worker>,
@@ -40,8 +40,8 @@ struct Worker {
 }
 
 impl RunTime {
-    fn draw(self, dice: &Dice) -> Duration {
-        let chance = dice.between(1, 1_000_000) as f64 / 1e6;
+    fn draw(self, random: &Random) -> Duration {
+        let chance = random.between(1, 1_000_000) as f64 / 1e6;
         let times = if self.varies {
             -chance.ln()
         } else {
@@ -52,9 +52,9 @@ impl RunTime {
 }
 
 impl Workers {
-    pub(super) fn new(dice: Dice, slots: u32, run_time: RunTime) -> Self {
+    pub(super) fn new(random: Random, slots: u32, run_time: RunTime) -> Self {
         Self {
-            dice,
+            random,
             slots: slots as usize,
             run_time,
             workers: Vec::new(),
@@ -82,7 +82,7 @@ impl Workers {
     pub(super) fn scale(&mut self, to: u32, now: Duration) -> u64 {
         let to = to as usize;
         while self.wanted() < to {
-            let delay = self.dice.millis(1000, 6000);
+            let delay = self.random.millis(1000, 6000);
             self.workers.push(Worker {
                 ready_at: now + delay,
                 ends_at: None,
@@ -128,7 +128,7 @@ impl Workers {
             let up = worker.ready_at <= now && worker.ends_at.is_none();
             while up && self.waiting > 0 && worker.jobs.len() < self.slots {
                 self.waiting -= 1;
-                let takes = self.run_time.draw(&self.dice);
+                let takes = self.run_time.draw(&self.random);
                 worker.jobs.push((now, now + takes));
             }
         }

@@ -8,10 +8,10 @@ use super::failover;
 use super::history::{Outcome, Part, Purpose};
 use super::server::Servers;
 use super::setup::Setup;
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Largest number of consecutive calls.
-const MOST_CALLS: usize = 24;
+const MAX_CALLS: usize = 24;
 
 /// Demand from a moment on.
 #[derive(Clone, Copy, Debug)]
@@ -31,18 +31,18 @@ pub(super) struct Demand {
 impl Demand {
     /// Repeats three phases: a low demand, so that servers get leases; no demand, until buckets are full and leases are about to
     /// expire; and a high demand.
-    pub(super) fn of(dice: &Dice, lifetime: Duration, now: Duration) -> Self {
-        let until = now + dice.millis(2500, 5000);
+    pub(super) fn of(random: &Random, lifetime: Duration, now: Duration) -> Self {
+        let until = now + random.millis(2500, 5000);
         let mut since = now;
         let mut phases = Vec::new();
         while since < until {
-            let some = *dice.pick(&[40, 70, 100]);
-            let idle = lifetime * u32::try_from(dice.between(40, 125)).unwrap_or(100) / 100;
+            let some = *random.pick(&[40, 70, 100]);
+            let idle = lifetime * u32::try_from(random.between(40, 125)).unwrap_or(100) / 100;
             let lengths = [
-                (some, dice.millis(100, 500)),
-                (0, *dice.pick(&[idle, idle, Duration::ZERO])),
-                (400, dice.millis(5, 150)),
-                (0, *dice.pick(&[Duration::ZERO, dice.millis(0, 600)])),
+                (some, random.millis(100, 500)),
+                (0, *random.pick(&[idle, idle, Duration::ZERO])),
+                (400, random.millis(5, 150)),
+                (0, *random.pick(&[Duration::ZERO, random.millis(0, 600)])),
             ];
             for (percent, length) in lengths {
                 phases.push(Phase { since, percent });
@@ -68,7 +68,7 @@ impl Demand {
 /// Runs the clients of a server. All servers start a phase at the same time.
 pub(super) async fn working(servers: Arc<Servers>, number: usize, demand: Arc<Demand>) {
     let world = Arc::clone(&servers.world);
-    let (dice, pace) = (&world.dice, world.setup.pace);
+    let (random, pace) = (&world.random, world.setup.pace);
     let pace_ms = u64::try_from(pace.as_millis()).unwrap_or(1);
     loop {
         let now = world.time.elapsed();
@@ -78,7 +78,7 @@ pub(super) async fn working(servers: Arc<Servers>, number: usize, demand: Arc<De
         let percent = demand.percent(now);
         let next = demand.next(now);
         if percent == 0 {
-            let pause = dice.millis(30, 150).min(next);
+            let pause = random.millis(30, 150).min(next);
             world.time.pass(pause.max(Duration::from_millis(1))).await;
             if pause < next {
                 let parts = vec![Part { bucket: 2, cost: 1 }];
@@ -88,15 +88,15 @@ pub(super) async fn working(servers: Arc<Servers>, number: usize, demand: Arc<De
         }
         let everything = percent > 100;
         let mut left = share(&world.setup, percent);
-        for _ in 0..MOST_CALLS {
-            let parts = choose(&world.setup, dice, left);
+        for _ in 0..MAX_CALLS {
+            let parts = choose(&world.setup, random, left);
             left = left.saturating_sub(parts[0].cost);
             let outcome = servers.call(number, Purpose::Work, parts).await;
             if outcome == Outcome::Denied || (left == 0 && !everything) {
                 break;
             }
         }
-        let pause = dice.millis(1, 2 * pace_ms).min(next);
+        let pause = random.millis(1, 2 * pace_ms).min(next);
         world.time.pass(pause.max(Duration::from_millis(1))).await;
     }
 }
@@ -109,20 +109,20 @@ fn share(setup: &Setup, percent: u64) -> u64 {
 }
 
 /// Chooses the tokens of a call. Most calls need a part of a lease from one bucket.
-fn choose(setup: &Setup, dice: &Dice, left: u64) -> Vec<Part> {
+fn choose(setup: &Setup, random: &Random, left: u64) -> Vec<Part> {
     let part = |bucket| {
         let burst = setup.limit(bucket).burst();
-        let fraction = burst / (*dice.pick(&[4, 12, 12, 40]) * setup.servers as u64);
-        let most = if left == 0 {
+        let fraction = burst / (*random.pick(&[4, 12, 12, 40]) * setup.servers as u64);
+        let maximum = if left == 0 {
             fraction
         } else {
             fraction.min(left)
         };
-        let most = most.clamp(1, burst);
-        let cost = dice.between(most.div_ceil(2), most);
+        let maximum = maximum.clamp(1, burst);
+        let cost = random.between(maximum.div_ceil(2), maximum);
         Part { bucket, cost }
     };
-    match dice.between(0, 29) {
+    match random.between(0, 29) {
         0 => vec![part(0), part(2)],
         1 => vec![part(0), part(1)],
         2..=5 => vec![part(2)],
@@ -132,7 +132,7 @@ fn choose(setup: &Setup, dice: &Dice, left: u64) -> Vec<Part> {
 }
 
 /// Returns ending leases regularly. Only some servers do this.
-pub(super) async fn tending(servers: Arc<Servers>, number: usize, done: Arc<AtomicBool>) {
+pub(super) async fn maintenance_loop(servers: Arc<Servers>, number: usize, done: Arc<AtomicBool>) {
     let quarter = servers.world.setup.terms.lifetime / 4;
     while !done.load(Ordering::SeqCst) {
         servers.world.time.pass(quarter).await;
@@ -143,10 +143,10 @@ pub(super) async fn tending(servers: Arc<Servers>, number: usize, done: Arc<Atom
 /// Suspends servers.
 pub(super) async fn pausing(servers: Arc<Servers>, done: Arc<AtomicBool>) {
     let world = Arc::clone(&servers.world);
-    let dice = &world.dice;
+    let random = &world.random;
     while !done.load(Ordering::SeqCst) {
-        world.time.pass(dice.millis(20, 500)).await;
-        let number = dice.index(world.setup.servers);
+        world.time.pass(random.millis(20, 500)).await;
+        let number = random.index(world.setup.servers);
         servers.pause(number, failover::pause(&world)).await;
     }
 }
@@ -154,15 +154,15 @@ pub(super) async fn pausing(servers: Arc<Servers>, done: Arc<AtomicBool>) {
 /// Crashes or stops servers, and starts new ones.
 pub(super) async fn crashing(servers: Arc<Servers>, done: Arc<AtomicBool>) {
     let world = Arc::clone(&servers.world);
-    let dice = &world.dice;
+    let random = &world.random;
     while !done.load(Ordering::SeqCst) {
-        world.time.pass(dice.millis(100, 1500)).await;
-        let number = dice.index(world.setup.servers);
-        if dice.permille(400) {
+        world.time.pass(random.millis(100, 1500)).await;
+        let number = random.index(world.setup.servers);
+        if random.permille(400) {
             servers.give_back(number, true).await;
         }
         servers.crash(number);
-        world.time.pass(dice.millis(0, 200)).await;
+        world.time.pass(random.millis(0, 200)).await;
         servers.start(number);
     }
 }

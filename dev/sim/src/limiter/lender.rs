@@ -54,7 +54,7 @@ impl SimLender {
     async fn call(&self, operation: &Operation) -> Result<Response, LimiterError> {
         let within = self.world.setup.reply_within;
         self.world.time.catch_up();
-        if self.world.dice.permille(LOOKS) {
+        if self.world.random.permille(LOOKS) {
             self.look();
         }
         let until = self.clock.monotonic().saturating_add(within);
@@ -69,7 +69,7 @@ impl SimLender {
             Ok(Ok(Err(refusal))) => format!("{refusal:?}"),
             _ => "no response in time".to_owned(),
         };
-        if self.world.dice.permille(LOOKS_AGAIN) {
+        if self.world.random.permille(LOOKS_AGAIN) {
             self.look();
         }
         Err(LimiterError::Unavailable(said))

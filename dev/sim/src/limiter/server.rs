@@ -54,10 +54,10 @@ impl Servers {
             terms: world.setup.terms.clone(),
             keys: 100,
             shards: 1,
-            renewals: *world.dice.pick(&[1, 64]),
+            renewals: *world.random.pick(&[1, 64]),
         };
-        let ids = Ids::new(clock.clone(), world.dice.fork());
-        let is_leased = world.dice.permille(850);
+        let ids = Ids::new(clock.clone(), world.random.fork());
+        let is_leased = world.random.permille(850);
         let leased = is_leased.then(|| {
             Leased::new(Arc::clone(&lender) as _, config, clock, ids)
                 .expect("a configuration within its bounds")

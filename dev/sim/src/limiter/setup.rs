@@ -8,7 +8,7 @@ use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 use super::Store;
 use super::history::Part;
 use super::wrong::Wrong;
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Ticks after which an old primary has noticed its missing replica: one tick of maximum lag, and up to two until its next check.
 const FOUND_MISSING: u32 = 3;
@@ -36,31 +36,31 @@ pub(super) struct Setup {
 pub(super) const BUCKETS: [(usize, &str); 3] = [(0, "a"), (0, "b"), (1, "a")];
 
 impl Setup {
-    pub(super) fn of(dice: &Dice, store: Store, wrong: Option<Wrong>) -> Self {
-        let servers = NonZeroU16::new(*dice.pick(&[1, 2, 2, 3, 3, 4, 5, 8])).expect("not zero");
+    pub(super) fn of(random: &Random, store: Store, wrong: Option<Wrong>) -> Self {
+        let servers = NonZeroU16::new(*random.pick(&[1, 2, 2, 3, 3, 4, 5, 8])).expect("not zero");
         let count = u64::from(servers.get());
-        let lifetime = Duration::from_millis(*dice.pick(&[200, 500, 1000]));
+        let lifetime = Duration::from_millis(*random.pick(&[200, 500, 1000]));
         let terms = Terms {
             servers: ServerCount::new(servers),
-            horizon: lifetime / *dice.pick(&[2, 4]),
+            horizon: lifetime / *random.pick(&[2, 4]),
             lifetime,
-            pause: dice.millis(5, 50),
+            pause: random.millis(5, 50),
         };
-        let burst = 200 * count + dice.between(0, 200 * count);
-        let in_a_life = burst * *dice.pick(&[1, 2, 4, 8, 16]) / 4;
+        let burst = 200 * count + random.between(0, 200 * count);
+        let in_a_life = burst * *random.pick(&[1, 2, 4, 8, 16]) / 4;
         let rate = in_a_life * 1000 / u64::try_from(lifetime.as_millis()).unwrap_or(1);
-        let small = dice.between(10, 40);
+        let small = random.between(10, 40);
         let limit = |name, rate, burst| {
             Limit::new(name, Rate::per_second(rate), burst).expect("a limit within its bounds")
         };
         Self {
             servers: usize::from(servers.get()),
             terms,
-            reply_within: dice.millis(50, 200),
-            clock_error: Duration::from_millis(*dice.pick(&[0, 20, 100])),
+            reply_within: random.millis(50, 200),
+            clock_error: Duration::from_millis(*random.pick(&[0, 20, 100])),
             tick: Duration::from_millis(100),
-            longest_lag: dice.millis(1, 200),
-            pace: dice.millis(25, 50),
+            longest_lag: random.millis(1, 200),
+            pace: random.millis(25, 50),
             limits: [
                 limit("leased", rate, burst),
                 limit("central", small.div_ceil(4), small),

@@ -5,14 +5,14 @@ use std::time::Duration;
 use stanchion_limiter::{Limit, LimitHistory, Rate};
 use tokio::task::JoinSet;
 
-use super::client::{Demand, crashing, pausing, tending, working};
+use super::client::{Demand, crashing, maintenance_loop, pausing, working};
 use super::failover::{failing_over, stepping};
 use super::history::{Event, History, Outcome, Part, Purpose};
 use super::server::Servers;
 use super::setup::{BUCKETS, Setup};
 use super::world::World;
 use super::wrong::Wrong;
-use crate::dice::Dice;
+use crate::random::Random;
 use crate::time::on_paused_time;
 
 /// Time after which all delayed messages have arrived.
@@ -54,10 +54,10 @@ impl Simulation {
     }
 
     async fn play(self) -> History {
-        let dice = Dice::new(self.seed);
-        let setup = Setup::of(&dice, self.store, self.wrong);
-        let world = Arc::new(World::new(dice, setup));
-        let is_calm = world.weather.is_calm();
+        let random = Random::new(self.seed);
+        let setup = Setup::of(&random, self.store, self.wrong);
+        let world = Arc::new(World::new(random, setup));
+        let is_calm = world.fault_rates.is_calm();
         let servers = Arc::new(Servers::new(Arc::clone(&world)));
         // The first call starts an epoch. All buckets are full before the clients start.
         check_all(&servers, Purpose::Work).await;
@@ -84,27 +84,31 @@ async fn busy(servers: &Arc<Servers>) {
     let world = &servers.world;
     let done = Arc::new(AtomicBool::new(false));
     let mut upkeep = JoinSet::new();
-    if world.weather.failovers {
+    if world.fault_rates.failovers {
         upkeep.spawn(failing_over(Arc::clone(world), Arc::clone(&done)));
     }
-    if world.weather.steps {
+    if world.fault_rates.steps {
         upkeep.spawn(stepping(Arc::clone(world), Arc::clone(&done)));
     }
-    if world.weather.pauses {
+    if world.fault_rates.pauses {
         upkeep.spawn(pausing(Arc::clone(servers), Arc::clone(&done)));
     }
-    if world.weather.crashes {
+    if world.fault_rates.crashes {
         upkeep.spawn(crashing(Arc::clone(servers), Arc::clone(&done)));
     }
     let demand = Arc::new(Demand::of(
-        &world.dice,
+        &world.random,
         world.setup.terms.lifetime,
         world.time.elapsed(),
     ));
     let mut clients = JoinSet::new();
     for number in 0..world.setup.servers {
-        if world.dice.permille(300) {
-            upkeep.spawn(tending(Arc::clone(servers), number, Arc::clone(&done)));
+        if world.random.permille(300) {
+            upkeep.spawn(maintenance_loop(
+                Arc::clone(servers),
+                number,
+                Arc::clone(&done),
+            ));
         }
         let work = working(Arc::clone(servers), number, Arc::clone(&demand));
         clients.spawn(work);
@@ -118,7 +122,7 @@ async fn busy(servers: &Arc<Servers>) {
 async fn quiet(servers: &Servers) {
     let world = &servers.world;
     let recovery = world.setup.recovery();
-    world.weather.calm_down();
+    world.fault_rates.calm_down();
     world.time.pass(ARRIVED).await;
     // Servers look up the primary again. The first call may start an epoch.
     (0..world.setup.servers).for_each(|server| servers.look(server));
@@ -130,7 +134,7 @@ async fn quiet(servers: &Servers) {
     for bucket in 0..BUCKETS.len() {
         let cost = world.setup.limit(bucket).burst();
         let parts = vec![Part { bucket, cost }];
-        let server = world.dice.index(world.setup.servers);
+        let server = world.random.index(world.setup.servers);
         servers.call(server, Purpose::Whole, parts).await;
     }
 }
@@ -181,9 +185,9 @@ async fn demand(servers: &Arc<Servers>) {
 
 /// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the rule that the oracle checks.
 async fn changes(servers: &Servers) {
-    let (world, dice) = (&servers.world, &servers.world.dice);
-    let bucket = dice.index(BUCKETS.len());
-    let (first, server) = (world.setup.limit(bucket), dice.index(world.setup.servers));
+    let (world, random) = (&servers.world, &servers.world.random);
+    let bucket = random.index(BUCKETS.len());
+    let (first, server) = (world.setup.limit(bucket), random.index(world.setup.servers));
     let elected = world.pair().elected();
     let clock = world.pair().clock(elected).0;
     let ahead = world.setup.clock_error;
@@ -193,12 +197,12 @@ async fn changes(servers: &Servers) {
         world.time.pass(2 * ahead).await;
         let at = clock.now().saturating_add(ahead);
         let rate = Rate::new(first.rate().tokens(), Duration::from_secs(seconds));
-        let burst = first.burst() / dice.between(1, 2);
+        let burst = first.burst() / random.between(1, 2);
         let limit = Limit::new(first.name().as_str(), rate, burst).expect("a lower limit");
         history = history.changed(at, limit.shape()).unwrap_or(history);
-        let limit = limit.with_history(dice.permille(800).then(|| history.clone()));
+        let limit = limit.with_history(random.permille(800).then(|| history.clone()));
         for _ in 0..12 {
-            let cost = dice.between(1, burst / *dice.pick(&[1, 5, 5]));
+            let cost = random.between(1, burst / *random.pick(&[1, 5, 5]));
             let call = |purpose| {
                 servers.call_with(Some(&limit), server, purpose, vec![Part { bucket, cost }])
             };

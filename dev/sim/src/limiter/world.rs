@@ -4,12 +4,12 @@ use stanchion_kernel::Clock;
 use stanchion_limiter::operation::{Operation, Response};
 use tokio::sync::oneshot;
 
+use super::fault_rates::FaultRates;
 use super::history::Event;
 use super::pair::{Pair, Refusal, Which};
 use super::setup::Setup;
-use super::weather::Weather;
-use crate::dice::Dice;
 use crate::lock;
+use crate::random::Random;
 use crate::recorder::Recorder;
 use crate::time::{ClockId, TRUE_SPEED, Time};
 
@@ -17,9 +17,9 @@ use crate::time::{ClockId, TRUE_SPEED, Time};
 #[derive(Debug)]
 pub(super) struct World {
     pub(super) time: Time,
-    pub(super) dice: Dice,
+    pub(super) random: Random,
     pub(super) recorder: Recorder<Event>,
-    pub(super) weather: Weather,
+    pub(super) fault_rates: FaultRates,
     pub(super) setup: Setup,
     /// Speed of the fastest clock of a node, at least that of true time.
     pub(super) fastest: u64,
@@ -35,19 +35,19 @@ pub(super) type Reply = Result<Response, Refusal>;
 type Mailbox = Arc<Mutex<Option<oneshot::Sender<Reply>>>>;
 
 impl World {
-    pub(super) fn new(dice: Dice, setup: Setup) -> Self {
+    pub(super) fn new(random: Random, setup: Setup) -> Self {
         let time = Time::begin();
-        let speeds = [speed(&dice), speed(&dice)];
-        let clocks = speeds.map(|speed| any_clock(&time, &dice, speed));
+        let speeds = [speed(&random), speed(&random)];
+        let clocks = speeds.map(|speed| any_clock(&time, &random, speed));
         let pair = Pair::new(&setup, clocks);
         Self {
-            weather: Weather::of(&dice),
+            fault_rates: FaultRates::of(&random),
             recorder: Recorder::new(),
             fastest: speeds.into_iter().fold(TRUE_SPEED, u64::max),
             pair: Mutex::new(pair),
             reach: Mutex::new(vec![[true; 2]; setup.servers]),
             time,
-            dice,
+            random,
             setup,
         }
     }
@@ -58,15 +58,15 @@ impl World {
 
     /// Clock for a new server.
     pub(super) fn servers_clock(&self) -> Clock {
-        any_clock(&self.time, &self.dice, speed(&self.dice)).0
+        any_clock(&self.time, &self.random, speed(&self.random)).0
     }
 
     pub(super) fn fault(&self, what: &'static str) {
         self.recorder.record(Event::Fault(what));
     }
 
-    pub(super) fn strikes(&self, permille: u64, what: &'static str) -> bool {
-        let strikes = self.weather.strikes(&self.dice, permille);
+    pub(super) fn happens(&self, permille: u64, what: &'static str) -> bool {
+        let strikes = self.fault_rates.happens(&self.random, permille);
         if strikes {
             self.fault(what);
         }
@@ -91,7 +91,7 @@ impl World {
     ) -> oneshot::Receiver<Reply> {
         let (response, answered) = oneshot::channel();
         let mailbox: Mailbox = Arc::new(Mutex::new(Some(response)));
-        let copies = 1 + usize::from(self.strikes(self.weather.twice, "twice"));
+        let copies = 1 + usize::from(self.happens(self.fault_rates.twice, "twice"));
         for _ in 0..copies {
             let (world, operation) = (Arc::clone(self), operation.clone());
             let mailbox = Arc::clone(&mailbox);
@@ -105,18 +105,20 @@ impl World {
         if !self.reaches(server, node) {
             return;
         }
-        self.travel().await;
-        if !self.reaches(server, node) || self.strikes(self.weather.lost_request, "lost request") {
+        self.network_delay().await;
+        if !self.reaches(server, node)
+            || self.happens(self.fault_rates.lost_request, "lost request")
+        {
             return;
         }
-        let lag = self.dice.up_to(self.setup.longest_lag);
+        let lag = self.random.up_to(self.setup.longest_lag);
         let response = self
             .pair()
             .respond(node, operation, self.time.elapsed(), lag);
-        if self.strikes(self.weather.lost_response, "lost response") {
+        if self.happens(self.fault_rates.lost_response, "lost response") {
             return;
         }
-        self.travel().await;
+        self.network_delay().await;
         if !self.reaches(server, node) {
             return;
         }
@@ -127,25 +129,25 @@ impl World {
     }
 
     /// Delay of a message.
-    async fn travel(&self) {
-        let delay = if self.strikes(self.weather.slow, "slow") {
-            self.dice.millis(10, 300)
+    async fn network_delay(&self) {
+        let delay = if self.happens(self.fault_rates.slow, "slow") {
+            self.random.millis(10, 300)
         } else {
-            self.dice.millis(0, 3)
+            self.random.millis(0, 3)
         };
         self.time.pass(delay).await;
     }
 }
 
 /// Speed of a clock: exact, or up to 1 % too fast or too slow.
-fn speed(dice: &Dice) -> u64 {
-    let most = TRUE_SPEED / 100;
-    let any = TRUE_SPEED - most + dice.between(0, 2 * most);
-    *dice.pick(&[TRUE_SPEED, any, TRUE_SPEED - most, TRUE_SPEED + most])
+fn speed(random: &Random) -> u64 {
+    let maximum = TRUE_SPEED / 100;
+    let any = TRUE_SPEED - maximum + random.between(0, 2 * maximum);
+    *random.pick(&[TRUE_SPEED, any, TRUE_SPEED - maximum, TRUE_SPEED + maximum])
 }
 
 /// A clock with a small random offset.
-fn any_clock(time: &Time, dice: &Dice, speed: u64) -> (Clock, ClockId) {
-    let ahead_us = i64::try_from(dice.between(0, 10_000)).unwrap_or_default();
+fn any_clock(time: &Time, random: &Random, speed: u64) -> (Clock, ClockId) {
+    let ahead_us = i64::try_from(random.between(0, 10_000)).unwrap_or_default();
     time.clock_at(ahead_us, speed)
 }

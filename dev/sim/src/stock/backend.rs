@@ -42,19 +42,19 @@ impl SimStore {
     }
 
     /// The travel time of a message.
-    async fn travel(&self) {
-        let dice = &self.database.dice;
-        let slow = self.faults.happens(dice, self.faults.slow);
+    async fn network_delay(&self) {
+        let random = &self.database.random;
+        let slow = self.faults.happens(random, self.faults.slow);
         let delay = if slow {
-            dice.millis(20, 600)
+            random.millis(20, 600)
         } else {
-            dice.millis(0, 4)
+            random.millis(0, 4)
         };
         self.database.time.pass(delay).await;
     }
 
     fn fault(&self, permille: u64, what: &'static str) -> bool {
-        let happens = self.faults.happens(&self.database.dice, permille);
+        let happens = self.faults.happens(&self.database.random, permille);
         if happens {
             self.database.record_fault(self.server, what);
         }
@@ -63,7 +63,7 @@ impl SimStore {
 
     /// A request to the database, which may fail.
     async fn arrive(&self) -> Result<(), StoreError> {
-        self.travel().await;
+        self.network_delay().await;
         if self.fault(self.faults.unreachable, "unreachable") {
             return Err(StoreError::Unavailable("a fault".to_owned()));
         }
@@ -77,7 +77,7 @@ impl SimStore {
     async fn query<T>(&self, statement: impl FnOnce(&Database) -> T) -> Result<T, StoreError> {
         self.alive(self.arrive()).await?;
         let result = statement(&self.database);
-        self.alive(self.travel()).await;
+        self.alive(self.network_delay()).await;
         Ok(result)
     }
 
@@ -135,7 +135,7 @@ impl SimStore {
         } else if let Some(task) = tokio::task::try_id() {
             lock(&self.undecided).insert(task, decisions);
         }
-        self.travel().await;
+        self.network_delay().await;
         Ok(view)
     }
 
@@ -147,7 +147,7 @@ impl SimStore {
         let skus: Vec<String> = plan.rows.iter().map(|(_, row)| row.sku.clone()).collect();
         self.database.lock_rows(&mut held, &skus, None).await?;
         self.database.prepare(&mut held, &plan).await?;
-        self.travel().await;
+        self.network_delay().await;
         let decisions = decisions.unwrap_or_default();
         self.commit(plan, held, decisions).await
     }
@@ -161,12 +161,12 @@ impl SimStore {
         if plan.is_empty() {
             self.record(decisions);
         } else {
-            self.travel().await;
+            self.network_delay().await;
             self.database.prepare(&mut held, &plan).await?;
-            self.travel().await;
+            self.network_delay().await;
             self.commit(plan, held, decisions).await?;
         }
-        self.travel().await;
+        self.network_delay().await;
         Ok(outcomes)
     }
 
@@ -185,14 +185,14 @@ impl SimStore {
         }
         let late = self.fault(self.faults.late_commit, "late commit");
         let hasty = self.database.is(Wrong::RespondsBeforeCommit);
-        let dice = &self.database.dice;
-        if hasty && dice.permille(100) {
+        let random = &self.database.random;
+        if hasty && random.permille(100) {
             return Ok(());
         }
         let delay = if late {
-            dice.millis(5, 300)
+            random.millis(5, 300)
         } else {
-            dice.millis(0, 4)
+            random.millis(0, 4)
         };
         let database = Arc::clone(&self.database);
         let commit = tokio::spawn(async move {
@@ -212,7 +212,7 @@ impl SimStore {
     async fn respond<T>(&self, work: tokio::task::JoinHandle<T>) -> Result<T, StoreError> {
         let done = work.await.map_err(|_| lost())?;
         self.database.time.catch_up();
-        self.travel().await;
+        self.network_delay().await;
         if self.fault(self.faults.lost_response, "lost response") {
             return Err(lost());
         }
@@ -228,9 +228,9 @@ impl SimStore {
             return Err(StoreError::Conflict("a fault".to_owned()));
         }
         let late = self.fault(self.faults.late_commit, "late statement");
-        let dice = &self.database.dice;
+        let random = &self.database.random;
         let delay = if late {
-            dice.millis(5, 300)
+            random.millis(5, 300)
         } else {
             Duration::ZERO
         };
@@ -258,7 +258,7 @@ impl SimStore {
             rows: rows.clone(),
         });
         drop(held);
-        self.travel().await;
+        self.network_delay().await;
         Ok(rows)
     }
 }

@@ -15,7 +15,7 @@ use crate::stock::workload::{NO_SKU, Workload};
 const TRIES: u32 = 6;
 
 /// Longer than any response time of a server without faults.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Client {
@@ -26,19 +26,21 @@ pub(crate) struct Client {
 impl Client {
     /// Makes a number of requests, one after another. Between them it switches the counting of SKUs on and off.
     pub(crate) async fn run(self, requests: u64) {
-        let dice = self.servers.dice().clone();
+        let random = self.servers.random().clone();
         for _ in 0..requests {
-            let pause = if dice.permille(500) {
-                dice.millis(0, 3)
+            let pause = if random.permille(500) {
+                random.millis(0, 3)
             } else {
-                dice.millis(0, 60)
+                random.millis(0, 60)
             };
             self.servers.database.time.pass(pause).await;
-            if dice.permille(200) {
-                let sku = dice.pick(&[self.workload.sku(), NO_SKU.to_owned()]).clone();
-                self.servers.database.switch(sku, dice.permille(550));
+            if random.permille(200) {
+                let sku = random
+                    .pick(&[self.workload.sku(), NO_SKU.to_owned()])
+                    .clone();
+                self.servers.database.switch(sku, random.permille(550));
             }
-            if dice.permille(150) {
+            if random.permille(150) {
                 self.race().await;
             } else {
                 self.perform(self.workload.next()).await;
@@ -51,53 +53,53 @@ impl Client {
         let Response::Reservation(made) = self.once(&self.workload.brief()).await else {
             return;
         };
-        let [first, second] = self.workload.rivals(made.id);
+        let [first, second] = self.workload.competing_requests(made.id);
         let sweep = async {
-            let pause = self.servers.dice().millis(0, 20);
+            let pause = self.servers.random().millis(0, 20);
             self.servers.database.time.pass(pause).await;
             self.servers.sweep(0, 10).await
         };
         let _swept = tokio::join!(biased; self.perform(first), self.perform(second), sweep);
     }
 
-    /// Makes a request with the strategy of the service, once and with patience.
+    /// Makes a request with the strategy of the service, once and with a long timeout.
     pub(crate) async fn wait_for(&self, request: &Request) {
         let servers = &self.servers;
-        let server = servers.dice().index(servers.count());
-        let call = servers.call(server, request, Strategy::Batched, PATIENCE);
+        let server = servers.random().index(servers.count());
+        let call = servers.call(server, request, Strategy::Batched, TEST_TIMEOUT);
         self.workload.remember(&call.await);
     }
 
     /// Makes a request, with retries and duplicates.
     pub(crate) async fn perform(&self, request: Request) {
-        let dice = self.servers.dice();
+        let random = self.servers.random();
         let keyed = request.key.is_some();
-        let twin = (keyed && dice.permille(120)).then(|| {
+        let twin = (keyed && random.permille(120)).then(|| {
             let (client, request) = (self.clone(), request.clone());
-            tokio::spawn(async move { client.insist(&request).await })
+            tokio::spawn(async move { client.retry_until_done(&request).await })
         });
-        self.insist(&request).await;
+        self.retry_until_done(&request).await;
         if let Some(twin) = twin {
             twin.await.expect("the twin of a request");
         }
-        if keyed && dice.permille(150) {
+        if keyed && random.permille(150) {
             // Some retries come after the key may have expired.
-            let pause = if dice.permille(60) {
-                dice.millis(7_500, 9_000)
+            let pause = if random.permille(60) {
+                random.millis(7_500, 9_000)
             } else {
-                dice.millis(0, 30)
+                random.millis(0, 30)
             };
             self.servers.database.time.pass(pause).await;
-            self.insist(&request).await;
+            self.retry_until_done(&request).await;
         }
-        if keyed && dice.permille(100) {
+        if keyed && random.permille(100) {
             let other = self.workload.under_the_same_key(&request);
-            self.insist(&other).await;
+            self.retry_until_done(&other).await;
         }
     }
 
-    async fn insist(&self, request: &Request) {
-        let dice = self.servers.dice();
+    async fn retry_until_done(&self, request: &Request) {
+        let random = self.servers.random();
         let tries = if request.key.is_some() { TRIES } else { 1 };
         for _ in 0..tries {
             let response = self.once(request).await;
@@ -105,20 +107,20 @@ impl Client {
             if is_final(&response) {
                 return;
             }
-            self.servers.database.time.pass(dice.millis(1, 80)).await;
+            self.servers.database.time.pass(random.millis(1, 80)).await;
         }
     }
 
     async fn once(&self, request: &Request) -> Response {
-        let dice = self.servers.dice();
-        let strategy = *dice.pick(&Strategy::ALL);
-        let patience = if dice.permille(100) {
-            dice.millis(3, 60)
+        let random = self.servers.random();
+        let strategy = *random.pick(&Strategy::ALL);
+        let max_wait = if random.permille(100) {
+            random.millis(3, 60)
         } else {
-            dice.millis(1500, 4000)
+            random.millis(1500, 4000)
         };
-        let server = dice.index(self.servers.count());
-        self.servers.call(server, request, strategy, patience).await
+        let server = random.index(self.servers.count());
+        self.servers.call(server, request, strategy, max_wait).await
     }
 }
 
@@ -132,11 +134,11 @@ fn is_final(response: &Response) -> bool {
 
 /// Ends expired reservations on random servers, until the clients are done.
 pub(crate) async fn sweeping(servers: Arc<Servers>, done: Arc<AtomicBool>) {
-    let dice = servers.dice().clone();
+    let random = servers.random().clone();
     while !done.load(Ordering::SeqCst) {
-        servers.database.time.pass(dice.millis(5, 120)).await;
-        let server = dice.index(servers.count());
-        let limit = *dice.pick(&[1, 2, 10]);
+        servers.database.time.pass(random.millis(5, 120)).await;
+        let server = random.index(servers.count());
+        let limit = *random.pick(&[1, 2, 10]);
         // A later call ends the remaining ones.
         let _swept = servers.sweep(server, limit).await;
     }
@@ -145,25 +147,25 @@ pub(crate) async fn sweeping(servers: Arc<Servers>, done: Arc<AtomicBool>) {
 /// Locks random rows as another client of the database, until the clients are done.
 pub(crate) async fn locking(client: Client, done: Arc<AtomicBool>) {
     let servers = &client.servers;
-    let (database, dice) = (&servers.database, servers.dice());
+    let (database, random) = (&servers.database, servers.random());
     while !done.load(Ordering::SeqCst) {
-        database.time.pass(dice.millis(20, 400)).await;
+        database.time.pass(random.millis(20, 400)).await;
         let (mut held, sku) = (Held::default(), client.workload.sku());
         // After a lock timeout the next round locks another row.
         let _is_locked = database.lock_rows(&mut held, &[sku], None).await;
         let lock_ms = servers.faults.row_lock_ms;
-        database.time.pass(dice.millis(0, lock_ms)).await;
+        database.time.pass(random.millis(0, lock_ms)).await;
     }
 }
 
 /// Crashes servers and starts them again, until the clients are done.
 pub(crate) async fn crashing(servers: Arc<Servers>, done: Arc<AtomicBool>) {
-    let dice = servers.dice().clone();
+    let random = servers.random().clone();
     while !done.load(Ordering::SeqCst) {
-        servers.database.time.pass(dice.millis(20, 400)).await;
-        let server = dice.index(servers.count());
+        servers.database.time.pass(random.millis(20, 400)).await;
+        let server = random.index(servers.count());
         servers.crash(server);
-        servers.database.time.pass(dice.millis(0, 150)).await;
+        servers.database.time.pass(random.millis(0, 150)).await;
         servers.start(server);
     }
 }

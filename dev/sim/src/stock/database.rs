@@ -19,8 +19,8 @@ use stanchion_stock::decide::{Plan, View};
 use stanchion_stock::{Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 
-use crate::dice::Dice;
 use crate::lock;
+use crate::random::Random;
 use crate::recorder::Recorder;
 use crate::stock::Wrong;
 use crate::stock::history::{Decision, Event, Left};
@@ -32,7 +32,7 @@ use tables::{Tables, scope};
 #[derive(Debug)]
 pub(crate) struct Database {
     pub(crate) time: Time,
-    pub(crate) dice: Dice,
+    pub(crate) random: Random,
     pub(crate) recorder: Recorder<Event>,
     pub(crate) wrong: Option<Wrong>,
     locks: locks::Locks,
@@ -40,10 +40,10 @@ pub(crate) struct Database {
 }
 
 impl Database {
-    pub(crate) fn new(dice: Dice, wrong: Option<Wrong>) -> Self {
+    pub(crate) fn new(random: Random, wrong: Option<Wrong>) -> Self {
         Self {
             time: Time::begin(),
-            dice,
+            random,
             recorder: Recorder::new(),
             wrong,
             locks: locks::Locks::default(),
@@ -62,14 +62,14 @@ impl Database {
     /// Reads the values of a batch without locks, in several statements.
     pub(crate) async fn view(&self, batch: &Batch) -> Seen {
         let mut seen = self.see(batch);
-        self.time.pass(self.dice.millis(0, 2)).await;
+        self.time.pass(self.random.millis(0, 2)).await;
         if !batch.reservations().is_empty() {
             seen.reservations = self.recorder.position();
             seen.at = self.time.now();
             seen.view.now = seen.at;
             seen.view.reservations = lock(&self.tables).reservations_of(batch);
         }
-        self.time.pass(self.dice.millis(0, 2)).await;
+        self.time.pass(self.random.millis(0, 2)).await;
         seen.known = self.recorder.position();
         seen.view.known = lock(&self.tables).known(batch, self.time.now());
         seen
@@ -192,7 +192,7 @@ impl Database {
         let (outcomes, until) = (std::mem::take(&mut plan.outcomes), plan.keep_until);
         let database = Arc::clone(self);
         tokio::spawn(async move {
-            database.time.pass(database.dice.millis(5, 40)).await;
+            database.time.pass(database.random.millis(5, 40)).await;
             lock(&database.tables).keep(outcomes, until, None);
         });
     }
@@ -245,7 +245,7 @@ impl Database {
             decided: vec![(command.clone(), Outcome::Reserved(made.clone()))],
             rows: Vec::new(),
         };
-        self.time.pass(self.dice.millis(0, 4)).await;
+        self.time.pass(self.random.millis(0, 4)).await;
         self.commit(plan, held, vec![decision]);
         Ok(Some(made))
     }

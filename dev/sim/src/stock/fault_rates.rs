@@ -1,6 +1,6 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// The rates of faults, in permille. Some seeds have no faults, and some have many.
 #[derive(Debug, Default)]
@@ -20,9 +20,9 @@ pub(crate) struct FaultRates {
 }
 
 impl FaultRates {
-    pub(crate) fn of(dice: &Dice) -> Self {
-        let severity = *dice.pick(&[0, 1, 1, 2, 4]);
-        let rate = || severity * *dice.pick(&[0, 5, 15, 40]);
+    pub(crate) fn of(random: &Random) -> Self {
+        let severity = *random.pick(&[0, 1, 1, 2, 4]);
+        let rate = || severity * *random.pick(&[0, 5, 15, 40]);
         Self {
             is_stopped: AtomicBool::new(false),
             slow: rate(),
@@ -33,8 +33,8 @@ impl FaultRates {
             lost_response: rate(),
             late_commit: rate(),
             client_loses: rate(),
-            crashes: severity > 0 && dice.permille(600),
-            row_lock_ms: severity * *dice.pick(&[0, 100, 700]),
+            crashes: severity > 0 && random.permille(600),
+            row_lock_ms: severity * *random.pick(&[0, 100, 700]),
         }
     }
 
@@ -44,7 +44,7 @@ impl FaultRates {
     }
 
     /// Whether a fault with this rate happens now.
-    pub(crate) fn happens(&self, dice: &Dice, permille: u64) -> bool {
-        dice.permille(permille) && !self.is_stopped.load(Ordering::SeqCst)
+    pub(crate) fn happens(&self, random: &Random, permille: u64) -> bool {
+        random.permille(permille) && !self.is_stopped.load(Ordering::SeqCst)
     }
 }

@@ -11,8 +11,8 @@ use stanchion_stock::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::dice::Dice;
 use crate::lock;
+use crate::random::Random;
 use crate::stock::backend::SimStore;
 use crate::stock::database::Database;
 use crate::stock::fault_rates::FaultRates;
@@ -59,13 +59,13 @@ impl Servers {
         lock(&self.up).len()
     }
 
-    pub(crate) fn dice(&self) -> &Dice {
-        &self.database.dice
+    pub(crate) fn random(&self) -> &Random {
+        &self.database.random
     }
 
     /// Starts a server without any memory.
     pub(crate) fn start(&self, number: usize) {
-        let skew = self.dice().between(0, 2 * u64::from(SKEW_US));
+        let skew = self.random().between(0, 2 * u64::from(SKEW_US));
         let ahead_us = i64::try_from(skew).unwrap_or_default() - i64::from(SKEW_US);
         let (clock, _) = self.database.time.clock_at(ahead_us, TRUE_SPEED);
         let life = CancellationToken::new();
@@ -77,8 +77,8 @@ impl Servers {
             life: life.clone(),
             undecided: Mutex::default(),
         };
-        let ids = Ids::new(clock.clone(), self.dice().fork());
-        let (entropy, config) = (self.dice().fork(), self.config.clone());
+        let ids = Ids::new(clock.clone(), self.random().fork());
+        let (entropy, config) = (self.random().fork(), self.config.clone());
         let stock = Stock::over(Arc::new(backend), ids, clock, entropy, config);
         lock(&self.up)[number] = Some(Server { stock, life });
     }
@@ -97,7 +97,7 @@ impl Servers {
         number: usize,
         request: &Request,
         strategy: Strategy,
-        patience: Duration,
+        max_wait: Duration,
     ) -> Response {
         let call = self.calls.fetch_add(1, Ordering::SeqCst);
         self.database.recorder.record(Event::Requested {
@@ -108,10 +108,10 @@ impl Servers {
         });
         let server = lock(&self.up)[number].clone();
         let response = match server {
-            Some(server) => served(&server, request, strategy, patience).await,
+            Some(server) => served(&server, request, strategy, max_wait).await,
             None => Response::Nothing,
         };
-        let loses = self.faults.happens(self.dice(), self.faults.client_loses);
+        let loses = self.faults.happens(self.random(), self.faults.client_loses);
         let response = if loses { Response::Nothing } else { response };
         self.database.time.catch_up();
         let event = Event::Answered {
@@ -144,12 +144,12 @@ async fn served(
     server: &Server,
     request: &Request,
     strategy: Strategy,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Response {
     let (stock, request) = (server.stock.with_strategy(strategy), request.clone());
     let mut handler = tokio::spawn(async move { serve(&stock, request).await });
     let response = server.life.run_until_cancelled(&mut handler);
-    match tokio::time::timeout(patience, response).await {
+    match tokio::time::timeout(max_wait, response).await {
         Ok(Some(Ok(response))) => response,
         Ok(Some(Err(failed))) if failed.is_panic() => {
             std::panic::resume_unwind(failed.into_panic())

@@ -5,7 +5,7 @@ use std::time::Duration;
 use stanchion_stock::{StockConfig, Strategy};
 use tokio::task::JoinSet;
 
-use crate::dice::Dice;
+use crate::random::Random;
 use crate::stock::Wrong;
 use crate::stock::client::{Client, crashing, locking, sweeping};
 use crate::stock::database::{Database, Held};
@@ -36,8 +36,8 @@ impl Simulation {
     /// # Panics
     /// Panics if the ledger panics.
     pub fn run(self) -> History {
-        self.play(async |dice| {
-            let client = self.client(&dice, FaultRates::of(&dice), config(&dice));
+        self.play(async |random| {
+            let client = self.client(&random, FaultRates::of(&random), config(&random));
             busy(&client).await;
             client
         })
@@ -48,22 +48,22 @@ impl Simulation {
     /// # Panics
     /// Panics if the ledger panics.
     pub fn run_beside_a_locked_row(self) -> History {
-        self.play(async |dice| {
+        self.play(async |random| {
             let config = StockConfig {
-                batch_queues: *dice.pick(&[1, 2, 8]),
+                batch_queues: *random.pick(&[1, 2, 8]),
                 shortest_ttl: Duration::from_micros(1),
                 ..StockConfig::default()
             };
-            let client = self.client(&dice, FaultRates::default(), config);
+            let client = self.client(&random, FaultRates::default(), config);
             beside_a_locked_row(&client).await;
             client
         })
     }
 
     /// Plays a scenario on paused time, and then lets all reservations end.
-    fn play(self, scenario: impl AsyncFnOnce(Dice) -> Client) -> History {
+    fn play(self, scenario: impl AsyncFnOnce(Random) -> Client) -> History {
         on_paused_time(async {
-            let client = scenario(Dice::new(self.seed)).await;
+            let client = scenario(Random::new(self.seed)).await;
             quiet(&client).await;
             let database = &client.servers.database;
             History {
@@ -75,19 +75,19 @@ impl Simulation {
     }
 
     /// A client of one to three new servers on a new database.
-    fn client(self, dice: &Dice, faults: FaultRates, config: StockConfig) -> Client {
-        let database = Arc::new(Database::new(dice.clone(), self.wrong));
-        let count = 1 + dice.index(3);
+    fn client(self, random: &Random, faults: FaultRates, config: StockConfig) -> Client {
+        let database = Arc::new(Database::new(random.clone(), self.wrong));
+        let count = 1 + random.index(3);
         Client {
             servers: Arc::new(Servers::new(database, Arc::new(faults), config, count)),
-            workload: Arc::new(Workload::new(dice.clone())),
+            workload: Arc::new(Workload::new(random.clone())),
         }
     }
 }
 
 /// Runs the clients while faults happen.
 async fn busy(client: &Client) {
-    let (servers, dice) = (&client.servers, client.servers.dice());
+    let (servers, random) = (&client.servers, client.servers.random());
     let done = Arc::new(AtomicBool::new(false));
     let mut upkeep = JoinSet::new();
     upkeep.spawn(sweeping(Arc::clone(servers), Arc::clone(&done)));
@@ -102,8 +102,8 @@ async fn busy(client: &Client) {
         let client = client.clone();
         clients.spawn(async move { client.perform(request).await });
     }
-    let requests = dice.between(35, 60);
-    let count = dice.between(2, 8);
+    let requests = random.between(35, 60);
+    let count = random.between(2, 8);
     for _ in 0..count {
         clients.spawn(client.clone().run(requests / count));
     }
@@ -125,7 +125,7 @@ async fn beside_a_locked_row(client: &Client) {
         let client = client.clone();
         buyers.spawn(async move {
             for _ in 0..20 {
-                let pause = client.servers.dice().millis(0, 60);
+                let pause = client.servers.random().millis(0, 60);
                 client.servers.database.time.pass(pause).await;
                 client.wait_for(&client.workload.next()).await;
             }
@@ -154,16 +154,16 @@ async fn quiet(client: &Client) {
     }
 }
 
-fn config(dice: &Dice) -> StockConfig {
+fn config(random: &Random) -> StockConfig {
     StockConfig {
-        attempts: *dice.pick(&[1, 2, 4, 8]),
-        deadline: *dice.pick(&[60, 500, 2000].map(Duration::from_millis)),
+        attempts: *random.pick(&[1, 2, 4, 8]),
+        deadline: *random.pick(&[60, 500, 2000].map(Duration::from_millis)),
         first_pause: Duration::from_millis(2),
         longest_pause: Duration::from_millis(50),
-        batch_queues: *dice.pick(&[1, 2, 8]),
-        max_waiting: *dice.pick(&[1, 2, 4, 4096]),
-        batch_lines: *dice.pick(&[1, 3, 1000]),
-        keep_outcomes: *dice.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),
+        batch_queues: *random.pick(&[1, 2, 8]),
+        max_waiting: *random.pick(&[1, 2, 4, 4096]),
+        batch_lines: *random.pick(&[1, 3, 1000]),
+        keep_outcomes: *random.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),
         longest_ttl: Duration::from_millis(5001),
         shortest_ttl: Duration::from_micros(1),
         ..StockConfig::default()

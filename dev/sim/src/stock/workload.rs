@@ -8,8 +8,8 @@ use stanchion_kernel::Uuid;
 use stanchion_stock::{Count, Line, Lines, Reservation, StockRow};
 use stanchion_store::idempotency::IdempotencyKey;
 
-use crate::dice::Dice;
 use crate::lock;
+use crate::random::Random;
 use crate::stock::history::{Change, Request, Response};
 
 /// The SKUs that may get a row. `NO_SKU` never gets one.
@@ -19,7 +19,7 @@ pub(crate) const NO_SKU: &str = "Z";
 /// The shared knowledge of all clients.
 #[derive(Debug)]
 pub(crate) struct Workload {
-    dice: Dice,
+    random: Random,
     skus: Vec<&'static str>,
     longest_ttl_ms: u64,
     operations: AtomicU64,
@@ -33,11 +33,11 @@ struct Known {
 }
 
 impl Workload {
-    pub(crate) fn new(dice: Dice) -> Self {
-        let count = 1 + dice.index(SKUS.len());
-        let longest_ttl_ms = *dice.pick(&[60, 200, 1000, 5000]);
+    pub(crate) fn new(random: Random) -> Self {
+        let count = 1 + random.index(SKUS.len());
+        let longest_ttl_ms = *random.pick(&[60, 200, 1000, 5000]);
         Self {
-            dice,
+            random,
             skus: SKUS[..count].to_vec(),
             longest_ttl_ms,
             operations: AtomicU64::new(1),
@@ -48,7 +48,7 @@ impl Workload {
     /// The first receipt of each SKU.
     pub(crate) fn stocking(&self) -> Vec<Request> {
         let each = self.skus.iter().map(|sku| {
-            let units = self.dice.between(1, 25);
+            let units = self.random.between(1, 25);
             self.request(adjust(sku, i64::try_from(units).unwrap_or(1), None), true)
         });
         each.collect()
@@ -63,7 +63,7 @@ impl Workload {
 
     /// The next request of a client.
     pub(crate) fn next(&self) -> Request {
-        let change = match self.dice.between(0, 99) {
+        let change = match self.random.between(0, 99) {
             0..35 => self.reserve(),
             35..49 => self.amend(),
             49..63 => self.commit(),
@@ -75,26 +75,26 @@ impl Workload {
                 threshold: self.small(0, 3),
             },
         };
-        let keyed = self.dice.permille(750);
+        let keyed = self.random.permille(750);
         self.request(change, keyed)
     }
 
     /// A reservation that expires within the time of a few messages.
     pub(crate) fn brief(&self) -> Request {
-        let (lines, ttl_us) = (self.lines(false), self.dice.between(15, 45) * 1000);
+        let (lines, ttl_us) = (self.lines(false), self.random.between(15, 45) * 1000);
         self.request(Change::Reserve { lines, ttl_us }, true)
     }
 
     /// An amendment of a reservation, and a second change of it.
-    pub(crate) fn rivals(&self, of: Uuid) -> [Request; 2] {
-        let second = [Self::amend, Self::commit, Self::release][self.dice.index(3)];
+    pub(crate) fn competing_requests(&self, of: Uuid) -> [Request; 2] {
+        let second = [Self::amend, Self::commit, Self::release][self.random.index(3)];
         [self.amend(), second(self)].map(|mut change| {
             if let Change::Amend { id, .. } | Change::Commit { id, .. } | Change::Release { id } =
                 &mut change
             {
                 *id = of;
             }
-            self.request(change, self.dice.permille(500))
+            self.request(change, self.random.permille(500))
         })
     }
 
@@ -149,8 +149,8 @@ impl Workload {
     }
 
     fn amend(&self) -> Change {
-        let lines = self.dice.permille(750).then(|| self.lines(true));
-        let ttl_us = (lines.is_none() || self.dice.permille(600)).then(|| self.ttl_us());
+        let lines = self.random.permille(750).then(|| self.lines(true));
+        let ttl_us = (lines.is_none() || self.random.permille(600)).then(|| self.ttl_us());
         let id = self.hold().0;
         let if_version = self.required_version(id);
         Change::Amend {
@@ -162,7 +162,7 @@ impl Workload {
     }
 
     fn ttl_us(&self) -> u64 {
-        self.dice.between(5, self.longest_ttl_ms) * 1000
+        self.random.between(5, self.longest_ttl_ms) * 1000
     }
 
     /// Counts of some SKUs, near the quantities that the clients have seen last.
@@ -173,23 +173,23 @@ impl Workload {
             Count {
                 sku: (*sku).to_owned(),
                 on_hand: self.small(0, seen + 8),
-                expected: self.dice.permille(400).then_some(seen),
+                expected: self.random.permille(400).then_some(seen),
             }
         };
-        let first = self.dice.index(self.skus.len());
+        let first = self.random.index(self.skus.len());
         Change::Count(self.skus[first..].iter().rev().map(count).collect())
     }
 
     fn commit(&self) -> Change {
         let (id, held) = self.hold();
-        let lines = held.filter(|_| self.dice.permille(350)).map(|held| {
-            let more = i64::from(self.dice.permille(120));
+        let lines = held.filter(|_| self.random.permille(350)).map(|held| {
+            let more = i64::from(self.random.permille(120));
             let some = |line: &Line| Line {
                 sku: line.sku.clone(),
                 quantity: self.small(1, line.quantity.max(1)) + more,
             };
             let some: Vec<Line> = held.iter().map(some).collect();
-            lines(some[..1 + self.dice.index(some.len())].to_vec())
+            lines(some[..1 + self.random.index(some.len())].to_vec())
         });
         let if_version = self.required_version(id);
         Change::Commit {
@@ -201,7 +201,7 @@ impl Workload {
 
     /// Sometimes the version of a reservation that the clients have seen last.
     fn required_version(&self, id: Uuid) -> Option<i64> {
-        let is_conditional = self.dice.permille(250);
+        let is_conditional = self.random.permille(250);
         let known = lock(&self.known);
         let seen = known.holds.iter().rfind(|hold| hold.id == id);
         seen.filter(|_| is_conditional).map(|hold| hold.version)
@@ -213,13 +213,13 @@ impl Workload {
 
     fn adjust(&self) -> Change {
         let units = self.small(1, 8);
-        let delta = if self.dice.permille(350) {
+        let delta = if self.random.permille(350) {
             -units
         } else {
             units
         };
         let sku = self.sku();
-        let demands = self.dice.permille(400);
+        let demands = self.random.permille(400);
         let known = lock(&self.known).rows.get(&sku).map(|row| row.version);
         adjust(&sku, delta, known.filter(|_| demands))
     }
@@ -227,11 +227,11 @@ impl Workload {
     /// One of the latest known reservations, or sometimes an unknown id.
     fn hold(&self) -> (Uuid, Option<Lines>) {
         let known = lock(&self.known);
-        if known.holds.is_empty() || self.dice.permille(20) {
+        if known.holds.is_empty() || self.random.permille(20) {
             return (Uuid::from_u128(7), None);
         }
         let latest = known.holds.len().saturating_sub(5);
-        let hold = self.dice.pick(&known.holds[latest..]);
+        let hold = self.random.pick(&known.holds[latest..]);
         let lines = hold.lines.iter().map(|line| Line {
             sku: line.sku.clone(),
             quantity: line.quantity,
@@ -244,17 +244,17 @@ impl Workload {
     fn lines(&self, is_amendment: bool) -> Lines {
         let is_known = |sku: &&str| lock(&self.known).rows.contains_key(*sku);
         let known: Vec<&str> = self.skus.iter().copied().filter(is_known).collect();
-        let mut skus = vec![*self.dice.pick(&self.skus)];
-        if self.dice.permille(80) || (is_amendment && !known.contains(&skus[0])) {
+        let mut skus = vec![*self.random.pick(&self.skus)];
+        if self.random.permille(80) || (is_amendment && !known.contains(&skus[0])) {
             skus[0] = NO_SKU;
         }
         if known.contains(&skus[0]) {
             let more = known
                 .iter()
-                .filter(|sku| **sku != skus[0] && self.dice.permille(300));
+                .filter(|sku| **sku != skus[0] && self.random.permille(300));
             let more: Vec<&str> = more.copied().collect();
             skus.extend(more);
-            skus.extend(self.dice.permille(80).then_some(NO_SKU));
+            skus.extend(self.random.permille(80).then_some(NO_SKU));
         }
         let each = skus.into_iter().map(|sku| Line {
             sku: sku.to_owned(),
@@ -265,12 +265,12 @@ impl Workload {
 
     /// A random SKU.
     pub(crate) fn sku(&self) -> String {
-        (*self.dice.pick(&self.skus)).to_owned()
+        (*self.random.pick(&self.skus)).to_owned()
     }
 
     fn small(&self, low: i64, high: i64) -> i64 {
         let (low, high) = (low.unsigned_abs(), high.unsigned_abs());
-        i64::try_from(self.dice.between(low, high)).unwrap_or(1)
+        i64::try_from(self.random.between(low, high)).unwrap_or(1)
     }
 }
 

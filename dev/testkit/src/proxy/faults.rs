@@ -32,7 +32,7 @@ pub(super) struct Faults {
 
 impl Faults {
     /// Disconnects all open connections from the target without closing them.
-    pub(super) fn vanish(&mut self) {
+    pub(super) fn blackhole(&mut self) {
         self.vanished += 1;
     }
 

@@ -114,8 +114,8 @@ impl Server {
         running.expect("the server was started and not ended since")
     }
 
-    pub(super) fn kill9(&self) {
-        self.running().kill9();
+    pub(super) fn sigkill(&self) {
+        self.running().sigkill();
         self.forget();
     }
 

@@ -88,7 +88,7 @@ async fn committed_rows_survive_a_kill_on_the_same_port() {
         .psql("CREATE TABLE t (n bigint); INSERT INTO t VALUES (1)")
         .await;
 
-    postgres.kill9().await;
+    postgres.sigkill().await;
     assert!(!is_alive(pid));
     assert!(number(&url, "SELECT 1::bigint").await.is_err());
 

@@ -98,7 +98,7 @@ async fn a_killed_process_cannot_handle_the_signal() {
     let process =
         shell("trap 'echo asked' TERM INT; echo ready; while :; do sleep 0.01; done").start();
     process.wait_for_line("ready", DEADLINE).await;
-    process.kill9();
+    process.sigkill();
     assert!(!is_alive(process.pid()));
     assert_eq!(process.stdout(), "ready\n");
 }
@@ -118,6 +118,6 @@ async fn a_process_ends_when_the_test_process_is_killed() {
     let line = holder.wait_for_line("holding ", DEADLINE).await;
     let pid = line.trim_start_matches("holding ").parse().unwrap();
     assert!(is_alive(pid));
-    holder.kill9();
+    holder.sigkill();
     eventually("the process is gone", DEADLINE, || async { !is_alive(pid) }).await;
 }

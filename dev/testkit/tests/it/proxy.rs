@@ -160,7 +160,7 @@ async fn only_new_connections_reach_a_target_that_vanished() {
     let proxy = Proxy::start(echo_server().await);
     let mut before = connect(&proxy).await;
     echo(&mut before, b"before").await.unwrap();
-    proxy.vanish();
+    proxy.blackhole();
     let mut after = connect(&proxy).await;
     assert_eq!(echo(&mut after, b"after").await.unwrap(), b"after");
     proxy.heal();

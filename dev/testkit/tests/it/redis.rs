@@ -43,7 +43,7 @@ async fn a_server_is_empty_after_a_kill_on_the_same_port() {
     assert_eq!(redis.command(&["SET", "k", "a b\r\nc"]).await, "OK");
     assert_eq!(redis.command(&["GET", "k"]).await, "a b\r\nc");
 
-    redis.kill9();
+    redis.sigkill();
     assert!(!is_alive(pid) && refuses(port));
     assert_eq!(redis.pid(), None);
     assert!(redis.try_command(&["PING"]).await.is_err());
@@ -136,8 +136,8 @@ async fn a_replica_without_its_primary_restarts_without_data() {
     primary.command(&["SET", "k", "v"]).await;
     let replica = replica_of(&primary).await;
     expect_value(&replica, "k", "v").await;
-    primary.kill9();
-    replica.kill9();
+    primary.sigkill();
+    replica.sigkill();
     replica.start_again().await;
     assert_eq!(replica.command(&["EXISTS", "k"]).await, "0");
 }
@@ -186,7 +186,7 @@ async fn sentinels_replace_a_killed_primary() {
     assert_eq!(sentinels.urls().len(), 3);
     assert_eq!(sentinels.primary().await, told);
 
-    first.kill9();
+    first.sigkill();
     let second = sentinels.primary_after(told).await;
     let [promoted, other] = match replicas[0].port() == second {
         true => [&replicas[0], &replicas[1]],
@@ -234,7 +234,7 @@ async fn a_cluster_stores_keys_fails_over_and_moves_slots() {
     let replicas = cluster.replicas_of(third).await;
     assert_eq!(replicas.len(), 1);
     expect_replicated(third, replicas[0]).await;
-    third.kill9();
+    third.sigkill();
     let fourth = cluster.primary_after(slot, third).await;
     assert_eq!(fourth.port(), replicas[0].port());
     eventually("the cluster is available again", DEADLINE, || async {
@@ -292,7 +292,7 @@ async fn a_server_ends_when_the_test_process_is_killed() {
     let line = holder.wait_for_line("holding ", DEADLINE).await;
     let pid = line.trim_start_matches("holding ").parse().unwrap();
     assert!(is_alive(pid));
-    holder.kill9();
+    holder.sigkill();
     eventually("the server is gone", DEADLINE, || async { !is_alive(pid) }).await;
 }
 

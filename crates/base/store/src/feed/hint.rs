@@ -22,16 +22,16 @@ const SILENCE: Duration = Duration::from_mins(1);
 #[derive(Clone, Debug)]
 pub(crate) struct Hint {
     here: watch::Sender<u64>,
-    elsewhere: Option<Arc<Elsewhere>>,
+    notifier: Option<Arc<Notifier>>,
 }
 
 #[derive(Debug)]
-struct Elsewhere {
+struct Notifier {
     wanted: Arc<Notify>,
     tasks: [JoinHandle<()>; 2],
 }
 
-impl Drop for Elsewhere {
+impl Drop for Notifier {
     fn drop(&mut self) {
         self.tasks.iter().for_each(JoinHandle::abort);
     }
@@ -42,7 +42,7 @@ impl Hint {
     pub(crate) fn local() -> Self {
         Self {
             here: watch::Sender::new(0),
-            elsewhere: None,
+            notifier: None,
         }
     }
 
@@ -56,7 +56,7 @@ impl Hint {
         ];
         Self {
             here,
-            elsewhere: Some(Arc::new(Elsewhere { wanted, tasks })),
+            notifier: Some(Arc::new(Notifier { wanted, tasks })),
         }
     }
 
@@ -64,8 +64,8 @@ impl Hint {
     pub(crate) fn give(&self) {
         self.here
             .send_modify(|count| *count = count.wrapping_add(1));
-        if let Some(elsewhere) = &self.elsewhere {
-            elsewhere.wanted.notify_one();
+        if let Some(notifier) = &self.notifier {
+            notifier.wanted.notify_one();
         }
     }
 

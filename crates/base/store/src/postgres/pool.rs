@@ -18,7 +18,7 @@ use super::reachability::Reachability;
 use crate::error::Unreachable;
 
 /// Time after which reserved work also waits for its other pool, because another caller may have taken the free connection.
-const PATIENCE: Duration = Duration::from_millis(100);
+const LONG_WAIT: Duration = Duration::from_millis(100);
 
 /// Connections to the server. A single statement can run on the pool itself: `query.fetch_all(postgres.pool())`.
 #[derive(Clone, Debug)]
@@ -119,10 +119,10 @@ impl Pool {
             Some(own) => (&self.connections, own),
         };
         // Waiting for both at once would abort the attempts of the slower one to connect.
-        let is_patient = has_spare(first);
+        let prefers_first = has_spare(first);
         let second = async move {
-            if is_patient {
-                tokio::time::sleep(PATIENCE).await;
+            if prefers_first {
+                tokio::time::sleep(LONG_WAIT).await;
             }
             second.acquire().await
         };

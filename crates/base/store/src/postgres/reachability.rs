@@ -18,7 +18,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// Shortest pause between two checks. A busy pool requests checks continuously, and each one opens a connection.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Time in which a caller can get a free connection of an unreachable server. Afterwards it requests a check.
-const PATIENCE: Duration = Duration::from_millis(50);
+const PROBE_DELAY: Duration = Duration::from_millis(50);
 
 /// A process can have several pools for one database.
 static DATABASE: Dependency = Dependency::new("database");
@@ -96,7 +96,7 @@ impl Reachability {
     async fn unreachable(&self) -> Unreachable {
         let mut reason = self.reason.clone();
         // The pool checks a connection that was free for some time before it returns it.
-        tokio::time::sleep(PATIENCE).await;
+        tokio::time::sleep(PROBE_DELAY).await;
         if reason.borrow().is_none() {
             self.wanted.notify_one();
         }

@@ -75,8 +75,8 @@ fn bound_size(connection: &Connection, max_bytes: u64) -> Result<(), StoreError>
         return Ok(());
     }
     let page: i64 = connection.pragma_query_value(None, "page_size", |row| row.get(0))?;
-    let most = i64::try_from(max_bytes).unwrap_or(i64::MAX);
-    let pages = (most / page.max(1)).max(1);
+    let byte_limit = i64::try_from(max_bytes).unwrap_or(i64::MAX);
+    let pages = (byte_limit / page.max(1)).max(1);
     connection.pragma_update_and_check(None, "max_page_count", pages, |_| Ok(()))?;
     Ok(())
 }

@@ -31,7 +31,7 @@ on_both! {
 
 /// A grace period that is longer than any test.
 const HOUR: Duration = Duration::from_hours(1);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn open(store: &Store, directory: &TempDir) -> Objects {
     let url = format!("file:{}", directory.path().display());
@@ -71,7 +71,7 @@ async fn try_hold(store: &Store, owner: Uuid, key: &ObjectKey) -> Result<(), Sto
 
 /// Adds a reference, after a deletion in progress.
 async fn hold(store: &Store, owner: Uuid, key: &ObjectKey) {
-    eventually("nobody deletes the object", PATIENCE, || async {
+    eventually("nobody deletes the object", TEST_TIMEOUT, || async {
         match try_hold(store, owner, key).await {
             Ok(()) => true,
             Err(StoreError::Busy(_)) => false,
@@ -397,7 +397,7 @@ async fn collects_in_vain(
             }
         }
     });
-    eventually("the object is doomed", PATIENCE, || async {
+    eventually("the object is doomed", TEST_TIMEOUT, || async {
         match objects.stage(key).await {
             Err(StoreError::Busy(_)) => true,
             staged => {

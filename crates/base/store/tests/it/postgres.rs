@@ -14,7 +14,7 @@ async fn a_lost_server_is_unavailable_until_it_returns() {
         .tail("test", stanchion_store::feed::Start::Now)
         .await
         .unwrap();
-    server.kill9().await;
+    server.sigkill().await;
     let lost = store.ping().await.unwrap_err();
     assert!(lost.retry_after().is_some(), "{lost}");
     assert!(tail.poll().await.is_err());
@@ -40,7 +40,7 @@ async fn waiting_calls_fail_with_the_reason_as_soon_as_the_server_is_unreachable
         ..StoreConfig::new(server.url())
     };
     let store = open(config.clone()).await;
-    server.kill9().await;
+    server.sigkill().await;
     let refused = format!(
         "the database is unavailable: cannot connect to 127.0.0.1:{}: connection refused",
         server.port()
@@ -234,7 +234,7 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     // Background tasks of the store can use further connections.
     let is_idle = || async { postgres.pool().num_idle() > 0 };
     eventually("another connection is idle", limit, is_idle).await;
-    proxy.vanish();
+    proxy.blackhole();
     let lost = tokio::time::timeout(limit, store.ping()).await;
     let lost = lost.expect("a response, though the server gives none");
     assert_matches!(lost, Err(StoreError::Unavailable(_)));

@@ -150,7 +150,7 @@ async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change()
     }
     let used = next_id(&server).await;
     assert_eq!(delivered(&mut tail).await, []);
-    server.kill9().await;
+    server.sigkill().await;
     server.start_again().await;
     reconnected(&store).await;
     assert!(!tail.poll().await.unwrap().lagged);

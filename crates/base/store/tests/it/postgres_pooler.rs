@@ -92,7 +92,7 @@ async fn a_lost_server_behind_a_pooler_is_unavailable_until_it_returns() {
         ..StoreConfig::new(pooler.url(&server.url()))
     };
     let store = migrated(config).await;
-    server.kill9().await;
+    server.sigkill().await;
     let limit = Duration::from_secs(30);
     eventually("calls fail with the reason", limit, || async {
         let failed = store.begin().await.map(drop);

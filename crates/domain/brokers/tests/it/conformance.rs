@@ -113,7 +113,7 @@ async fn a_restart_loses_nothing(broker: &Broker, meanwhile: impl Future<Output 
     meanwhile.await;
 
     let mut expected = queue.send("before", 10).await;
-    broker.kill9().await;
+    broker.sigkill().await;
     broker.start_again().await;
     expected.extend(queue.send("after", 10).await);
     let _may_fail = within("the old `acknowledge` ends", old.acknowledge()).await;

@@ -48,7 +48,7 @@ pub(super) fn remarks(settings: &[(String, String)]) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn remarks_on(values: [&str; 4]) -> Vec<String> {
+    fn warnings_for(values: [&str; 4]) -> Vec<String> {
         let settings = NAMES.map(str::to_owned).into_iter();
         let settings: Vec<_> = settings.zip(values.map(str::to_owned)).collect();
         remarks(&settings)
@@ -57,8 +57,8 @@ mod tests {
     #[test]
     fn settings_that_do_not_fit_a_cache_are_reported() {
         let none: [&str; 0] = [];
-        assert_eq!(remarks_on(["100000000", "allkeys-lfu", "", "no"]), none);
-        let all = remarks_on(["0", "noeviction", "3600 1", "no"]);
+        assert_eq!(warnings_for(["100000000", "allkeys-lfu", "", "no"]), none);
+        let all = warnings_for(["0", "noeviction", "3600 1", "no"]);
         assert!(all[0].contains("`maxmemory` is 0") && all[1].contains("noeviction"));
         assert!(all[2].contains("writes to disk") && all.len() == 3);
         assert!(remarks(&[])[0].contains("cannot be read"));

@@ -27,7 +27,7 @@ pub(crate) async fn filled(url: &str) -> (Store, Catalog) {
     }
     let views = all.iter().map(|new| View {
         product: new.id,
-        sees_everything: true,
+        can_read_inactive: true,
     });
     let views: Vec<View> = views.collect();
     catalog.count_views(1, &views).await.unwrap();

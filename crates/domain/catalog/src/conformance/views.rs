@@ -11,10 +11,10 @@ use crate::query::{ListQuery, Sort};
 const LATER: i64 = 1_000_000;
 
 impl Subject {
-    async fn view(&self, product: Uuid, sees_everything: bool) -> Result<(), CatalogError> {
+    async fn view(&self, product: Uuid, can_read_inactive: bool) -> Result<(), CatalogError> {
         let view = View {
             product,
-            sees_everything,
+            can_read_inactive,
         };
         self.catalog.count_view(view).await
     }
@@ -22,7 +22,7 @@ impl Subject {
     async fn count(&self, day: i64, product: &Product, times: usize) {
         let view = View {
             product: product.id,
-            sees_everything: false,
+            can_read_inactive: false,
         };
         let counted = self.catalog.count_views(day, &vec![view; times]).await;
         assert_eq!(counted.expect("counted"), vec![true; times]);
@@ -103,9 +103,10 @@ pub(super) async fn views_are_counted_for_visible_products_only(subject: Subject
     let draft = subject.create(draft).await.id;
     let deleted = subject.add("DELETED", "Lamp").await.id;
     subject.delete(deleted).await;
-    for (product, sees_everything) in [(Uuid::from_u128(7), true), (deleted, true), (draft, false)]
+    for (product, can_read_inactive) in
+        [(Uuid::from_u128(7), true), (deleted, true), (draft, false)]
     {
-        let refused = subject.view(product, sees_everything).await;
+        let refused = subject.view(product, can_read_inactive).await;
         assert!(
             matches!(refused, Err(CatalogError::NotFound)),
             "{refused:?}"

@@ -254,15 +254,19 @@ pub fn is_slug(text: &str) -> bool {
         && text.contains(char::is_alphanumeric)
 }
 
-/// Checks that a list has at most `most` names and no duplicates. Returns the names that need further checks, with their pointers.
+/// Checks that a list has at most `max_length` names and no duplicates. Returns the names that need further checks, with their pointers.
 fn check_names<'a>(
     errors: &mut Vec<FieldError>,
     pointer: &str,
     names: &'a [String],
-    most: usize,
+    max_length: usize,
 ) -> Vec<(String, &'a str)> {
-    if names.len() > most {
-        reject(errors, pointer, &format!("must have at most {most} names"));
+    if names.len() > max_length {
+        reject(
+            errors,
+            pointer,
+            &format!("must have at most {max_length} names"),
+        );
         return Vec::new();
     }
     if (1..names.len()).any(|at| names[..at].contains(&names[at])) {
@@ -305,14 +309,19 @@ pub(crate) fn reject(errors: &mut Vec<FieldError>, pointer: &str, message: &str)
 }
 
 /// Checks a single-line string: not empty, no spaces at the ends, no control characters.
-pub(crate) fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
+pub(crate) fn check_line(
+    errors: &mut Vec<FieldError>,
+    pointer: &str,
+    text: &str,
+    max_length: usize,
+) {
     if text.is_empty() {
         reject(errors, pointer, "must not be empty");
-    } else if longer_than(text, most) {
+    } else if longer_than(text, max_length) {
         reject(
             errors,
             pointer,
-            &format!("must have at most {most} characters"),
+            &format!("must have at most {max_length} characters"),
         );
     } else if text.trim() != text {
         reject(errors, pointer, "must not begin or end with a space");
@@ -322,12 +331,17 @@ pub(crate) fn check_line(errors: &mut Vec<FieldError>, pointer: &str, text: &str
 }
 
 /// Checks a string that can have several lines.
-pub(crate) fn check_text(errors: &mut Vec<FieldError>, pointer: &str, text: &str, most: usize) {
-    if longer_than(text, most) {
+pub(crate) fn check_text(
+    errors: &mut Vec<FieldError>,
+    pointer: &str,
+    text: &str,
+    max_length: usize,
+) {
+    if longer_than(text, max_length) {
         reject(
             errors,
             pointer,
-            &format!("must have at most {most} characters"),
+            &format!("must have at most {max_length} characters"),
         );
     } else if text
         .chars()
@@ -337,8 +351,8 @@ pub(crate) fn check_text(errors: &mut Vec<FieldError>, pointer: &str, text: &str
     }
 }
 
-fn longer_than(text: &str, most: usize) -> bool {
-    text.len() > most && text.chars().nth(most).is_some()
+fn longer_than(text: &str, max_length: usize) -> bool {
+    text.len() > max_length && text.chars().nth(max_length).is_some()
 }
 
 fn check_attributes(errors: &mut Vec<FieldError>, field: &str, attributes: &Attributes) {

@@ -82,14 +82,14 @@ pub(super) fn attribute_name(text: &str) -> String {
 }
 
 impl Mapper {
-    /// Converts a cell to a single line of at most `most` characters.
-    pub(super) fn line(&mut self, row: &Row, text: &str, most: usize) -> String {
+    /// Converts a cell to a single line of at most `max_length` characters.
+    pub(super) fn line(&mut self, row: &Row, text: &str, max_length: usize) -> String {
         let line = one_line(&html_escape::decode_html_entities(text));
-        self.shorten(row, &line, most)
+        self.shorten(row, &line, max_length)
     }
 
-    fn shorten(&mut self, row: &Row, text: &str, most: usize) -> String {
-        let short = clip(text, most);
+    fn shorten(&mut self, row: &Row, text: &str, max_length: usize) -> String {
+        let short = clip(text, max_length);
         if short.len() < text.len() {
             // The text can be private.
             self.warnings.add(row, "shortened", row.text("name"));
@@ -97,13 +97,13 @@ impl Mapper {
         short.to_owned()
     }
 
-    /// Removes empty and repeated items, and all after the first `most`.
-    pub(super) fn limit(&mut self, row: &Row, items: &mut Vec<String>, most: usize) {
+    /// Removes empty and repeated items, and all after the first `max_length`.
+    pub(super) fn limit(&mut self, row: &Row, items: &mut Vec<String>, max_length: usize) {
         let mut seen = HashSet::new();
         items.retain(|item| !item.is_empty() && seen.insert(item.clone()));
-        if items.len() > most {
+        if items.len() > max_length {
             self.warnings.add(row, "too_many", row.text("name"));
-            items.truncate(most);
+            items.truncate(max_length);
         }
     }
 

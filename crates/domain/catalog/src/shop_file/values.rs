@@ -48,9 +48,12 @@ pub(super) fn round(number: i128, unit: i128) -> i64 {
     i64::try_from((number + unit / 2).div_euclid(unit)).unwrap_or(i64::MAX)
 }
 
-/// Returns at most `most` characters, without a space at the end.
-pub(super) fn clip(text: &str, most: usize) -> &str {
-    let end = text.char_indices().nth(most).map_or(text.len(), |it| it.0);
+/// Returns at most `max_length` characters, without a space at the end.
+pub(super) fn clip(text: &str, max_length: usize) -> &str {
+    let end = text
+        .char_indices()
+        .nth(max_length)
+        .map_or(text.len(), |it| it.0);
     text[..end].trim_end()
 }
 

@@ -3,7 +3,7 @@
 use foldhash::{HashMap, HashSet};
 
 use super::{Context, Measure, Observation, Source};
-use crate::statistics::{Share, number, temper};
+use crate::statistics::{Share, dampen, number};
 use crate::window::{Template, Trace, per_second};
 use crate::{CauseKind, Evidence, Operation, RunbookStep, Span};
 
@@ -91,7 +91,7 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
         );
         // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
         let lost = 1.0 - new.value() / old.value();
-        let score = temper(old.exceeds(new)) * lost.sqrt();
+        let score = dampen(old.exceeds(new)) * lost.sqrt();
         Some(observation(missing, CauseKind::SkippedCode, text, score))
     };
     keys.into_iter().filter_map(observe).collect()

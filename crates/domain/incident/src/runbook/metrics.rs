@@ -158,9 +158,9 @@ fn silent_services(
     let Period { start, end } = context.question.incident;
     let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
     for (key, series) in &context.window.series {
-        let most = points.entry(&key.service).or_default();
-        most[0] = most[0].max(series.within(&(2 * start - end..start)).len());
-        most[1] = most[1].max(series.within(&(start..end)).len());
+        let max_points = points.entry(&key.service).or_default();
+        max_points[0] = max_points[0].max(series.within(&(2 * start - end..start)).len());
+        max_points[1] = max_points[1].max(series.within(&(start..end)).len());
     }
     points.retain(|_, [before, after]| *before >= 10 && *after == 0);
     let observation = |service: &Name| {

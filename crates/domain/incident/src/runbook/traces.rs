@@ -4,7 +4,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::Context;
 use super::critical_path::{Segment, Tree};
-use crate::statistics::{Share, percent, ratio, temper};
+use crate::statistics::{Share, dampen, percent, ratio};
 use crate::window::Trace;
 use crate::{
     Exemplar, ExemplarSpan, Name, Operation, Outcome, Period, Span, SpanKind, Tag, Window,
@@ -401,7 +401,7 @@ impl<'a> Paths<'a> {
             let trials = change.peers[phase].len() as f64;
             Share::new(shares[phase].min(1.0) * trials, trials)
         });
-        temper(new.exceeds(old))
+        dampen(new.exceeds(old))
     }
 
     /// Returns the 90th percentile of a quantity in the baseline; 0 for a new part.

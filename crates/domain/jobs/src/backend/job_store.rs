@@ -53,7 +53,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// with [`NewJob::check`].
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
-    /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::most`] in all.
+    /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::max_jobs`] in all.
     ///
     /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`].
     /// A worker that holds suspects gets no more jobs than their group limits allow.
@@ -146,7 +146,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// are left for a later call.
     ///
     /// # Errors
-    /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::patience`]. Nothing was changed then.
+    /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::search_timeout`]. Nothing was changed then.
     async fn rescue_within(
         &self,
         scope: RescueScope,

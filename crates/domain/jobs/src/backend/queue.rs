@@ -23,7 +23,7 @@ pub struct Claim {
     /// Limits by queue and priority, filled in this order.
     pub quotas: Vec<Quota>,
     /// Largest number of jobs in all.
-    pub most: u32,
+    pub max_jobs: u32,
     /// Whether all claimed jobs start at once. Otherwise [`JobStore::start`](super::JobStore::start) marks them as started.
     pub starts: bool,
 }

@@ -66,7 +66,7 @@ pub(super) async fn quotas_limit_each_queue_and_priority(subject: Subject) {
             quota(queues[2], 9),
             quota(("empty", 4), 9),
         ],
-        most: 99,
+        max_jobs: 99,
         starts: false,
     };
     let claimed = subject.backend.claim(claim).await.expect("claimed");
@@ -88,8 +88,8 @@ pub(super) async fn quotas_are_filled_in_order_up_to_the_limit(subject: Subject)
         });
         subject.enqueue(jobs.collect()).await;
     }
-    let claim = |most| Claim {
-        most,
+    let claim = |max_jobs| Claim {
+        max_jobs,
         quotas: [8, 5, 1]
             .map(|level| Quota {
                 queue: queue("main"),
@@ -103,9 +103,13 @@ pub(super) async fn quotas_are_filled_in_order_up_to_the_limit(subject: Subject)
         // A claim can find less than its quotas. Later ones find the rest.
         let mut levels = Vec::new();
         while levels.len() < expected.len() {
-            let most = expected.len() - levels.len();
-            let most = u32::try_from(most).expect("a small number");
-            let claimed = subject.backend.claim(claim(most)).await.expect("claimed");
+            let max_jobs = expected.len() - levels.len();
+            let max_jobs = u32::try_from(max_jobs).expect("a small number");
+            let claimed = subject
+                .backend
+                .claim(claim(max_jobs))
+                .await
+                .expect("claimed");
             levels.extend(claimed.iter().map(|one| one.priority.level()));
         }
         levels.sort_by_key(|level| std::cmp::Reverse(*level));

@@ -121,7 +121,7 @@ pub(super) async fn a_slow_rescue_changes_nothing(subject: Subject) {
     subject.enqueue_one("a").await;
     subject.claim_expired().await;
     let hasty = RescueRules {
-        patience: Duration::ZERO,
+        search_timeout: Duration::ZERO,
         ..RescueRules::default()
     };
     let late = subject.backend.rescue(hasty, 10).await;

@@ -19,7 +19,7 @@ pub struct Policy {
     pub backoff: Backoff,
 }
 
-const MOST: u16 = 1000;
+const MAX_PERMILLE: u16 = 1000;
 const LONGEST_TIMEOUT: Duration = Duration::from_hours(24);
 const LONGEST_BACKOFF: Duration = Duration::from_hours(30 * 24);
 
@@ -44,11 +44,11 @@ impl Policy {
         let backoff = &self.backoff;
         for (is_valid, bound) in [
             (
-                (1..=MOST).contains(&self.max_attempts),
+                (1..=MAX_PERMILLE).contains(&self.max_attempts),
                 "max_attempts must be from 1 to 1000",
             ),
             (
-                (1..=MOST).contains(&self.max_lost_leases),
+                (1..=MAX_PERMILLE).contains(&self.max_lost_leases),
                 "max_lost_leases must be from 1 to 1000",
             ),
             (

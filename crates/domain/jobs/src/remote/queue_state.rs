@@ -9,7 +9,7 @@ use crate::share::Shares;
 #[derive(Debug)]
 pub(super) struct QueueState {
     pub(super) shares: Mutex<Shares>,
-    patience: Duration,
+    max_parked_time: Duration,
     /// Time at which parked jobs of all kinds last returned to the queue.
     unparked_at: Mutex<Duration>,
 }
@@ -18,18 +18,18 @@ impl QueueState {
     pub(super) fn new(queue: &QueueName, config: &RemoteConfig, now: Duration) -> Self {
         Self {
             shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.aging)),
-            patience: config.patience,
+            max_parked_time: config.search_timeout,
             unparked_at: Mutex::new(now),
         }
     }
 
-    /// Returns `true` once in each period of patience.
+    /// Returns `true` once in each `max_parked_time`.
     pub(super) fn begins_unpark(&self, now: Duration) -> bool {
         let mut last = self
             .unparked_at
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let is_due = now.saturating_sub(*last) >= self.patience;
+        let is_due = now.saturating_sub(*last) >= self.max_parked_time;
         if is_due {
             *last = now;
         }

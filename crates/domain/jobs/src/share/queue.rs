@@ -64,27 +64,27 @@ impl QueueShares {
     }
 
     /// Returns the priority that gets the additional share: the most urgent one after aging, and the older one of equals.
-    pub(super) fn favoured(&self, now: Duration, aging: Duration) -> Option<usize> {
+    pub(super) fn favored(&self, now: Duration, aging: Duration) -> Option<usize> {
         let urgency = |(priority, state): &(Priority, &QueuePriority)| {
             let age = state.age(now);
             let steps = usize::try_from(age.as_nanos() / aging.as_nanos()).unwrap_or(usize::MAX);
             (place(*priority).saturating_sub(steps), Reverse(age))
         };
-        let favoured = self.expected().min_by_key(urgency);
-        favoured.map(|(priority, _)| place(priority))
+        let favored = self.expected().min_by_key(urgency);
+        favored.map(|(priority, _)| place(priority))
     }
 
     /// Gives the next turn to the priority that has had the least.
-    pub(super) fn next(&mut self, favoured: Option<usize>) -> Option<Priority> {
+    pub(super) fn next(&mut self, favored: Option<usize>) -> Option<Priority> {
         let (priority, _) = self.expected().min_by_key(|(_, state)| state.pass)?;
-        self.charge(priority, 1, favoured);
+        self.charge(priority, 1, favored);
         Some(priority)
     }
 
     /// Counts claimed jobs.
-    pub(super) fn charge(&mut self, priority: Priority, jobs: usize, favoured: Option<usize>) {
+    pub(super) fn charge(&mut self, priority: Priority, jobs: usize, favored: Option<usize>) {
         let (at, jobs) = (place(priority), u64::try_from(jobs).unwrap_or(u64::MAX));
-        let free = if favoured == Some(at) {
+        let free = if favored == Some(at) {
             FREE_PERMILLE
         } else {
             0
@@ -131,7 +131,7 @@ impl QueueShares {
     }
 
     /// Counts the passes of the priorities from the lowest one again.
-    pub(super) fn normalise(&mut self) {
+    pub(super) fn normalize(&mut self) {
         let passes = self.expected().map(|(_, state)| state.pass);
         let lowest = passes.min().unwrap_or(u64::MAX);
         for state in &mut self.priorities {

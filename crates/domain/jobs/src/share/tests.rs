@@ -61,7 +61,7 @@ impl Queues {
             let Some(waiting) = self.waiting.get_mut(&source) else {
                 continue;
             };
-            let room = (request.most as usize - claimed.len()).min(quota.jobs as usize);
+            let room = (request.max_jobs as usize - claimed.len()).min(quota.jobs as usize);
             let jobs = waiting.drain(..room.min(waiting.len()));
             claimed.extend(jobs.map(|since| Claimed {
                 queue: quota.queue.clone(),
@@ -74,9 +74,9 @@ impl Queues {
         claimed
     }
 
-    /// Claims up to `most` jobs, with as many requests as the shares ask for. Returns the sources of the jobs.
-    fn fill(&mut self, shares: &mut Shares, most: u32) -> Vec<Source> {
-        let (mut all, mut left) = (Vec::new(), most);
+    /// Claims up to `max_jobs` jobs, with as many requests as the shares ask for. Returns the sources of the jobs.
+    fn fill(&mut self, shares: &mut Shares, max_jobs: u32) -> Vec<Source> {
+        let (mut all, mut left) = (Vec::new(), max_jobs);
         while left > 0 {
             let request = shares.request(left, self.now);
             let claimed = self.claim(&request);
@@ -137,9 +137,9 @@ proptest! {
             world.add([source], 6000, since);
         }
         let mut claimed = Vec::new();
-        for most in batches.iter().cycle() {
-            let got = world.fill(&mut shares, *most);
-            prop_assert_eq!(got.len(), *most as usize);
+        for max_jobs in batches.iter().cycle() {
+            let got = world.fill(&mut shares, *max_jobs);
+            prop_assert_eq!(got.len(), *max_jobs as usize);
             claimed.extend(got);
             world.now += Duration::from_secs(1);
             if claimed.len() > 8000 {
@@ -160,12 +160,12 @@ proptest! {
     ) {
         let mut shares = Shares::new(&names(2), MINUTE);
         let mut world = Queues::default();
-        for (queue, level, jobs, most) in steps {
+        for (queue, level, jobs, max_jobs) in steps {
             world.add([source(queue.into(), level)], jobs, world.now);
-            let got = world.fill(&mut shares, most);
-            prop_assert!(got.len() <= most as usize);
+            let got = world.fill(&mut shares, max_jobs);
+            prop_assert!(got.len() <= max_jobs as usize);
             // Jobs of a priority that counted as empty may be found by the next claim only.
-            let more = world.fill(&mut shares, most);
+            let more = world.fill(&mut shares, max_jobs);
             prop_assert!(!more.is_empty() || world.is_empty());
         }
     }

@@ -67,9 +67,13 @@ impl Capacity {
 
     pub(super) fn free_slots(&self) -> FreeSlots {
         let slots = self.concurrency.saturating_sub(self.running);
-        let most = slots.min(self.fitting(self.typical));
+        let max_jobs = slots.min(self.fitting(self.typical));
         // An idle worker takes at least one job, even if the job needs more than the capacity.
-        let jobs = if self.running == 0 { most.max(1) } else { most };
+        let jobs = if self.running == 0 {
+            max_jobs.max(1)
+        } else {
+            max_jobs
+        };
         FreeSlots {
             jobs: u32::try_from(jobs).unwrap_or(u32::MAX),
             fits_all: jobs <= self.fitting(self.largest) || (self.running == 0 && jobs == 1),

@@ -257,7 +257,7 @@ impl Keeper {
         // After repeated outages a slow response is accepted, because the database may just be slow.
         let factor = 2_u32.saturating_pow(search.outages);
         let rules = RescueRules {
-            patience: self.call_timeout().saturating_mul(factor),
+            search_timeout: self.call_timeout().saturating_mul(factor),
             ..self.config.rules
         };
         let scope = RescueScope {

@@ -51,10 +51,10 @@ pub(super) struct Closing {
 }
 
 pub(super) async fn run(shared: Arc<Shared>, mut ended: mpsc::Receiver<Ended>, closing: Closing) {
-    let most = shared.config().settle_batch.max(1);
+    let max_batch_size = shared.config().settle_batch.max(1);
     let settling = async {
         // Between two batches, it contains the attempts whose jobs were locked.
-        let mut batch = Vec::with_capacity(most);
+        let mut batch = Vec::with_capacity(max_batch_size);
         loop {
             let has_locked = !batch.is_empty();
             let is_closing = closing.last.is_cancelled();
@@ -62,7 +62,7 @@ pub(super) async fn run(shared: Arc<Shared>, mut ended: mpsc::Receiver<Ended>, c
                 return;
             }
             tokio::select! {
-                1.. = ended.recv_many(&mut batch, most) => {}
+                1.. = ended.recv_many(&mut batch, max_batch_size) => {}
                 () = tokio::time::sleep(LOCKED_PAUSE), if has_locked => {}
                 () = closing.last.cancelled(), if !is_closing => {
                     ended.close();

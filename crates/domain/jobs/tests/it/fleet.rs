@@ -175,7 +175,7 @@ async fn workers_stop_when_their_supervisor_is_killed() {
     let (subject, database) = databases::sqlite().await;
     let (supervisor, id, pids) = supervised(&subject, &database, 0).await;
     assert!(pids.iter().all(|pid| is_alive(*pid)));
-    supervisor.kill9();
+    supervisor.sigkill();
     let have_ended = || async { !pids.iter().any(|pid| is_alive(*pid)) };
     eventually("both workers have ended", LONG, have_ended).await;
     // They stopped gracefully and returned the job.

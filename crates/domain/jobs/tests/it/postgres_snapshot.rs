@@ -49,7 +49,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 const LONG: Duration = Duration::from_mins(1);
 const SHORT: Duration = Duration::from_millis(1);
 /// The search for skipped jobs uses a twentieth of the time.
-const PATIENCE: Duration = Duration::from_mins(8);
+const TEST_TIMEOUT: Duration = Duration::from_mins(8);
 
 /// Creates a database with an open snapshot of rows that are deleted now.
 async fn with_snapshot(rows: &str) -> (Database, PgConnection) {
@@ -81,7 +81,7 @@ fn request(lease: u128, lease_for: Duration) -> Claim {
             priority: Priority::NORMAL,
             jobs: 10,
         }],
-        most: 10,
+        max_jobs: 10,
         holder: Holder {
             worker: Worker::new("w").unwrap(),
             lease: LeaseId(Uuid::from_u128(lease)),
@@ -119,7 +119,7 @@ async fn eventually<T>(call: impl AsyncFn() -> Option<T>) -> T {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(PATIENCE, repeat).await.unwrap()
+    tokio::time::timeout(TEST_TIMEOUT, repeat).await.unwrap()
 }
 
 async fn claim_one(server: &dyn JobStore) -> Claimed {
@@ -141,7 +141,7 @@ async fn supervisor_wants_a_worker(job_store: &Arc<dyn JobStore>) {
     let is_wanted = workers.wait_for(|workers| workers.wanted > 0);
     tokio::select! {
         ended = fleet.run(CancellationToken::new()) => panic!("{ended:?}"),
-        wanted = tokio::time::timeout(PATIENCE, is_wanted) => drop(wanted.unwrap().unwrap()),
+        wanted = tokio::time::timeout(TEST_TIMEOUT, is_wanted) => drop(wanted.unwrap().unwrap()),
     }
 }
 

@@ -167,7 +167,7 @@ impl Queue {
         Claim {
             holder: self.holder(),
             quotas: vec![quota],
-            most: jobs,
+            max_jobs: jobs,
             starts,
         }
     }

@@ -12,7 +12,7 @@ use crate::databases;
 use crate::worker::alone::{AT_ONCE, claim, holder};
 use crate::worker::bench::queue;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Claims a job of each kind with leases that expire at once. `reject` makes the database reject the return of `bad` jobs, until its
 /// result is dropped.
@@ -27,7 +27,7 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
             let claimed = subject.backend.claim(claim(holder(&subject, AT_ONCE), 1));
             claimed.await.unwrap().len() == 1
         };
-        eventually("a job is claimed", PATIENCE, claims).await;
+        eventually("a job is claimed", TEST_TIMEOUT, claims).await;
     }
     let _guard = reject().await;
     // The first search finds both bad jobs, and a later one only the good ones.
@@ -42,7 +42,7 @@ async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() 
         }
         waiting == 2
     };
-    eventually("the good jobs wait again", PATIENCE, are_back).await;
+    eventually("the good jobs wait again", TEST_TIMEOUT, are_back).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -32,9 +32,9 @@ fn arguments_are_json_within_their_bound() {
         let parsed = Args::parse(text);
         assert!(matches!(parsed, Err(Invalid::Args(_))), "{text:?}");
     }
-    let most = format!("\"{}\"", "x".repeat(MAX_ARGS_BYTES - 2));
-    assert!(Args::parse(&most).is_ok());
-    let error = Args::parse(&format!("{most} ")).unwrap_err();
+    let largest = format!("\"{}\"", "x".repeat(MAX_ARGS_BYTES - 2));
+    assert!(Args::parse(&largest).is_ok());
+    let error = Args::parse(&format!("{largest} ")).unwrap_err();
     let bytes = MAX_ARGS_BYTES + 1;
     assert_eq!(error, Invalid::ArgsTooLarge { bytes });
     assert!(error.to_string().contains("object store"), "{error}");

@@ -134,9 +134,9 @@ impl CallQueue {
 impl WaitingCalls {
     /// Waits for the next calls; `None` when the queue is closed. Calls whose callers no longer wait are removed, because their
     /// tokens would be lost.
-    pub(super) async fn next(&mut self, most: usize) -> Option<Vec<PendingCall>> {
+    pub(super) async fn next(&mut self, max_batch_size: usize) -> Option<Vec<PendingCall>> {
         let mut calls = Vec::new();
-        if self.calls.recv_many(&mut calls, most).await == 0 {
+        if self.calls.recv_many(&mut calls, max_batch_size).await == 0 {
             return None;
         }
         let now = self.clock.monotonic();

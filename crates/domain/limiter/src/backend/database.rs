@@ -63,7 +63,7 @@ type Performed = (Vec<Reply>, BTreeSet<String>);
 /// Number of partly used buckets of each limit, and its bound.
 #[derive(Debug)]
 struct Rows {
-    most: usize,
+    max_buckets: usize,
     /// Buckets at the last count, and those that this server has created since.
     counts: Mutex<Counts>,
 }
@@ -77,7 +77,10 @@ impl Rows {
         let counts = self.counts();
         let buckets = operations.iter().flat_map(Operation::buckets);
         let keys = buckets.flat_map(|bucket| bucket.receipt.iter().chain([&bucket.key]));
-        let room = |name: &str| self.most.saturating_sub(*counts.get(name).unwrap_or(&0));
+        let room = |name: &str| {
+            self.max_buckets
+                .saturating_sub(*counts.get(name).unwrap_or(&0))
+        };
         let names = keys.map(|key| namespace(key));
         names.map(|name| (name.to_owned(), room(name))).collect()
     }
@@ -96,7 +99,7 @@ impl Database {
         let breaker = breaker("limit_buckets", settings, store.clock());
         let (calls, waiting) = CallQueue::new(MAX_WAITING, REPLY_WITHIN, breaker, store.clock());
         let rows = Arc::new(Rows {
-            most: buckets,
+            max_buckets: buckets,
             counts: Mutex::default(),
         });
         tokio::spawn(serve(store.clone(), waiting, Arc::clone(&rows)));

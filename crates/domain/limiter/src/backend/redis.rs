@@ -63,7 +63,7 @@ impl Redis {
         config.check()?;
         let seen = Seen::default();
         let mut probe = Probe::new(Connection::new(&config, &clock)?, &config, seen.clone());
-        match probe.look().await {
+        match probe.inspect().await {
             // Redis can start later.
             Err(LimiterError::Unavailable(_)) => {}
             looked => looked?,
@@ -324,7 +324,7 @@ fn tag_of(key: &str, part: u16, tags: u16) -> u16 {
 async fn watch(mut probe: Probe, every: Duration) {
     loop {
         tokio::time::sleep(every).await;
-        if let Err(error) = probe.look().await {
+        if let Err(error) = probe.inspect().await {
             tracing::debug!(%error, "the settings of Redis cannot be read");
         }
     }

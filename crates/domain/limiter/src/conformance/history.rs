@@ -72,8 +72,8 @@ impl History {
             let first = all.partition_point(|other| other.decided < one.sent);
             let before = first.checked_sub(1).map(|before| all[before].decided);
             let unused = nanos(one.sent) - nanos(before.unwrap_or_default());
-            let (most, until) = sums.most_from(first);
-            let beyond = (most + rate * unused - promised).div_euclid(period);
+            let (largest, until) = sums.max_from(first);
+            let beyond = (largest + rate * unused - promised).div_euclid(period);
             let tokens = u64::try_from(beyond).unwrap_or_default();
             if tokens > worst.tokens {
                 worst = Excess {
@@ -109,7 +109,7 @@ struct Sums {
 #[derive(Clone, Copy)]
 struct Part {
     sum: i128,
-    most: i128,
+    largest: i128,
     until: usize,
 }
 
@@ -117,20 +117,24 @@ impl Part {
     fn one(number: i128, at: usize) -> Self {
         Self {
             sum: number,
-            most: number,
+            largest: number,
             until: at,
         }
     }
 
     fn then(self, next: Self) -> Self {
         let sum = self.sum + next.sum;
-        let longer = self.sum + next.most;
-        let (most, until) = if longer > self.most {
+        let longer = self.sum + next.largest;
+        let (largest, until) = if longer > self.largest {
             (longer, next.until)
         } else {
-            (self.most, self.until)
+            (self.largest, self.until)
         };
-        Self { sum, most, until }
+        Self {
+            sum,
+            largest,
+            until,
+        }
     }
 }
 
@@ -160,7 +164,7 @@ impl Sums {
     }
 
     /// Largest sum of one or more numbers from `at` on, and the position of its end.
-    fn most_from(&self, at: usize) -> (i128, usize) {
+    fn max_from(&self, at: usize) -> (i128, usize) {
         let mut place = self.leaves + at;
         let mut part = self.parts[place];
         while place > 1 {
@@ -169,7 +173,7 @@ impl Sums {
             }
             place /= 2;
         }
-        (part.most, part.until)
+        (part.largest, part.until)
     }
 }
 

@@ -331,7 +331,7 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
     let buckets = Database::new(&store, ROOM);
     let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(24)), 10).expect("a limit");
     assert!(check(&buckets, &limit, "k", 7).await.allowed);
-    server.kill9().await;
+    server.sigkill().await;
     let refused = try_check(&buckets, &limit, "k", 1).await;
     assert_matches!(refused, Err(LimiterError::Unavailable(_)));
     server.start_again().await;

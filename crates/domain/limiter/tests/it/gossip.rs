@@ -170,7 +170,7 @@ fn excess(limit: &Limit, all: &[Driven]) -> u64 {
 }
 
 /// Largest number of tokens that a node admitted in a time window of this length.
-fn most_within(driven: &Driven, time: Duration) -> u64 {
+fn max_within(driven: &Driven, time: Duration) -> u64 {
     let within = |first: &Admission| -> u64 {
         let end = first.decided + time;
         let all = driven.admissions.iter();
@@ -206,8 +206,8 @@ async fn the_excess_over_the_limit_is_within_the_stated_bound() {
     let time = hold("demand on all nodes", Duration::from_secs(3));
     let all = demand(&cluster, &limit, &clock, time).await;
     let age = oldest(&all);
-    let most = all.iter().map(|driven| most_within(driven, age)).max();
-    let bound = 2 * most.unwrap().min(alone(&limit, age));
+    let largest = all.iter().map(|driven| max_within(driven, age)).max();
+    let bound = 2 * largest.unwrap().min(alone(&limit, age));
     let excess = excess(&limit, &all);
     let stated = all.iter().map(|driven| driven.bound).max().unwrap();
     eprintln!("excess {excess} of {bound}, stated {stated}, views up to {age:?} old");

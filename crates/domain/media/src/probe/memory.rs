@@ -27,7 +27,7 @@ pub(super) fn needed(
     file_bytes: u64,
 ) -> u64 {
     let upright = probed.upright();
-    let base = scale::most_pixels(probed.format, upright, recipe);
+    let base = scale::max_pixels(probed.format, upright, recipe);
     let rendition = recipe.widest(upright).pixels();
 
     let decoded = base * probed.channels.count() as u64;

@@ -80,8 +80,12 @@ impl Stock {
         cursor: Option<i64>,
         limit: u32,
     ) -> Result<Page<LedgerEntry, i64>, StockError> {
-        let (before, most) = (cursor.unwrap_or(i64::MAX), limit.saturating_add(1));
-        let entries = self.engine.backend.movements(sku, before, most).await?;
+        let (before, max_count) = (cursor.unwrap_or(i64::MAX), limit.saturating_add(1));
+        let entries = self
+            .engine
+            .backend
+            .movements(sku, before, max_count)
+            .await?;
         let rows = entries
             .into_iter()
             .map(|entry| (entry.version, Some(entry)));
@@ -102,7 +106,7 @@ impl Stock {
     ) -> Result<Page<Reservation, ReservationCursor>, StockError> {
         check_reference(reference)?;
         let only_held = state == Some(State::Held) && reference.is_none();
-        let most = if only_held || state.is_none() {
+        let max_count = if only_held || state.is_none() {
             limit.saturating_add(1)
         } else {
             SCAN
@@ -112,15 +116,15 @@ impl Stock {
             expires_at: Timestamp::from_micros(i64::MAX),
         });
         let scan = match only_held {
-            true => ReservationScan::Held(cursor, most),
+            true => ReservationScan::Held(cursor, max_count),
             false => ReservationScan::Newest {
                 reference: reference.map(str::to_owned),
                 after: cursor.id,
-                limit: most,
+                limit: max_count,
             },
         };
         let found = self.engine.backend.reservations(scan).await?;
-        let has_more = found.len() == most as usize;
+        let has_more = found.len() == max_count as usize;
         let rows = found.into_iter().map(|found| {
             let (id, expires_at) = (found.id, found.expires_at);
             (ReservationCursor { id, expires_at }, in_state(found, state))

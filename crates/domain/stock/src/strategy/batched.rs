@@ -93,8 +93,8 @@ pub(crate) async fn run(
 ) -> Result<Outcome, StockError> {
     let until = engine.until();
     loop {
-        let patience = until.saturating_sub(engine.clock.monotonic());
-        if !engine.locked.wait(&command, patience).await {
+        let max_wait = until.saturating_sub(engine.clock.monotonic());
+        if !engine.locked.wait(&command, max_wait).await {
             return Err(engine.busy());
         }
         let (response, answered) = oneshot::channel();

@@ -11,7 +11,7 @@ use stanchion_testkit::{Direction, Postgres, Proxy, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
@@ -26,7 +26,7 @@ async fn a_reservation_whose_response_was_lost_is_found_on_postgres() {
     // Wait until the change feed has its connection. The other one is for the reservation.
     let listens = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'LISTEN%'";
     let is_listening = || async { database.psql(listens).await.trim() == "3" };
-    eventually("all listen", PATIENCE, is_listening).await;
+    eventually("all listen", TEST_TIMEOUT, is_listening).await;
     // This prepares the statement, so that the next call is a single message with its response.
     stock.reserve(reserve("A", 1), None).await.unwrap();
     let Backend::Postgres(postgres) = store.backend() else {
@@ -34,7 +34,7 @@ async fn a_reservation_whose_response_was_lost_is_found_on_postgres() {
     };
     let sales = postgres.reserved(Reserved::Sales);
     let is_idle = || async { sales.pool().num_idle() == 1 };
-    eventually("the connection is idle", PATIENCE, is_idle).await;
+    eventually("the connection is idle", TEST_TIMEOUT, is_idle).await;
     proxy.drop_bytes(Direction::ToClient);
     let lossy = stock.clone();
     let call = tokio::spawn(async move { lossy.reserve(reserve("A", 1), None).await });
@@ -42,7 +42,7 @@ async fn a_reservation_whose_response_was_lost_is_found_on_postgres() {
         let row = subject.stock.row("A").await.unwrap();
         row.is_some_and(|row| row.reserved == 2)
     };
-    eventually("the reservation is committed", PATIENCE, is_committed).await;
+    eventually("the reservation is committed", TEST_TIMEOUT, is_committed).await;
     assert!(!call.is_finished());
     proxy.heal();
     let made = call.await.unwrap().unwrap();

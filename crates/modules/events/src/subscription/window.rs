@@ -17,7 +17,7 @@ const BACKOFF: Backoff = Backoff {
     jitter: Jitter::None,
 };
 /// Time after its first failure from which an event is retried as soon as another one has passed.
-const GLITCH: Duration = Duration::from_millis(750);
+const BRIEF_FAILURE: Duration = Duration::from_millis(750);
 /// Number of failures after which an event can be set aside.
 const MAX_FAILURES: u32 = 3;
 /// Time for which an event must have failed in addition, if the destination has not rejected it. A rate limit or an overload hits some
@@ -142,7 +142,7 @@ impl<C> Window<C> {
                 .filter(|pending| pending.failures > 0)
             {
                 pending.is_overtaken = true;
-                pending.due = pending.due.min(pending.failing_since + GLITCH);
+                pending.due = pending.due.min(pending.failing_since + BRIEF_FAILURE);
             }
         }
         let is_unavailable = failed.iter().any(|(_, is_rejected)| !is_rejected);

@@ -105,10 +105,10 @@ pub(super) fn sized(name: &LimitName, rate: RateView, burst: u64) -> Result<Limi
         ));
     }
     if period_seconds > MAX_FILL.as_secs() {
-        let most = MAX_FILL.as_secs();
+        let max_seconds = MAX_FILL.as_secs();
         return Err(Problem::invalid(
             "/rate/period_seconds",
-            format!("is more than {most}"),
+            format!("is more than {max_seconds}"),
         ));
     }
     let rate = Rate::new(tokens, Duration::from_secs(period_seconds));

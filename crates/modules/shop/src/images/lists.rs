@@ -17,7 +17,7 @@ use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
 
-use self::outdated::{Fate, Outdated, outdated};
+use self::outdated::{Disposition, Outdated, outdated};
 pub(crate) use self::outdated::{is_same_file, source_of};
 use self::tally::Tally;
 use super::import::failure;
@@ -258,12 +258,13 @@ impl Images {
         added: Option<&str>,
     ) -> Result<Vec<Uuid>, ShopError> {
         let (mut removed, mut kept): (Vec<_>, Vec<_>) =
-            (outdated(list).into_iter()).partition(|it| it.fate == Fate::Remove);
+            (outdated(list).into_iter()).partition(|it| it.fate == Disposition::Remove);
         let max = self.settings.max_per_product;
         if let Some(source) = added.filter(|_| removed.is_empty() && list.images.len() > max) {
             // A full gallery exchanges one image for another, or it could never be replaced.
-            let fits =
-                |it: &Outdated| it.fate == Fate::AwaitsAny || is_same_file(&it.source, source);
+            let fits = |it: &Outdated| {
+                it.fate == Disposition::AwaitsAny || is_same_file(&it.source, source)
+            };
             let exchanged = kept.iter().position(fits);
             removed.push(kept.remove(exchanged.ok_or(ShopError::TooManyImages { max })?));
         }

@@ -342,13 +342,14 @@ impl ImportTarget for Target {
             skipped, images, ..
         } = stated.map_err(to_catalog)?;
         *self.images() += images;
-        if let (1.., Some(most)) = (skipped, variants.iter().max_by_key(|it| it.images.len())) {
+        if let (1.., Some(byte_limit)) = (skipped, variants.iter().max_by_key(|it| it.images.len()))
+        {
             self.warn(Warning {
                 kind: "skipped_images".to_owned(),
                 message: "The variant has more images than media.max_per_product. The last ones were dropped.".to_owned(),
                 count: skipped,
-                line: most.line,
-                example: most.sku.clone(),
+                line: byte_limit.line,
+                example: byte_limit.sku.clone(),
             });
         }
         Ok(())

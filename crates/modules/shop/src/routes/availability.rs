@@ -70,7 +70,7 @@ pub(crate) async fn get_availability(
         .await;
     let found = found.map_err(to_problem)?.into_iter().flatten();
     let products: Vec<Product> = found
-        .filter(|product| sees(&caller, product.status))
+        .filter(|product| can_read(&caller, product.status))
         .filter(|product| shop.products.catalog().check_readable(product).is_ok())
         .collect();
     let levels = Availability::read(shop.products.stock(), &products).await?;

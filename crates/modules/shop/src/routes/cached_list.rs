@@ -9,7 +9,7 @@ use stanchion_web::auth::Caller;
 use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::caching::{CacheHeaders, with_status};
-use super::visibility::sees_everything;
+use super::visibility::can_read_inactive;
 use crate::{Cached, CachedList, Freshness, ListKey, Shop, ShopError};
 
 /// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
@@ -54,9 +54,9 @@ pub(super) fn respond(
 pub(super) fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
     let mitigations = &shop.host.guard.mitigations;
     match request.freshness {
-        Some(_) if sees_everything(caller) => Freshness::Latest,
+        Some(_) if can_read_inactive(caller) => Freshness::Latest,
         Some(requested) => requested,
-        None if sees_everything(caller) => Freshness::Known,
+        None if can_read_inactive(caller) => Freshness::Known,
         None if mitigations.check_switch(&Switch::StaleReads).is_enabled => Freshness::Stale,
         None => Freshness::Recent,
     }

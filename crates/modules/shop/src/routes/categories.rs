@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use super::cached_list::cached_list;
 use super::caching::CacheHeaders;
 use super::extract::CategoryName;
-use super::visibility::sees_everything;
+use super::visibility::can_read_inactive;
 use crate::problems::{CategoryProblems, DeleteCategoryProblems, EditProblems, to_problem};
 use crate::{ListKey, Shop, json};
 
@@ -47,7 +47,7 @@ pub(crate) async fn list_categories(
     caller: Caller,
     request: CacheHeaders,
 ) -> Result<Response, Problem> {
-    let all = sees_everything(&caller);
+    let all = can_read_inactive(&caller);
     let load = || {
         let catalog = shop.products.catalog().clone();
         async move {
@@ -69,7 +69,7 @@ pub(crate) async fn get_category(
     CategoryName(name): CategoryName,
     caller: Caller,
 ) -> Result<Json<Category>, Problem> {
-    let categories = read(shop.products.catalog(), sees_everything(&caller)).await;
+    let categories = read(shop.products.catalog(), can_read_inactive(&caller)).await;
     let mut categories = categories.map_err(to_problem)?.into_iter();
     let category = categories.find(|category| category.name == name);
     Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))

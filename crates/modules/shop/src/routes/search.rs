@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 pub(super) use self::parameters::{SearchParameters, SortName};
 use super::caching::{CacheHeaders, with_status};
-use super::visibility::sees_everything;
+use super::visibility::can_read_inactive;
 use crate::availability::Availability;
 use crate::problems::{SearchProblems, to_problem};
 use crate::search::{Index, LEVELS, Latest, SearchVariant};
@@ -133,7 +133,7 @@ pub(crate) async fn search_products(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let parameters = SearchParameters::of_storefront(parameters)?;
+    let parameters = SearchParameters::parse_storefront(parameters)?;
     parameters.check_switches(&shop)?;
     let SearchParameters { query, cursor } = parameters;
     let (search, latest) = (&shop.search, need_for_latest(&caller, &request));
@@ -149,7 +149,7 @@ pub(crate) async fn search_products(
 
 pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
     match request.freshness {
-        _ if sees_everything(caller) => Latest::Required,
+        _ if can_read_inactive(caller) => Latest::Required,
         Some(Freshness::Latest) => Latest::Required,
         Some(_) => Latest::Preferred,
         None => Latest::Optional,

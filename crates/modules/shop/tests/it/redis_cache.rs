@@ -291,7 +291,7 @@ async fn no_read_fails_or_is_outdated_while_redis_is_flushed_paused_or_killed() 
             }
             "killed" => {
                 b.wait_for_values(&a).await;
-                redis.kill9();
+                redis.sigkill();
             }
             _ => {
                 redis.start_again().await;
@@ -328,7 +328,7 @@ async fn servers_share_values_through_sentinels_after_a_failover() {
         password: None,
     };
     let [a, b] = two_servers(&postgres, &place).await;
-    primary.kill9();
+    primary.sigkill();
     sentinels.primary_after(primary.port()).await;
     b.wait_for_values(&a).await;
 }

@@ -28,15 +28,15 @@ fn headers(response: &RateLimitResponse) -> Vec<(&str, &str)> {
         .collect()
 }
 
-/// Counts the requests that the bucket allows, up to `most`.
-async fn admitted(service: &Service, descriptor: &RateLimitDescriptor, most: usize) -> usize {
-    for count in 0..most {
+/// Counts the requests that the bucket allows, up to `max_calls`.
+async fn admitted(service: &Service, descriptor: &RateLimitDescriptor, max_calls: usize) -> usize {
+    for count in 0..max_calls {
         let response = service.decide(vec![descriptor.clone()]).await;
         if response.overall_code() == Code::OverLimit {
             return count;
         }
     }
-    most
+    max_calls
 }
 
 #[tokio::test]

@@ -125,4 +125,4 @@ impl Client {
 }
 
 /// Timeout that is shorter than the wait of a claim.
-pub(super) const IMPATIENT: Duration = Duration::from_millis(300);
+pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(300);

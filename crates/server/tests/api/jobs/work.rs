@@ -2,7 +2,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use stanchion_testkit::eventually;
 
-use super::client::{Client, IMPATIENT, fence};
+use super::client::{Client, SHORT_TIMEOUT, fence};
 use crate::world::{
     Fetch as _, Pending as _, SOON, client as http_client, header, id_of, merged, problem,
 };
@@ -116,7 +116,7 @@ async fn a_waiting_claim_gets_a_new_job(client: Client) {
 }
 
 async fn jobs_claimed_for_a_disconnected_client_return_to_the_queue(client: Client) {
-    let impatient = http_client().timeout(IMPATIENT).build().unwrap();
+    let impatient = http_client().timeout(SHORT_TIMEOUT).build().unwrap();
     let claim = impatient.post(client.world.url("/v1/queues/mail/claim"));
     let claim = claim.bearer_auth(&client.worker);
     let claim = claim.json(&json!({"worker": "impatient", "wait_seconds": 20}));

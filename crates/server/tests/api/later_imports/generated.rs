@@ -23,11 +23,11 @@ const WOOCOMMERCE: &str = "ID,Type,SKU,Name,Parent,Attribute 1 name,Attribute 1 
 
 type Row = Vec<String>;
 /// Generates the rows of the product with a number.
-type Generator = fn(&mut Dice, usize) -> Vec<Row>;
+type Generator = fn(&mut Random, usize) -> Vec<Row>;
 
-struct Dice(std::vec::IntoIter<u16>);
+struct Random(std::vec::IntoIter<u16>);
 
-impl Dice {
+impl Random {
     fn roll(&mut self, sides: usize) -> usize {
         usize::from(self.0.next().unwrap()) % sides
     }
@@ -42,7 +42,7 @@ impl Dice {
     }
 }
 
-fn shopify(dice: &mut Dice, n: usize) -> Vec<Row> {
+fn shopify(dice: &mut Random, n: usize) -> Vec<Row> {
     let (variants, has_colors) = (1 + dice.roll(3), dice.roll(2) == 1);
     let mut rows = Vec::new();
     for at in 0..variants {
@@ -72,7 +72,7 @@ fn shopify(dice: &mut Dice, n: usize) -> Vec<Row> {
     rows
 }
 
-fn woocommerce(dice: &mut Dice, n: usize) -> Vec<Row> {
+fn woocommerce(dice: &mut Random, n: usize) -> Vec<Row> {
     let (id, variations) = (10 * n + 10, [0, 0, 2, 3][dice.roll(4)]);
     let (prices, image) = (
         "20|20|30|,|15,||2001-01-01|2999-01-01,||2002-01-01",
@@ -129,7 +129,7 @@ async fn check(header: &str, identifying: usize, product: Generator) {
     let all = Vec::from_iter(0..header.split(',').count());
     for _ in 0..SHOPS {
         let numbers = vec(any::<u16>(), 2_000).new_tree(&mut runner).unwrap();
-        let mut dice = Dice(numbers.current().into_iter());
+        let mut dice = Random(numbers.current().into_iter());
         let products = Vec::from_iter((0..5).map(|n| product(&mut dice, n)));
         let whole = file(header, &products, &all);
         assert_eq!(rejection(&shop, &whole).await, None, "{whole}");

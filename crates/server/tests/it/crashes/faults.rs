@@ -91,7 +91,7 @@ impl FaultPlan {
         match planned.fault {
             Fault::ServerDies(server) => targets.shop.crash(server, (targets.serve)(server)).await,
             Fault::PostgresDies => {
-                targets.postgres.kill9().await;
+                targets.postgres.sigkill().await;
                 targets.postgres.start_again().await;
             }
             Fault::Cut(server) => {

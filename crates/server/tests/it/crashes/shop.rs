@@ -129,7 +129,7 @@ impl Shop {
     /// Kills a server and starts it again.
     pub(super) async fn crash(&self, server: usize, serve: Process) {
         let mut server = self.servers[server].write().await;
-        server.running.kill9();
+        server.running.sigkill();
         *server = Server::start(serve).await;
     }
 

@@ -85,7 +85,7 @@ impl Shop {
 
     /// Kills the server and starts it again.
     pub(crate) async fn crash(&mut self) {
-        self.server.running.kill9();
+        self.server.running.sigkill();
         self.server.running.wait(DEADLINE).await;
         self.server = self.serve(self.command()).await;
     }

@@ -69,7 +69,7 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
     })
     .await;
     let limits = limits();
-    for (name, most) in [
+    for (name, max_jobs) in [
         ("Max address space", 2_000_000_000),
         ("Max cpu time", 32),
         ("Max file size", 64 << 20),
@@ -79,9 +79,9 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
         let line = limits.lines().find_map(|line| line.strip_prefix(name));
         let hard = line.and_then(|line| line.split_whitespace().nth(1));
         let hard: u64 = hard.and_then(|hard| hard.parse().ok()).expect(&limits);
-        assert!(hard <= most, "{name}: {hard}");
+        assert!(hard <= max_jobs, "{name}: {hard}");
     }
-    client.server.running.kill9();
+    client.server.running.sigkill();
     eventually("the render process has ended", DEADLINE, || async {
         !fs::exists(format!("/proc/{child}/stat")).is_ok_and(|is_there| is_there)
     })
@@ -140,7 +140,7 @@ async fn an_image_fails_if_its_job_is_completed_without_rendering() {
     let claim = Claim {
         holder,
         quotas: vec![quota],
-        most: 1,
+        max_jobs: 1,
         starts: true,
     };
     let fence = jobs.job_store().claim(claim).await.expect("a claim")[0].fence;

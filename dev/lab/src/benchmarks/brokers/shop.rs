@@ -49,7 +49,7 @@ impl<'a> Shop<'a> {
 
     /// Kills the server and starts it again at once. Its metrics start at zero.
     pub(super) async fn crash(&mut self) -> Result<()> {
-        self.server.kill9();
+        self.server.sigkill();
         let (binary, url) = (&self.bench.binary, &self.database.url);
         self.server = binary.serve_with(url, &[], &self.variables).await?;
         Ok(())

@@ -120,7 +120,7 @@ impl Source<'_> {
         let mut start = killed_at;
         match crash {
             Crash::Broker => {
-                self.broker.kill9().await;
+                self.broker.sigkill().await;
                 self.broker.start_again().await;
                 start = bench.clock.monotonic();
                 [enqueued] = self.shop.server.metrics([ENQUEUED]).await?;

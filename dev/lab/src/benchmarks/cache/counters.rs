@@ -106,12 +106,12 @@ async fn postgres(time: Duration) -> anyhow::Result<Counted> {
         let catalog = catalog.clone();
         let view = View {
             product: products[product],
-            sees_everything: false,
+            can_read_inactive: false,
         };
         async move { catalog.count_view(view).await }
     };
     let name = "PostgreSQL, combined writes";
-    let (counted, acknowledged) = run(name, time, count, server.kill9()).await?;
+    let (counted, acknowledged) = run(name, time, count, server.sigkill()).await?;
     server.start_again().await;
     let counts = server.psql(COUNTS).await;
     let found = counts
@@ -141,7 +141,7 @@ async fn redis(
         let mut connection = connection.clone();
         async move { connection.hincr::<_, _, _, ()>(VIEWS, product, 1).await }
     };
-    let (counted, acknowledged) = run(name, time, count, async { server.kill9() }).await?;
+    let (counted, acknowledged) = run(name, time, count, async { server.sigkill() }).await?;
     server.start_again().await;
     let has_loaded = || async { server.try_command(&["PING"]).await.is_ok() };
     eventually("Redis has read its files", START, has_loaded).await;

@@ -98,11 +98,11 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
             );
         }
     }
-    summarise(report, drills.len(), &places, &delays);
+    summarize(report, drills.len(), &places, &delays);
     Ok(())
 }
 
-fn summarise(report: &mut Report, drills: usize, places: &[usize], delays: &[f64]) {
+fn summarize(report: &mut Report, drills: usize, places: &[usize], delays: &[f64]) {
     for (name, within, misses, target) in [
         ("drills: true cause first (training)", 1, 2, "≥ 13 of 15"),
         (

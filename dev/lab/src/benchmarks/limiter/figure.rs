@@ -9,7 +9,7 @@ use super::ways::Way;
 use crate::figure::{self, Line, Panel};
 
 const SIZE: (u32, u32) = (1500, 450);
-const MOST_SERVERS: f64 = 9.0;
+const MAX_SERVERS: f64 = 9.0;
 
 /// Colors of the ways.
 const COLORS: [(Way, RGBColor); 4] = [
@@ -58,7 +58,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
         };
         Panel {
             title: title.to_owned(),
-            x: ("servers", MOST_SERVERS),
+            x: ("servers", MAX_SERVERS),
             y: ("", range),
             lines: COLORS.map(line).into(),
         }

@@ -197,11 +197,11 @@ fn measured(plan: &Plan, done: &FleetResult, commands: u64) -> Measured {
 fn targets(bench: &mut Bench) {
     let Bench { cells, report, .. } = bench;
     let below = cells.row(Way::Leases, Load::Below);
-    let most = below
+    let maximum = below
         .iter()
         .map(|(servers, measured)| (measured.commands_per_check, *servers))
         .max_by(|one, other| one.0.total_cmp(&other.0));
-    if let Some((commands, servers)) = most {
+    if let Some((commands, servers)) = maximum {
         let fewer = 1.0 / commands;
         report.row(
             "leases below the rate, checks per command of Redis, lowest of all numbers of servers",

@@ -10,7 +10,7 @@ use crate::database::Database;
 use crate::figure::{self, Line, Panel};
 
 const SIZE: (u32, u32) = (1500, 900);
-const MOST_CLIENTS: f64 = 80.0;
+const MAX_CLIENTS: f64 = 80.0;
 /// The range of the rate axis.
 const RATES: (f64, f64) = (20.0, 200_000.0);
 
@@ -28,7 +28,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
     let places = places.flat_map(|database| Spread::ALL.map(|spread| (database, spread)));
     let panels = places.map(|(database, spread)| Panel {
         title: format!("{}, {}", database.title(), spread.title()),
-        x: ("clients", MOST_CLIENTS),
+        x: ("clients", MAX_CLIENTS),
         y: ("reservations per second", RATES),
         lines: LINES
             .map(|(method, color)| Line {

@@ -22,7 +22,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     let key = binary
         .create_key(database.url(), "catalog:write,stock:write")
         .await?;
-    stock_up(&server, &key).await?;
+    add_stock(&server, &key).await?;
 
     let plan = |seconds| Plan {
         url: &server.base,
@@ -37,7 +37,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn stock_up(server: &Server, key: &str) -> anyhow::Result<()> {
+async fn add_stock(server: &Server, key: &str) -> anyhow::Result<()> {
     let product = r#"{"sku":"LAB-HOT","name":"The product of a benchmark","category":"Benchmarks","status":"active","price":{"amount":100,"currency":"EUR"}}"#;
     let receipt = r#"{"delta":1000000000,"reason":"the stock of a benchmark"}"#;
     let posts = [

@@ -79,7 +79,7 @@ impl Tables {
             .rows
             .iter()
             .all(|(expected, row)| *expected == version(&row.sku));
-        if !met && !writes_over(wrong) {
+        if !met && !overwrites(wrong) {
             return Err(StoreError::Conflict("a row has changed".to_owned()));
         }
         let is_wrong = |row: &StockRow| row.reserved < 0 || row.reserved > row.on_hand;
@@ -89,7 +89,7 @@ impl Tables {
         let is_changed =
             |(expected, one): &(i64, Reservation)| self.reservations[&one.id].version != *expected;
         let changed = plan.updated.iter().any(is_changed);
-        if changed && wrong != Some(Wrong::EndsTwice) && !writes_over(wrong) {
+        if changed && wrong != Some(Wrong::EndsTwice) && !overwrites(wrong) {
             return Err(StoreError::Conflict("a reservation has changed".to_owned()));
         }
         if wrong == Some(Wrong::TakesUnknownForFailed) {
@@ -116,7 +116,7 @@ impl Tables {
 
     /// Writes a plan. Returns the changed rows.
     pub(super) fn write(&mut self, mut plan: Plan, wrong: Option<Wrong>) -> Vec<StockRow> {
-        if writes_over(wrong) {
+        if overwrites(wrong) {
             self.move_over(&mut plan);
         }
         let mut rows: Vec<StockRow> = plan.rows.into_iter().map(|(_, row)| row).collect();
@@ -167,7 +167,7 @@ impl Tables {
     }
 }
 
-fn writes_over(wrong: Option<Wrong>) -> bool {
+fn overwrites(wrong: Option<Wrong>) -> bool {
     matches!(
         wrong,
         Some(Wrong::LosesUpdates | Wrong::DecidesOnAnOldSnapshot)

@@ -16,14 +16,14 @@ const DELETE: &str = include_str!("delete_views.sql");
 #[async_trait]
 impl ViewStore for PostgresCatalog {
     async fn count_views(&self, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError> {
-        let (products, sees_everything): (Vec<Uuid>, Vec<bool>) = views
+        let (products, can_read_inactive): (Vec<Uuid>, Vec<bool>) = views
             .iter()
-            .map(|view| (view.product, view.sees_everything))
+            .map(|view| (view.product, view.can_read_inactive))
             .unzip();
         let count = sqlx::query_scalar(COUNT)
             .bind(day)
             .bind(products)
-            .bind(sees_everything);
+            .bind(can_read_inactive);
         let count = count.fetch_all(self.postgres.pool());
         let count = count.map_err(StoreError::of_commit);
         self.postgres.timed_commit("view_count", count).await

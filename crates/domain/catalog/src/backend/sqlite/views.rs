@@ -22,7 +22,7 @@ impl ViewStore for SqliteCatalog {
             let mut counted = Vec::with_capacity(views.len());
             for view in &views {
                 let product = view.product.as_bytes();
-                let rows = count.execute(params![product, day, view.sees_everything])?;
+                let rows = count.execute(params![product, day, view.can_read_inactive])?;
                 counted.push(rows == 1);
             }
             Ok(counted)

@@ -6,7 +6,7 @@ use super::Symptom;
 use crate::CauseKind::{self, *};
 use crate::runbook::traces::{CHANGED, Change, Paths, Request, Role};
 use crate::runbook::{Context, Observation};
-use crate::statistics::{Share, millis, percent, quantile, temper};
+use crate::statistics::{Share, dampen, millis, percent, quantile};
 use crate::{Micros, Name, RunbookStep, Span, SpanKind, Tag};
 
 /// Score of an explanation, which is enough to rank before its symptom.
@@ -175,7 +175,7 @@ fn pool(paths: &Paths<'_>, symptom: &Symptom<'_>) -> Option<Observation> {
     );
     let is_pool = 2 * waits.len() > symptom.affected.len()
         && real.value() >= 0.5
-        && temper(real.exceeds(chance)) >= EXPLANATION;
+        && dampen(real.exceeds(chance)) >= EXPLANATION;
     is_pool.then(|| explain(symptom, PoolExhaustion, text, 0.85))
 }
 

@@ -49,7 +49,7 @@ pub(super) async fn claim(
         .bind(holder.lease.0)
         .bind(micros(holder.lease_for))
         .bind(claim.starts)
-        .bind(i64::from(claim.most));
+        .bind(i64::from(claim.max_jobs));
     let rows = committed(query.fetch_all(connection).await)?;
     let found = Found::read(&rows, claim)?;
     let ends = quotas.iter().filter_map(|quota| found.end(quota));
@@ -88,7 +88,7 @@ impl Found {
             }
             found.jobs.push(job);
         }
-        found.is_cut = has_suspected || found.jobs.len() >= claim.most as usize;
+        found.is_cut = has_suspected || found.jobs.len() >= claim.max_jobs as usize;
         Ok(found)
     }
 

@@ -46,9 +46,9 @@ pub(super) fn claim(
     let has_suspected = connection
         .prepare_cached(HAS_SUSPECTED_INPUTS)?
         .exists([])?;
-    let most = claim.most.min(room(connection, &claim.holder, None)?);
+    let max_jobs = claim.max_jobs.min(room(connection, &claim.holder, None)?);
     for quota in &claim.quotas {
-        let room = most.saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
+        let room = max_jobs.saturating_sub(u32::try_from(claimed.len()).unwrap_or(u32::MAX));
         for (id, input) in ready(connection, now, quota, room)? {
             if has_suspected && crashes(connection, input)?.is_some() {
                 connection

@@ -270,8 +270,8 @@ pub(super) fn unpark(
     let mut unparked = 0;
     for kind in kinds {
         for queue in queues {
-            let most = i64::try_from(left).unwrap_or(i64::MAX);
-            let rows = unpark.execute((kind.as_str(), queue.as_str(), most))?;
+            let row_limit = i64::try_from(left).unwrap_or(i64::MAX);
+            let rows = unpark.execute((kind.as_str(), queue.as_str(), row_limit))?;
             left = left.saturating_sub(rows);
             unparked += u64::try_from(rows).unwrap_or(u64::MAX);
         }

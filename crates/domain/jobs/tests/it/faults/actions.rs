@@ -107,7 +107,7 @@ impl Setup {
         match (fault, &self.storage) {
             (Fault::Killed(worker), _) => {
                 self.pause(worker).await;
-                self.workers.process(worker).kill9();
+                self.workers.process(worker).sigkill();
             }
             (Fault::Paused(worker), _) => self.pause_beyond_lease(worker).await,
             (Fault::Restarted, Storage::Postgres { server, .. }) => {
@@ -115,7 +115,7 @@ impl Setup {
                 server.start_again().await;
             }
             (Fault::Crashed, Storage::Postgres { server, .. }) => {
-                server.kill9().await;
+                server.sigkill().await;
                 server.start_again().await;
             }
             (Fault::Cut(worker), Storage::Postgres { proxies, .. }) => {

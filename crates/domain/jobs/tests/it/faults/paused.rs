@@ -76,7 +76,7 @@ async fn run(subject: &Subject) -> History {
     let first = spawn(runner(not_renewed, pausing(&tasks, &attempts, id), short));
     tasks.jobs.enqueue_all(None, vec![job]).await.unwrap();
     attempts.first.entered(1).await;
-    first.tell();
+    first.request_stop();
     let row = || async { tasks.jobs.get(id).await.unwrap() };
     let has_expired = || async { row().await.leased_until < Some(job_store.now().await.unwrap()) };
     eventually("the lease has expired", LONG, has_expired).await;

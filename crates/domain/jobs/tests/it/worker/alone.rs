@@ -32,7 +32,7 @@ pub(crate) fn claim(holder: Holder, jobs: u32) -> Claim {
     Claim {
         holder,
         quotas: vec![quota],
-        most: jobs,
+        max_jobs: jobs,
         starts: true,
     }
 }
@@ -85,16 +85,16 @@ pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Sub
     let worker = works(&subject, move |what: String, _context: Context| {
         let seen = Arc::clone(&counts);
         async move {
-            let mut most = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
-            seen.highest.fetch_max(most, Ordering::SeqCst);
+            let mut max_jobs = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
+            seen.highest.fetch_max(max_jobs, Ordering::SeqCst);
             let mut ticks = tokio::time::interval(Duration::from_millis(2));
             for _ in 0..10 {
                 ticks.tick().await;
-                most = most.max(seen.running.load(Ordering::SeqCst));
+                max_jobs = max_jobs.max(seen.running.load(Ordering::SeqCst));
             }
             if what.starts_with("suspected") {
                 seen.highest_with_suspected
-                    .fetch_max(most, Ordering::SeqCst);
+                    .fetch_max(max_jobs, Ordering::SeqCst);
             }
             seen.running.fetch_sub(1, Ordering::SeqCst);
             Ok(())

@@ -68,7 +68,7 @@ impl Working {
     }
 
     /// Tells the worker to stop.
-    pub(crate) fn tell(&self) {
+    pub(crate) fn request_stop(&self) {
         self.stop.cancel();
     }
 
@@ -77,7 +77,7 @@ impl Working {
     }
 
     /// Ends the worker and its thread at once, as if its process had died.
-    pub(crate) async fn vanish(self) {
+    pub(crate) async fn abort_tasks(self) {
         self.task.abort();
         assert!(self.task.await.unwrap_err().is_cancelled());
     }

@@ -22,8 +22,11 @@ fn server(subject: &Subject, aging: Duration) -> RemoteWorkers {
     remote::server(Arc::clone(&subject.backend), config, Clock::system())
 }
 
-async fn claim(server: &RemoteWorkers, worker: &str, most: u32) -> Vec<Claimed> {
-    server.claim(request(worker, most, AT_ONCE)).await.unwrap()
+async fn claim(server: &RemoteWorkers, worker: &str, max_jobs: u32) -> Vec<Claimed> {
+    server
+        .claim(request(worker, max_jobs, AT_ONCE))
+        .await
+        .unwrap()
 }
 
 pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject: Subject) {
@@ -74,8 +77,8 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
         let priority = Priority::new(level).unwrap();
         enqueue_with(&subject, "other", |job| job.priority = priority).await;
     }
-    let levels = async |aging, worker, most| -> Vec<u8> {
-        let claimed = claim(&server(&subject, aging), worker, most).await;
+    let levels = async |aging, worker, max_jobs| -> Vec<u8> {
+        let claimed = claim(&server(&subject, aging), worker, max_jobs).await;
         claimed.iter().map(|job| job.priority.level()).collect()
     };
     let (never, normal) = (Duration::MAX, Priority::NORMAL.level());

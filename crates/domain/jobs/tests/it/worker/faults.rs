@@ -76,8 +76,8 @@ pub(super) async fn a_suspected_job_starts_after_the_result_of_the_one_before_is
     crash(&subject, 2).await;
     let faulty = faulty(&subject);
     faulty.faults.settles.store(5, Ordering::SeqCst);
-    let most = Arc::new(AtomicUsize::new(0));
-    let (jobs, seen, both) = (jobs(&subject), Arc::clone(&most), ids.clone());
+    let peak = Arc::new(AtomicUsize::new(0));
+    let (jobs, seen, both) = (jobs(&subject), Arc::clone(&peak), ids.clone());
     let count_running = move |_what: String, _context: Context| {
         let (jobs, seen, ids) = (jobs.clone(), Arc::clone(&seen), both.clone());
         async move {
@@ -93,5 +93,5 @@ pub(super) async fn a_suspected_job_starts_after_the_result_of_the_one_before_is
     let worker = start(&faulty, count_running);
     all_become(&subject, &ids, State::Completed).await;
     worker.stop().await;
-    assert_eq!(most.load(Ordering::SeqCst), 1);
+    assert_eq!(peak.load(Ordering::SeqCst), 1);
 }

@@ -95,7 +95,7 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
     let worker = spawn(runner(paused, handlers::<Work>(sleeps), config));
     let id = enqueue(&subject, "slow").await;
     gate.entered(1).await;
-    worker.tell();
+    worker.request_stop();
     let next = works(&subject, nothing);
     let done = becomes(&subject, id, State::Completed).await;
     assert_eq!((done.attempt, done.lost_leases), (2, 1));

@@ -143,7 +143,7 @@ pub(super) async fn a_stopping_server_ends_no_leases(subject: Subject) {
     enqueue(&subject, "delays the stop").await;
     gate.entered(1).await;
     let id = enqueue_with(&subject, "remote", |job| job.queue = queue("remote")).await;
-    server.tell();
+    server.request_stop();
     let lease = Duration::from_secs(1);
     let mut request = claim(holder(&subject, lease), 1);
     request.quotas[0].queue = queue("remote");
@@ -173,16 +173,16 @@ pub(super) async fn a_worker_without_kinds_gets_suspected_and_parked_jobs(subjec
         let parked = remote.fail(claimed[0].fence, AttemptEnd::UnknownKind).await;
         assert_eq!(parked.unwrap().state, State::Parked);
         assert_eq!(remote.claim(request.clone()).await.unwrap(), []);
-        hand.advance(RemoteConfig::default().patience);
+        hand.advance(RemoteConfig::default().max_parked_time);
     }
 }
 
 /// A request for jobs of the queue `main` that does not wait.
-pub(super) fn request(worker: &str, most: u32, lease: Duration) -> ClaimRequest {
+pub(super) fn request(worker: &str, max_jobs: u32, lease: Duration) -> ClaimRequest {
     ClaimRequest {
         queue: queue("main"),
         worker: Worker::new(worker).unwrap(),
-        most,
+        max_jobs,
         lease: Some(lease),
         wait: Duration::ZERO,
         kinds: Vec::new(),

@@ -14,7 +14,7 @@ pub(super) async fn a_stopping_worker_lets_its_jobs_end(subject: Subject) {
     let worker = works(&subject, gated(&gate));
     let running = enqueue_several(&subject, 3).await;
     gate.entered(3).await;
-    worker.tell();
+    worker.request_stop();
     let late = enqueue(&subject, "late").await;
     gate.open(10);
     worker.ended().await;
@@ -59,7 +59,7 @@ pub(super) async fn the_jobs_of_a_vanished_worker_return_to_the_queue(subject: S
     let worker = works(&subject, |_what: String, _context: Context| pending());
     let ids = enqueue_several(&subject, 3).await;
     all_become(&subject, &ids, State::Running).await;
-    worker.vanish().await;
+    worker.abort_tasks().await;
     let next = works(&subject, nothing);
     for id in ids {
         let done = becomes(&subject, id, State::Completed).await;

@@ -42,9 +42,9 @@ impl BatchSender {
 
     /// Sends calls until the queue is closed.
     pub(super) async fn run(mut self) {
-        let most = self.calls.config.batch;
+        let max_batch_size = self.calls.config.batch;
         loop {
-            let calls = self.calls.waiting.lock().await.next(most).await;
+            let calls = self.calls.waiting.lock().await.next(max_batch_size).await;
             let Some(calls) = calls else { return };
             // Operations that must not be repeated are sent separately.
             let (repeatable, once): (Vec<_>, Vec<_>) = calls

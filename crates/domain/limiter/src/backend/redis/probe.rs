@@ -67,7 +67,7 @@ impl Probe {
     ///
     /// # Errors
     /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it cannot be reached.
-    pub(super) async fn look(&mut self) -> Result<(), LimiterError> {
+    pub(super) async fn inspect(&mut self) -> Result<(), LimiterError> {
         let read = self.read().await;
         self.redis.record(match &read {
             Err(LimiterError::Unavailable(why)) => Err(why),

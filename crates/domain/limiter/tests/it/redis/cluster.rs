@@ -156,7 +156,7 @@ async fn moving_slots_and_primaries_grant_nothing_twice() {
     let (first, second) = (targets[0], targets[1]);
     cluster.begin_migration(slot, first).await;
     fleet.admits(50).await;
-    first.kill9();
+    first.sigkill();
     first.start_again().await;
     // The operator cancels the migration on both sides.
     let back = ["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"];
@@ -165,7 +165,7 @@ async fn moving_slots_and_primaries_grant_nothing_twice() {
     fleet.admits(100).await;
     cluster.migrate(slot, second).await;
     fleet.admits(300).await;
-    second.kill9();
+    second.sigkill();
     cluster.primary_after(slot, second).await;
     fleet.admits(300).await;
     assert_eq!(fleet.excess().await, 0);

@@ -26,7 +26,7 @@ async fn admits(redis: &Redis) {
     eventually("a call is admitted", DEADLINE, is_allowed).await;
 }
 
-fn impatient(url: String) -> RedisConfig {
+fn with_short_timeout(url: String) -> RedisConfig {
     RedisConfig {
         reply_within: Duration::from_millis(200),
         ..RedisConfig::new(RedisAddress::Single(url))
@@ -45,7 +45,8 @@ async fn a_wrong_password_is_an_error_at_the_start() {
         format!("redis://127.0.0.1:{}/", server.port()),
         format!("redis://:wrong@127.0.0.1:{}/", server.port()),
     ] {
-        let refused = Redis::connect(impatient(url), Clock::system(), &Entropy::system()).await;
+        let refused =
+            Redis::connect(with_short_timeout(url), Clock::system(), &Entropy::system()).await;
         let error = refused.expect_err("an error");
         assert_matches!(error, LimiterError::Config(_));
         assert!(!error.to_string().contains("wrong@"), "{error}");
@@ -57,7 +58,7 @@ async fn a_wrong_password_is_an_error_at_the_start() {
 #[ignore = "needs Redis"]
 async fn the_error_for_an_invalid_address_does_not_contain_it() {
     let url = "nonsense://:secret@host".to_owned();
-    let error = Redis::connect(impatient(url), Clock::system(), &Entropy::system())
+    let error = Redis::connect(with_short_timeout(url), Clock::system(), &Entropy::system())
         .await
         .expect_err("an error");
     assert_matches!(error, LimiterError::Config(_));
@@ -68,7 +69,7 @@ async fn the_error_for_an_invalid_address_does_not_contain_it() {
 #[ignore = "needs Redis"]
 async fn a_server_can_start_after_the_limiter() {
     let port = free_port();
-    let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
+    let redis = connect(with_short_timeout(format!("redis://127.0.0.1:{port}/"))).await;
     assert_matches!(check(&redis).await, Err(LimiterError::Unavailable(_)));
     assert_eq!(redis.failover_status(), None);
     let options = RedisOptions {
@@ -95,7 +96,7 @@ async fn a_server_with_invalid_responses_is_unavailable() {
             });
         }
     });
-    let redis = connect(impatient(format!("redis://127.0.0.1:{port}/"))).await;
+    let redis = connect(with_short_timeout(format!("redis://127.0.0.1:{port}/"))).await;
     for _ in 0..5 {
         let response = check(&redis).await;
         assert_matches!(response, Err(LimiterError::Unavailable(_)));

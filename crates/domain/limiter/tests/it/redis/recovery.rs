@@ -59,7 +59,7 @@ async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snaps
             .await;
         primary.command(&["SAVE"]).await;
         assert!(allows(&redis, &limit, "a").await);
-        primary.kill9();
+        primary.sigkill();
         primary.start_again().await;
         assert_eq!(primary.command(&["DBSIZE"]).await.trim(), "2");
         eventually("the replica has lost the debit too", DEADLINE, || async {

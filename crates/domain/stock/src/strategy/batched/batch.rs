@@ -115,7 +115,7 @@ async fn next(engine: &Arc<Engine>, error: &StockError, batch: &Batch, until: Du
         Ok(false) if is_single => {
             // Another transaction uses the same idempotency key, or has released the row a moment ago.
             let lock = |sku| RowLock { sku, holder: None };
-            engine.keep_out(batch.skus().into_iter().map(lock).collect());
+            engine.block_locked_rows(batch.skus().into_iter().map(lock).collect());
             Next::Repeat
         }
         Ok(false) => Next::Split,

@@ -5,7 +5,7 @@ use stanchion_stock::batch_queue::{BatchQueue, Bounds, Next, Offer};
 
 #[derive(Clone, Debug)]
 enum Step {
-    Offer { lines: usize, patience: u64 },
+    Offer { lines: usize, max_wait: u64 },
     Next,
     TakeLate,
     Pass(u64),
@@ -13,7 +13,7 @@ enum Step {
 
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
-        4 => (1..9_usize, 0..20_u64).prop_map(|(lines, patience)| Step::Offer { lines, patience }),
+        4 => (1..9_usize, 0..20_u64).prop_map(|(lines, max_wait)| Step::Offer { lines, max_wait }),
         2 => Just(Step::Next),
         1 => Just(Step::TakeLate),
         1 => (0..10_u64).prop_map(Step::Pass),
@@ -37,8 +37,8 @@ struct Model {
 }
 
 impl Model {
-    fn offer(&mut self, lines: usize, patience: u64) {
-        let until = self.now + Duration::from_millis(patience);
+    fn offer(&mut self, lines: usize, max_wait: u64) {
+        let until = self.now + Duration::from_millis(max_wait);
         let was_full = self.queue.depth() >= BOUNDS.queue;
         let response = self.queue.offer((self.offered, lines, until), lines, until);
         self.offered += 1;
@@ -100,7 +100,7 @@ proptest! {
         };
         for step in steps {
             match step {
-                Step::Offer { lines, patience } => model.offer(lines, patience),
+                Step::Offer { lines, max_wait } => model.offer(lines, max_wait),
                 Step::Next if model.is_busy => model.next(),
                 Step::Next => {}
                 Step::TakeLate => model.take_late(),

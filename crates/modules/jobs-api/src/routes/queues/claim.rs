@@ -124,7 +124,7 @@ pub(crate) async fn claim_jobs(
     let mut order = ClaimRequest {
         queue,
         worker: Worker::new(&input.worker).map_err(to_problem)?,
-        most: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
+        max_jobs: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
         lease,
         wait: wait_for(input.wait_seconds)?.min(api.host.http.max_wait()),
         kinds: kinds(&input.kinds)?,
@@ -175,14 +175,14 @@ fn bounded<T: Copy + PartialOrd + std::fmt::Display>(
     pointer: &str,
     given: T,
     least: T,
-    most: T,
+    max_jobs: T,
 ) -> Result<T, Problem> {
-    if (least..=most).contains(&given) {
+    if (least..=max_jobs).contains(&given) {
         Ok(given)
     } else {
         Err(Problem::invalid(
             pointer,
-            format!("must be from {least} to {most}"),
+            format!("must be from {least} to {max_jobs}"),
         ))
     }
 }

@@ -26,11 +26,11 @@ pub(crate) fn is_same_file(source: &str, other: &str) -> bool {
 pub(super) struct Outdated {
     pub(super) image: Uuid,
     pub(super) source: String,
-    pub(super) fate: Fate,
+    pub(super) fate: Disposition,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum Disposition {
     /// Its replacement is ready, or it has none.
     Remove,
     /// Its URL is listed with another query, and is not downloaded yet.
@@ -52,11 +52,11 @@ pub(super) fn outdated(list: &ImageList) -> Vec<Outdated> {
         let fate = if list.listed.iter().any(|it| sources.contains(&&it.source)) {
             return None;
         } else if lacking.iter().copied().any(is_related) {
-            Fate::AwaitsVersion
+            Disposition::AwaitsVersion
         } else if lacks_new_file && !list.listed.iter().any(is_related) {
-            Fate::AwaitsAny
+            Disposition::AwaitsAny
         } else {
-            Fate::Remove
+            Disposition::Remove
         };
         Some(Outdated {
             image,

@@ -6,7 +6,7 @@ use stanchion_catalog::{ImageList, ImportedImages};
 use stanchion_jobs::{JobId, Jobs, State};
 use stanchion_kernel::Uuid;
 
-use super::outdated::{Fate, outdated};
+use super::outdated::{Disposition, outdated};
 use crate::ShopError;
 
 /// In ascending order of precedence, for a URL that has different states in the variants that share it.
@@ -39,10 +39,12 @@ impl Tally {
     ) -> Result<bool, ShopError> {
         let (mut needs_jobs, mut has_removals, mut dead) = (has_changed, false, Vec::new());
         for old in outdated(list) {
-            has_removals |= old.fate == Fate::Remove;
+            has_removals |= old.fate == Disposition::Remove;
             match old.fate {
-                Fate::Remove => self.note(&old.source, Status::Removed),
-                Fate::AwaitsVersion | Fate::AwaitsAny => self.note(&old.source, Status::Kept),
+                Disposition::Remove => self.note(&old.source, Status::Removed),
+                Disposition::AwaitsVersion | Disposition::AwaitsAny => {
+                    self.note(&old.source, Status::Kept)
+                }
             }
         }
         for listed in &list.listed {

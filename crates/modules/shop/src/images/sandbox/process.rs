@@ -120,8 +120,8 @@ fn render(request: &Request, used_bytes: u64) -> Result<Vec<RenderedFile>, Media
 fn read(pipeline: &Pipeline) -> io::Result<Vec<u8>> {
     let file = std::fs::File::open(ORIGINAL)?;
     let length = file.metadata()?.len();
-    let most = pipeline.limits.bytes.saturating_add(1).min(length);
-    let mut original = Vec::with_capacity(usize::try_from(most).unwrap_or_default());
-    file.take(most).read_to_end(&mut original)?;
+    let byte_limit = pipeline.limits.bytes.saturating_add(1).min(length);
+    let mut original = Vec::with_capacity(usize::try_from(byte_limit).unwrap_or_default());
+    file.take(byte_limit).read_to_end(&mut original)?;
     Ok(original)
 }

@@ -11,7 +11,7 @@ use crate::problems::GroupProblems;
 use crate::routes::cached_list::cached_list;
 use crate::routes::caching::CacheHeaders;
 use crate::routes::extract::Slug;
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 use crate::{ListKey, Shop, json};
 
 /// Get the variants of a slug
@@ -34,7 +34,7 @@ pub(crate) async fn get_group(
     caller: Caller,
     request: CacheHeaders,
 ) -> Result<Response, Problem> {
-    let any_status = sees_everything(&caller);
+    let any_status = can_read_inactive(&caller);
     let load = || {
         let (products, slug) = (shop.products.clone(), slug.clone());
         async move {

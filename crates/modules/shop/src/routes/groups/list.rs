@@ -10,7 +10,7 @@ use stanchion_web::problem::Problem;
 use crate::problems::PageProblems;
 use crate::routes::cached_list::cached_list;
 use crate::routes::caching::CacheHeaders;
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 use crate::{ListKey, Shop, json};
 
 /// List all slugs, for example for a sitemap
@@ -35,7 +35,7 @@ pub(crate) async fn list_groups(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let (any_status, mut limit, mut cursor) = (sees_everything(&caller), None, None);
+    let (any_status, mut limit, mut cursor) = (can_read_inactive(&caller), None, None);
     for (name, value) in parameters {
         match name.as_str() {
             "limit" => once(&mut limit, &name, number(&name, &value)?)?,

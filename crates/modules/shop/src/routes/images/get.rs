@@ -29,7 +29,7 @@ pub(crate) async fn get_image(
         .product_of_image(id)
         .await
         .map_err(to_problem)?;
-    let product = product.filter(|product| sees(&caller, product.status));
+    let product = product.filter(|product| can_read(&caller, product.status));
     let product = product.ok_or(ProblemKind::NOT_FOUND)?;
     let mut images = product.images.into_iter();
     let image = images.find(|image| image.id == id);

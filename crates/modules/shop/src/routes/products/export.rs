@@ -14,7 +14,7 @@ use stanchion_web::problem::Problem;
 use super::import::JsonLines;
 use crate::Shop;
 use crate::problems::{ReadProblems, to_problem};
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 
 /// Export all products
 ///
@@ -40,14 +40,14 @@ pub(crate) async fn export_products(
             _ => return Err(unknown(&name)),
         }
     }
-    let statuses: &[Status] = if sees_everything(&caller) {
+    let statuses: &[Status] = if can_read_inactive(&caller) {
         &Status::ALL
     } else {
         &[Status::Active]
     };
     let options = ExportOptions {
         complete: complete.unwrap_or_default(),
-        private: sees_everything(&caller),
+        private: can_read_inactive(&caller),
     };
     let mut chunks = Box::pin(shop.products.catalog().export_with(statuses, options));
     // If the database is unavailable, the first chunk fails, and the client gets a problem instead of an empty export.

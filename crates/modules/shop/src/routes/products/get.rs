@@ -12,7 +12,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use super::representation::{etag, for_writer, may_be_newer};
 use crate::problems::{ReadProblems, ShopProblem, to_problem};
 use crate::routes::caching::{CacheHeaders, with_status};
-use crate::routes::visibility::{sees, sees_everything};
+use crate::routes::visibility::{can_read_inactive, sees};
 use crate::{Cached, CachedProduct, Freshness, Shop, Source};
 
 /// Get a product
@@ -58,7 +58,7 @@ pub(crate) async fn get_product(
             found = load(Freshness::Latest).await?;
         }
     }
-    let is_private = sees_everything(&caller)
+    let is_private = can_read_inactive(&caller)
         && found
             .value
             .as_ref()
@@ -66,7 +66,9 @@ pub(crate) async fn get_product(
     if is_private {
         found = Box::pin(read_for_writer(&shop, &caller, id)).await?;
     }
-    let product = found.value.filter(|product| sees(&caller, product.status));
+    let product = found
+        .value
+        .filter(|product| can_read(&caller, product.status));
     let product = product.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
     let response = request.respond(&shop, etag(&shop, &product), product.json.clone());
     Ok(with_status(response, found.source))
@@ -84,7 +86,7 @@ async fn load(
         Err(problem) if problem.kind() == ShopProblem::PRODUCT_UNREADABLE => {
             let read = async move { backend.products(&[id]).await.map_err(to_problem) };
             let found = cache.admitted(Class::Reads, Some(caller), read).await?;
-            match found.iter().any(|product| sees(caller, product.status)) {
+            match found.iter().any(|product| can_read(caller, product.status)) {
                 true => Err(problem),
                 false => Err(ProblemKind::NOT_FOUND.into()),
             }

@@ -69,7 +69,9 @@ pub(crate) async fn list_products(
     let is_requested =
         |status: &Status| query.statuses.is_empty() || query.statuses.contains(&status.to_string());
     let statuses = Status::ALL.into_iter().filter(is_requested);
-    let statuses: Vec<Status> = statuses.filter(|status| sees(&caller, *status)).collect();
+    let statuses: Vec<Status> = statuses
+        .filter(|status| can_read(&caller, *status))
+        .collect();
     if statuses.is_empty() {
         let nothing = json(&ProductPage::default()).map_err(to_problem)?;
         return Ok(request.respond_uncached(&shop, nothing));

@@ -9,7 +9,7 @@ use stanchion_web::problem::Problem;
 
 use crate::Shop;
 use crate::problems::ViewProblems;
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 
 /// Count a view of a product
 ///
@@ -26,7 +26,7 @@ pub(crate) async fn count_product_view(
 ) -> Result<StatusCode, Problem> {
     let view = View {
         product: id,
-        sees_everything: sees_everything(&caller),
+        can_read_inactive: can_read_inactive(&caller),
     };
     shop.products.count_view(view).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 use crate::Shop;
 use crate::problems::{ReserveProblems, of_reservation};
 use crate::routes::replay::once_in_stock;
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 
 /// A new reservation.
 #[derive(Deserialize, ToSchema)]
@@ -68,7 +68,7 @@ pub(crate) async fn create_reservation(
     reserve.reference = input.value.reference;
     let change = async |key| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;
-        let made = made.map_err(|error| of_reservation(error, sees_everything(&caller)))?;
+        let made = made.map_err(|error| of_reservation(error, can_read_inactive(&caller)))?;
         Ok(created(&shop, &made))
     };
     let replay = async |outcome| {

@@ -19,7 +19,7 @@ use super::respond;
 use crate::Shop;
 use crate::problems::{AmendProblems, of_reservation};
 use crate::routes::replay::once_in_stock;
-use crate::routes::visibility::sees_everything;
+use crate::routes::visibility::can_read_inactive;
 
 /// Changes of a reservation. Missing fields keep their values.
 #[derive(Deserialize, ToSchema)]
@@ -77,7 +77,7 @@ pub(crate) async fn update_reservation(
             key,
         };
         let amended = shop.sales.amend(id, amend).await;
-        let amended = amended.map_err(|error| of_reservation(error, sees_everything(&caller)))?;
+        let amended = amended.map_err(|error| of_reservation(error, can_read_inactive(&caller)))?;
         Ok(respond(&shop, &amended))
     };
     let replay = async |outcome| {

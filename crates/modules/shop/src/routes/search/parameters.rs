@@ -48,7 +48,7 @@ pub(crate) struct SearchParameters {
 
 impl SearchParameters {
     /// Reads the parameters of `GET /v1/search`.
-    pub(crate) fn of_storefront(parameters: Parameters) -> Result<Self, Problem> {
+    pub(crate) fn parse_storefront(parameters: Parameters) -> Result<Self, Problem> {
         let mut offset = None;
         let mut read = Self::read(
             Mode::Storefront,

@@ -49,14 +49,14 @@ pub(crate) async fn list_stock(
     let PageRequest { limit, cursor } = parameters.page()?;
     let statuses: Vec<_> = Status::ALL
         .into_iter()
-        .filter(|status| sees(&caller, *status))
+        .filter(|status| can_read(&caller, *status))
         .collect();
-    let (catalog, most) = (
+    let (catalog, byte_limit) = (
         shop.products.catalog().backend(),
         state.map_or(limit + 1, |_| SCAN),
     );
     let products = catalog
-        .export(cursor, &statuses, most)
+        .export(cursor, &statuses, byte_limit)
         .await
         .map_err(to_problem)?;
     let skus: Vec<String> = products.iter().map(|product| product.sku.clone()).collect();

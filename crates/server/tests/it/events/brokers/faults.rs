@@ -48,7 +48,7 @@ pub(super) async fn run(
     // The broker dies between a commit and its acknowledgement, and the copies arrive after their jobs have ended.
     input.publish(half..rest).await;
     commits_fail(&shop, 4).await;
-    broker.kill9().await;
+    broker.sigkill().await;
     shop.refuse_jobs(false).await;
     outcome.create_products(&shop, count / 40).await;
     shop.source("in", |it| it["connection"] == "failing").await;

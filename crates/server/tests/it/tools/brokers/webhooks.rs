@@ -171,7 +171,7 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
         .await;
     shop.until("/v1/subscriptions", |it| it["items"][0]["backlog"] == 0)
         .await;
-    running.kill9();
+    running.sigkill();
     mirror.proxy.delay(Duration::ZERO);
     let _running = mirror.start(NEW_SECRET).await;
     mirror.equals_the_catalog("a crash during a copy").await;

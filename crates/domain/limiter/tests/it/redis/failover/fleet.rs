@@ -153,7 +153,7 @@ impl Fleet {
     }
 
     /// Lets a fault continue: for some time if the configuration is exact, and otherwise until the limit is clearly exceeded.
-    pub(super) async fn endures(&self, fault: &str, time: Duration, is_exact: bool) {
+    pub(super) async fn keeps_limit_during(&self, fault: &str, time: Duration, is_exact: bool) {
         if is_exact {
             return hold(fault, time).await;
         }

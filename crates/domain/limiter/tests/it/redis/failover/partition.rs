@@ -29,7 +29,9 @@ pub(super) async fn partition(
 
     proxy.drop_bytes(Direction::Both);
     let time = Duration::from_secs(5);
-    fleet.endures("the partition", time, is_exact).await;
+    fleet
+        .keeps_limit_during("the partition", time, is_exact)
+        .await;
     sentinels.primary_after(proxy_port).await;
     proxy.heal();
     // A fenced primary needs the old one as its replica before it accepts writes.

@@ -137,8 +137,8 @@ async fn suspend(
         }
     }
     let all = (admissions(&suspended), admissions(&other));
-    suspended.kill9();
-    other.kill9();
+    suspended.sigkill();
+    other.sigkill();
     all
 }
 

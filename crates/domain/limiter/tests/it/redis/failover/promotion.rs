@@ -32,7 +32,7 @@ fn configured(is_fenced: bool) -> (Settings, fn(RedisAddress) -> RedisConfig) {
 }
 
 /// Promotes B, and then A again. No Sentinel closes connections.
-async fn there_and_back(is_fenced: bool) -> u64 {
+async fn promote_and_return(is_fenced: bool) -> u64 {
     let (settings, config) = configured(is_fenced);
     let a = primary(settings.clone()).await;
     let b = replica(a.port(), settings).await;
@@ -45,7 +45,9 @@ async fn there_and_back(is_fenced: bool) -> u64 {
     for (old, new) in [(&a, &b), (&b, &a)] {
         promote(new).await;
         let time = Duration::from_secs(4);
-        fleet.endures(TWO_PRIMARIES, time, is_fenced).await;
+        fleet
+            .keeps_limit_during(TWO_PRIMARIES, time, is_fenced)
+            .await;
         follow(old, new).await;
         new.wait_for_replicas(1).await;
         fleet.admits(2 * limit().burst()).await;
@@ -56,13 +58,13 @@ async fn there_and_back(is_fenced: bool) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn there_and_back_admits_nothing_more_behind_the_fence() {
-    assert_eq!(there_and_back(true).await, 0);
+    assert_eq!(promote_and_return(true).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn there_and_back_breaks_the_promise_without_the_fence() {
-    assert!(there_and_back(false).await > 0);
+    assert!(promote_and_return(false).await > 0);
 }
 
 /// Waits for the first synchronization of a replica.
@@ -84,7 +86,7 @@ async fn replace(
     let (_, config) = configured(is_fenced);
     fleet.join(config(at(&old))).await;
     fleet.admits(slow().burst()).await;
-    old.kill9();
+    old.sigkill();
     change(&new).await;
     promote(&new).await;
     fleet.join(config(at(&new))).await;
@@ -92,7 +94,7 @@ async fn replace(
     fleet.admits(1).await;
     let time = Duration::from_secs(2);
     fleet
-        .endures("demand after the promotion", time, is_fenced)
+        .keeps_limit_during("demand after the promotion", time, is_fenced)
         .await;
     fleet.excess().await
 }
@@ -166,7 +168,9 @@ async fn beside_another_replica(min_replicas: u32, is_exact: bool) -> u64 {
         follow(&c, &b).await;
     }
     let time = Duration::from_secs(8);
-    fleet.endures(TWO_PRIMARIES, time, is_exact).await;
+    fleet
+        .keeps_limit_during(TWO_PRIMARIES, time, is_exact)
+        .await;
     fleet.admits(limit().burst()).await;
     fleet.excess().await
 }

@@ -13,7 +13,7 @@ async fn restart(is_full: bool) -> u64 {
     let mut fleet = Fleet::new(slow());
     fleet.join(fenced(at(&server))).await;
     fleet.admits(slow().burst()).await;
-    server.kill9();
+    server.sigkill();
     server.start_again().await;
     if is_full {
         fill(&server, true).await;
@@ -21,7 +21,7 @@ async fn restart(is_full: bool) -> u64 {
     fleet.admits(1).await;
     let time = Duration::from_secs(2);
     fleet
-        .endures("demand after the restart", time, !is_full)
+        .keeps_limit_during("demand after the restart", time, !is_full)
         .await;
     fleet.excess().await
 }
@@ -51,7 +51,7 @@ async fn a_replica_replaces_a_killed_primary_and_grants_nothing_twice() {
     }
     fleet.is_exact(true).await;
     fleet.admits(2 * limit().burst()).await;
-    old.kill9();
+    old.sigkill();
     sentinels.primary_after(old.port()).await;
     // The new primary accepts writes when the old one has become its replica.
     old.start_again().await;

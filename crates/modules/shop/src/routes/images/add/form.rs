@@ -220,8 +220,8 @@ mod tests {
             for chunk_bytes in [1_000, 16 << 10] {
                 let (found, read) = found(&whole, chunk_bytes).await;
                 assert_eq!(found.err(), Some(ProblemKind::BAD_REQUEST), "{start:?}");
-                let most = FORM_BYTES + 4 * chunk_bytes as u64;
-                assert!(read <= most, "{read} bytes were read: {start:?}");
+                let byte_limit = FORM_BYTES + 4 * chunk_bytes as u64;
+                assert!(read <= byte_limit, "{read} bytes were read: {start:?}");
             }
         }
     }

@@ -1,10 +1,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::dice::Dice;
+use crate::random::Random;
 
 /// Probabilities of faults in permille. Some seeds have no faults, and some have many.
 #[derive(Debug)]
-pub(super) struct Weather {
+pub(super) struct FaultRates {
     calm: AtomicBool,
     pub(super) slow: u64,
     pub(super) lost_request: u64,
@@ -16,14 +16,14 @@ pub(super) struct Weather {
     pub(super) steps: bool,
 }
 
-impl Weather {
-    pub(super) fn of(dice: &Dice) -> Self {
-        let storm = *dice.pick(&[0, 1, 1, 2, 4]);
-        let rate = || storm * *dice.pick(&[0, 5, 25, 60]);
-        let comes = |chance| storm > 0 && dice.permille(chance);
+impl FaultRates {
+    pub(super) fn of(random: &Random) -> Self {
+        let storm = *random.pick(&[0, 1, 1, 2, 4]);
+        let rate = || storm * *random.pick(&[0, 5, 25, 60]);
+        let comes = |chance| storm > 0 && random.permille(chance);
         Self {
             calm: AtomicBool::new(storm == 0),
-            slow: storm * *dice.pick(&[0, 5, 25, 60]),
+            slow: storm * *random.pick(&[0, 5, 25, 60]),
             lost_request: rate(),
             lost_response: rate(),
             twice: rate(),
@@ -44,7 +44,7 @@ impl Weather {
     }
 
     /// Whether a fault with this probability happens.
-    pub(super) fn strikes(&self, dice: &Dice, permille: u64) -> bool {
-        dice.permille(permille) && !self.is_calm()
+    pub(super) fn happens(&self, random: &Random, permille: u64) -> bool {
+        random.permille(permille) && !self.is_calm()
     }
 }

@@ -6,9 +6,9 @@ use stanchion_kernel::Entropy;
 
 /// A generator of random numbers. Clones share its state.
 #[derive(Clone, Debug)]
-pub(crate) struct Dice(Entropy);
+pub(crate) struct Random(Entropy);
 
-impl Dice {
+impl Random {
     pub(crate) fn new(seed: u64) -> Self {
         Self(Entropy::seeded(seed))
     }
