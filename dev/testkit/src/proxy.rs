@@ -86,7 +86,7 @@ impl Proxy {
     /// Drops all bytes of the open connections for ever, without closing them. New connections reach the target. This
     /// simulates a server whose address moved to another machine.
     pub fn blackhole(&self) {
-        self.shared.change(faults::Faults::vanish);
+        self.shared.change(faults::Faults::blackhole);
     }
 
     /// Ends all faults except [`Proxy::blackhole`]. Connections that lost bytes are closed, because their streams are incomplete.

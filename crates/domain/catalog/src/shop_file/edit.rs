@@ -1,7 +1,11 @@
 //! Turns a row into the edit of a stored or a new product.
 //!
-//! Some of our fields come from several columns, of which a file may have only one. The others are then taken from the stored product.
-//! Where its fields do not show them, a private attribute does: a draft, for example, does not show which column has hidden it.
+//! A later file often has only some columns, and must leave everything else as it is. That is simple where a column is one field, but some of
+//! our fields come from several. In Shopify, a product is active only if both `Status` and `Published` say so. A file with just
+//! `Status = active` must not publish a product that the first file hid with `Published = false`.
+//!
+//! The values of missing columns are therefore taken from the stored product. Where its fields do not show them, a private attribute does:
+//! here, `hidden_by` remembers which column has made the product a draft.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -339,14 +339,14 @@ impl JobStore for SqliteJobs {
 
     async fn put_schedule(&self, row: ScheduleRow) -> Result<Option<Timestamp>, StoreError> {
         self.write("jobs_put_schedule", move |connection, now| {
-            let (max_jobs, own) = (MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER);
+            let (in_total, own) = (MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER);
             let (begin, now) = (row.fired.as_micros(), now.as_micros());
             let values = (
                 row.name,
                 row.definition,
                 row.producer,
                 begin,
-                max_jobs,
+                in_total,
                 own,
                 now,
             );

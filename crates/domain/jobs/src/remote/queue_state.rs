@@ -18,7 +18,7 @@ impl QueueState {
     pub(super) fn new(queue: &QueueName, config: &RemoteConfig, now: Duration) -> Self {
         Self {
             shares: Mutex::new(Shares::new(std::slice::from_ref(queue), config.aging)),
-            max_parked_time: config.search_timeout,
+            max_parked_time: config.max_parked_time,
             unparked_at: Mutex::new(now),
         }
     }

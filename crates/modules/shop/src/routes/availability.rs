@@ -12,7 +12,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use crate::problems::to_problem;
-use crate::routes::visibility::sees;
+use crate::routes::visibility::can_read;
 use crate::{Availability, Shop};
 
 /// Largest number of SKUs in a request.

@@ -85,16 +85,16 @@ pub(super) async fn a_worker_runs_half_as_many_jobs_beside_suspects(subject: Sub
     let worker = works(&subject, move |what: String, _context: Context| {
         let seen = Arc::clone(&counts);
         async move {
-            let mut max_jobs = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
-            seen.highest.fetch_max(max_jobs, Ordering::SeqCst);
+            let mut peak = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
+            seen.highest.fetch_max(peak, Ordering::SeqCst);
             let mut ticks = tokio::time::interval(Duration::from_millis(2));
             for _ in 0..10 {
                 ticks.tick().await;
-                max_jobs = max_jobs.max(seen.running.load(Ordering::SeqCst));
+                peak = peak.max(seen.running.load(Ordering::SeqCst));
             }
             if what.starts_with("suspected") {
                 seen.highest_with_suspected
-                    .fetch_max(max_jobs, Ordering::SeqCst);
+                    .fetch_max(peak, Ordering::SeqCst);
             }
             seen.running.fetch_sub(1, Ordering::SeqCst);
             Ok(())

@@ -66,8 +66,8 @@ impl Job for Heavy {
 }
 
 pub(super) async fn jobs_that_do_not_fit_wait(subject: Subject) {
-    let (running, max_jobs) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
-    let (now, highest) = (Arc::clone(&running), Arc::clone(&max_jobs));
+    let (running, peak) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
+    let (now, highest) = (Arc::clone(&running), Arc::clone(&peak));
     let heavy = move |_n: u32, _context: Context| {
         let (now, highest) = (Arc::clone(&now), Arc::clone(&highest));
         async move {
@@ -87,5 +87,5 @@ pub(super) async fn jobs_that_do_not_fit_wait(subject: Subject) {
         assert_eq!(becomes(&subject, id, State::Completed).await.attempt, 1);
     }
     worker.stop().await;
-    assert_eq!(max_jobs.load(Ordering::SeqCst), 2);
+    assert_eq!(peak.load(Ordering::SeqCst), 2);
 }

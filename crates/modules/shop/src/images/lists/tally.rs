@@ -43,7 +43,7 @@ impl Tally {
             match old.fate {
                 Disposition::Remove => self.note(&old.source, Status::Removed),
                 Disposition::AwaitsVersion | Disposition::AwaitsAny => {
-                    self.note(&old.source, Status::Kept)
+                    self.note(&old.source, Status::Kept);
                 }
             }
         }

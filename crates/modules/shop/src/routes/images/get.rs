@@ -9,7 +9,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 
 use crate::Shop;
 use crate::problems::{ImageNameProblems, to_problem};
-use crate::routes::visibility::sees;
+use crate::routes::visibility::can_read;
 
 /// Get a product image
 ///

@@ -12,7 +12,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use super::representation::{etag, for_writer, may_be_newer};
 use crate::problems::{ReadProblems, ShopProblem, to_problem};
 use crate::routes::caching::{CacheHeaders, with_status};
-use crate::routes::visibility::{can_read_inactive, sees};
+use crate::routes::visibility::{can_read, can_read_inactive};
 use crate::{Cached, CachedProduct, Freshness, Shop, Source};
 
 /// Get a product

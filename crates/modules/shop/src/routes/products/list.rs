@@ -17,7 +17,7 @@ use crate::problems::{SearchProblems, to_problem};
 use crate::routes::cached_list::{cached_list, freshness, respond};
 use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::search::{SearchParameters, SortName, need_for_latest};
-use crate::routes::visibility::sees;
+use crate::routes::visibility::can_read;
 use crate::search::Latest;
 use crate::{ListKey, Shop, ShopError, Source, json};
 

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use super::representation::StockView;
 use crate::problems::to_problem;
-use crate::routes::visibility::sees;
+use crate::routes::visibility::can_read;
 use crate::{Availability, Shop};
 
 /// Number of products that a filtered page examines.
