@@ -13,6 +13,7 @@ on_both! {
     changes_reach_other_processes
     a_long_backlog_is_delivered_completely_and_in_order
     a_consumer_knows_the_transactions_that_it_has_read
+    a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes
     a_client_continues_at_its_cursor_until_changes_are_pruned
 }
 
@@ -67,6 +68,25 @@ pub(crate) fn expected(pairs: &[(&str, i64)]) -> Vec<(String, i64)> {
         .iter()
         .map(|(key, version)| ((*key).to_owned(), *version))
         .collect()
+}
+
+async fn a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes(
+    store: Store,
+    _guard: Guard,
+) {
+    let mut tail = store.tail("test", Start::Now).await.unwrap().page(2);
+    commit(&store, ["a", "b", "c"].map(|key| change(key, 1)).into()).await;
+    assert!(tail.poll().await.unwrap().continues);
+    commit(&store, vec![change("later", 1)]).await;
+    let (mut resumed, mut keys) = (store.tail_from("test", tail.position()), Vec::new());
+    loop {
+        let polled = resumed.poll().await.unwrap();
+        keys.extend(polled.entries.into_iter().map(|entry| entry.change.key));
+        if !polled.continues {
+            break;
+        }
+    }
+    assert_eq!(keys, ["c", "later"]);
 }
 
 async fn a_tail_reads_changes_after_its_start(store: Store, _guard: Guard) {

@@ -3,6 +3,7 @@
 
 mod databases;
 mod feed;
+mod follower;
 mod idempotency;
 mod migrations;
 mod objects;
