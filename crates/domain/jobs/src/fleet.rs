@@ -58,7 +58,7 @@ impl<F: FnMut(u32) -> io::Result<Started> + Send + 'static> Starter for F {
 /// A worker process.
 #[derive(Debug)]
 pub struct Started {
-    /// The process. It must stop gracefully on SIGTERM.
+    /// The process. It must stop gracefully on SIGTERM, which is repeated every second until it has ended.
     pub child: Child,
     /// Name with which the worker claims jobs.
     pub worker: Worker,

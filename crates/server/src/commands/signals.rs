@@ -18,7 +18,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) enum SecondSignal {
     /// The process exits immediately.
     Exits,
-    /// It is ignored, because a supervisor may send a signal twice.
+    /// It is ignored, because a supervisor repeats its signal.
     Ignored,
 }
 

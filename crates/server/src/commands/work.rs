@@ -59,7 +59,7 @@ pub(crate) async fn run(
         );
         return Ok(ExitCode::from(2));
     }
-    // A worker gets two signals if its supervisor stops it and then dies.
+    // A supervisor repeats its signal until the worker has ended.
     let second = match arguments.supervisor {
         Some(_) => SecondSignal::Ignored,
         None => SecondSignal::Exits,
