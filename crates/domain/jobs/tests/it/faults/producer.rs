@@ -49,6 +49,11 @@ impl Producer {
         let mut pace = tokio::time::interval(Duration::from_millis(50));
         while acknowledged < minimum || !self.may_end.load(Ordering::SeqCst) {
             pace.tick().await;
+            // A crash takes several leases to clear up. On a fast machine the next one would come first, and no fault could be injected.
+            let aborts = (next..next + BATCH).any(|number| Plan::of(number) == Plan::Aborts);
+            if aborts && next > 0 && !observer.is_stable().await {
+                next += BATCH;
+            }
             let backlog = observer.backlog(MAX_BACKLOG).await;
             if matches!(backlog, Ok(backlog) if backlog < MAX_BACKLOG.into()) {
                 acknowledged += self.enqueue(next..next + BATCH).await;
