@@ -345,3 +345,53 @@ impl Bucket {
 fn gcd(a: u64, b: u64) -> u64 {
     if b == 0 { a } else { gcd(b, a % b) }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn per_second(tokens: u64, burst: u64) -> Shape {
+        Shape::new(Rate::per_second(tokens), burst).unwrap()
+    }
+
+    #[test]
+    fn a_rate_is_reduced_so_that_large_bursts_stay_exact() {
+        let shape = per_second(1_000_000, 1 << 40);
+        assert_eq!((shape.units_per_token, shape.units_per_micro), (1, 1));
+    }
+
+    #[test]
+    fn the_shares_of_a_burst_add_up_to_it() {
+        let share = |which| per_second(1, 11).divided(3, which).unwrap().burst();
+        assert_eq!([0, 1, 2].map(share), [4, 4, 3]);
+    }
+
+    #[test]
+    fn a_debt_is_limited_to_a_day_and_to_exact_numbers() {
+        let owed = |shape| Bucket::empty(0).charge(shape, 0, u64::MAX).owed;
+        assert_eq!(owed(per_second(3, 1)), 3 * MAX_DEBT.as_secs());
+        let burst = (1 << 53) - 100;
+        assert_eq!(owed(per_second(1_000_000_000, burst)), 99);
+    }
+
+    #[test]
+    fn only_costs_that_fit_beside_the_lent_tokens_may_be_held() {
+        let shape = per_second(1, 10);
+        let mut bucket = Bucket::full(shape, 0);
+        bucket.lend(shape, 0, 4);
+        assert_eq!(bucket.lent(), 4);
+        assert!(bucket.may_hold(shape, 6) && !bucket.may_hold(shape, 7));
+    }
+
+    #[test]
+    #[cfg(feature = "store")]
+    fn impossible_stored_values_are_rejected() {
+        for (per_token, per_micro, burst) in [(0, 1, 1), (1, 0, 1), (1, 1, 0)] {
+            assert_eq!(Shape::stored(per_token, per_micro, burst), None);
+        }
+        let shape = Shape::stored(1, 1, 10).unwrap();
+        let is_valid = |units, debt, lent| Bucket::stored(shape, units, debt, lent, 0).is_some();
+        assert!(is_valid(6, 0, 4) && is_valid(0, shape.deepest(), 0));
+        assert!(!is_valid(7, 0, 4) && !is_valid(0, shape.deepest() + 1, 0));
+    }
+}

@@ -5,6 +5,7 @@
 )]
 
 mod audits;
+mod boundaries;
 mod conformance;
 mod databases;
 mod expiries;

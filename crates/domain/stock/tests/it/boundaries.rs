@@ -1,0 +1,171 @@
+//! Single decisions at their boundaries: the microsecond of an expiry, the last unit, and the version of a retry.
+
+use std::time::Duration;
+
+use stanchion_stock::command::{Action, Batch, Command, End};
+use stanchion_stock::decide::{Plan, View, decide};
+use stanchion_stock::{
+    Lines, MAX_ON_HAND, MovementKind, Outcome, Refusal, Reservation, State, StockRow, Timestamp,
+    Uuid,
+};
+
+const TTL: Duration = Duration::from_mins(1);
+
+/// Returns a view in which `A` has ten units at version 5, three of which are held by its only reservation.
+fn view() -> View {
+    let row = StockRow {
+        sku: "A".to_owned(),
+        on_hand: 10,
+        reserved: 0,
+        version: 4,
+        low_stock: 2,
+        updated_at: Timestamp::default(),
+    };
+    let before = View {
+        rows: vec![row],
+        ..View::default()
+    };
+    let (_, plan) = run(&before, reserve());
+    View {
+        rows: plan.rows.into_iter().map(|(_, row)| row).collect(),
+        reservations: plan.made,
+        ..before
+    }
+}
+
+fn run(view: &View, action: Action) -> (Outcome, Plan) {
+    let batch = Batch {
+        commands: [Command { action, key: None }].into(),
+        is_retry: false,
+        keep: Duration::ZERO,
+        lock_wait: None,
+    };
+    let (mut outcomes, plan) = decide(view.clone(), &batch);
+    (outcomes.remove(0), plan)
+}
+
+fn reserve() -> Action {
+    Action::Reserve {
+        id: Uuid::from_u128(1),
+        lines: Lines::one("A", 3).unwrap(),
+        ttl: TTL,
+        reference: None,
+    }
+}
+
+fn settle(view: &View, end: End, if_version: Option<i64>) -> (Outcome, Plan) {
+    let seen = view.reservations[0].clone();
+    let action = Action::Settle {
+        seen,
+        end,
+        if_version,
+    };
+    run(view, action)
+}
+
+fn adjust(delta: i64) -> (Outcome, Plan) {
+    let action = Action::Adjust {
+        sku: "A".to_owned(),
+        delta,
+        reason: None,
+        if_version: None,
+    };
+    run(&view(), action)
+}
+
+fn set_low_stock(threshold: i64, version: i64) -> (Outcome, Plan) {
+    let action = Action::SetLowStock {
+        sku: "A".to_owned(),
+        threshold,
+        if_version: Some(version),
+    };
+    run(&view(), action)
+}
+
+#[test]
+fn a_reservation_expires_exactly_at_its_time() {
+    let state_after = |elapsed, end| {
+        let now = Timestamp::default().saturating_add(elapsed);
+        let (_, plan) = settle(&View { now, ..view() }, end, None);
+        plan.updated.first().map(|(_, updated)| updated.state)
+    };
+    let just_before = TTL.saturating_sub(Duration::from_micros(1));
+    assert_eq!(state_after(just_before, End::Expire), None);
+    assert_eq!(state_after(TTL, End::Expire), Some(State::Expired));
+    assert_eq!(
+        state_after(just_before, End::Commit(None)),
+        Some(State::Committed)
+    );
+    assert_eq!(state_after(TTL, End::Commit(None)), Some(State::Expired));
+}
+
+#[test]
+fn an_expiry_is_not_counted_twice() {
+    let mut view = view();
+    view.reservations[0].state = State::Expired;
+    let (outcome, plan) = settle(&view, End::Expire, None);
+    assert!(matches!(outcome, Outcome::Refused(Refusal::Settled { .. })));
+    assert!(plan.is_empty());
+}
+
+#[test]
+fn a_commit_may_name_all_reserved_units() {
+    let all = End::Commit(Some(Lines::one("A", 3).unwrap()));
+    let (_, plan) = settle(&view(), all, None);
+    assert_eq!((plan.rows[0].1.on_hand, plan.rows[0].1.reserved), (7, 0));
+}
+
+#[test]
+fn a_retried_reservation_gets_its_first_result() {
+    for counted in [true, false] {
+        let mut view = view();
+        view.reservations[0].lines[0].counted = counted;
+        let (outcome, plan) = run(&view, reserve());
+        assert_eq!(outcome, Outcome::Reserved(view.reservations.remove(0)));
+        assert!(plan.is_empty());
+    }
+}
+
+#[test]
+fn an_amendment_is_refused_only_on_the_lines_that_its_caller_has_seen() {
+    let view = view();
+    let amend = |seen: Reservation| {
+        let action = Action::Amend {
+            seen,
+            lines: Some(Lines::one("A", 11).unwrap()),
+            ttl: None,
+            longest: TTL,
+            if_version: None,
+        };
+        run(&view, action).0
+    };
+    let mut seen = view.reservations[0].clone();
+    assert!(matches!(amend(seen.clone()), Outcome::Refused(_)));
+    seen.version -= 1;
+    assert_eq!(amend(seen), Outcome::Stale);
+}
+
+#[test]
+fn an_adjustment_can_reach_the_maximum_and_is_a_receipt_if_it_adds_units() {
+    let kind = |delta| adjust(delta).1.movements.first().map(|it| it.kind);
+    assert_eq!(kind(-1), Some(MovementKind::Adjusted));
+    assert_eq!(kind(1), Some(MovementKind::Received));
+    assert_eq!(kind(MAX_ON_HAND - 10), Some(MovementKind::Received));
+    assert_eq!(kind(MAX_ON_HAND - 9), None);
+}
+
+#[test]
+fn a_threshold_needs_the_current_version_unless_it_is_a_retry() {
+    for (threshold, version, is_accepted) in [
+        (1, 5, true),
+        (1, 4, false),
+        // The row has this threshold already.
+        (2, 5, true),
+        (2, 4, true),
+        (2, 3, false),
+    ] {
+        let (outcome, _) = set_low_stock(threshold, version);
+        let is_conflict = matches!(outcome, Outcome::Refused(Refusal::VersionConflict { .. }));
+        assert_eq!(is_conflict, !is_accepted, "{threshold} at {version}");
+    }
+}
