@@ -16,10 +16,10 @@ use crate::process::{DEADLINE, succeed};
 /// Returns an image that takes some seconds to render.
 fn large(seed: u8) -> Vec<u8> {
     let (width, height) = (6_000_u16, 4_000_u16);
-    let pixels = usize::from(width) * usize::from(height) * 3;
-    let pixels: Vec<u8> = (0..pixels)
-        .map(|n| (n % 251) as u8 ^ (n / 18_000) as u8 ^ seed)
-        .collect();
+    let length = usize::from(width) * usize::from(height) * 3;
+    let pattern: Vec<u8> = (0..251).map(|n| n ^ seed).collect();
+    let mut pixels = pattern.repeat(length.div_ceil(pattern.len()));
+    pixels.truncate(length);
     let mut bytes = Vec::new();
     let encoder = Encoder::new(&mut bytes, 90);
     encoder
@@ -69,7 +69,7 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
     })
     .await;
     let limits = limits();
-    for (name, max_jobs) in [
+    for (name, bound) in [
         ("Max address space", 2_000_000_000),
         ("Max cpu time", 32),
         ("Max file size", 64 << 20),
@@ -79,7 +79,7 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
         let line = limits.lines().find_map(|line| line.strip_prefix(name));
         let hard = line.and_then(|line| line.split_whitespace().nth(1));
         let hard: u64 = hard.and_then(|hard| hard.parse().ok()).expect(&limits);
-        assert!(hard <= max_jobs, "{name}: {hard}");
+        assert!(hard <= bound, "{name}: {hard}");
     }
     client.server.running.sigkill();
     eventually("the render process has ended", DEADLINE, || async {

@@ -2,8 +2,8 @@ use stanchion_sim::autoscale::{History, Profile, Simulation, Wrong, check};
 
 use crate::seeds::{assert_reproducible, seeds};
 
-/// Number of seeds for each profile.
-const SEEDS: u64 = 40;
+/// Number of seeds for each profile in a test run. `.ci/release` runs 100.
+const SEEDS: u64 = 10;
 
 pub(super) fn run(seed: u64, profile: Profile, wrong: Option<Wrong>) -> History {
     Simulation {

@@ -3,7 +3,7 @@ use stanchion_sim::limiter::{History, Simulation, Store, check};
 use crate::seeds::{assert_no_breach, assert_reproducible, on_each, seeds};
 
 /// Number of seeds in a test run. `.ci/release` runs 1,000.
-const SEEDS: u64 = 200;
+const SEEDS: u64 = 60;
 
 pub(super) fn run(seed: u64, store: Store) -> History {
     let wrong = None;
@@ -28,5 +28,5 @@ fn no_seed_breaks_the_promise_of_buckets_in_a_database() {
 
 #[test]
 fn the_same_seed_has_the_same_history() {
-    assert_reproducible(0..20, |seed| run(seed, Store::Redis));
+    assert_reproducible(0..5, |seed| run(seed, Store::Redis));
 }

@@ -72,6 +72,9 @@ fn the_seeds_cover_all_events() {
                 Event::Read { .. } | Event::Quiet => {}
             }
         }
+        if EVENTS.iter().all(|event| met.contains(event)) {
+            return;
+        }
     }
     let missed: Vec<_> = EVENTS.iter().filter(|one| !met.contains(*one)).collect();
     assert!(missed.is_empty(), "these events never happened: {missed:?}");

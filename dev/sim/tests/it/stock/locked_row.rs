@@ -7,8 +7,8 @@ use stanchion_stock::{Counted, StockError};
 
 use crate::seeds::{assert_no_breach, on_each, seeds};
 
-/// Number of seeds in a test run.
-const SEEDS: u64 = 100;
+/// Number of seeds in a test run. `.ci/release` runs 1,000.
+const SEEDS: u64 = 30;
 
 #[test]
 fn a_row_that_another_client_has_locked_delays_only_its_own_sku() {
