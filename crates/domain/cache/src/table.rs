@@ -1,4 +1,14 @@
-//! Entries and loads in progress. A lock makes each step atomic. No step waits.
+//! The entries of a cache and its loads in progress.
+//!
+//! The problem is a slow load. A request misses and reads a price of 10 from the database. Before it can store the value, a merchant changes
+//! the price to 12, and the change evicts the key, which has no entry yet. If the load now stored its 10, every later request would get the
+//! old price.
+//!
+//! So a load is registered under its key before it reads, and only a load that is still registered may store its result. An eviction ends the
+//! registration. The same registration prevents a cache stampede, because further requests join the load instead of starting their own.
+//! Evicting everything only starts a new *epoch*, which outdates all earlier entries and loads at once.
+//!
+//! A lock makes each step atomic, and no step waits. `table/interleavings.rs` checks every order of these steps.
 
 #[cfg(test)]
 mod interleavings;

@@ -1,4 +1,11 @@
 //! A concurrency limit that follows the latency.
+//!
+//! No fixed limit is right for long, because the capacity of a database changes with its queries and its other clients. But overload has a
+//! clear sign: beyond the capacity, more concurrency only adds waiting time. If a request takes 10 ms without load and 30 ms now, it mostly
+//! waits, and the limit should fall. While it takes less than 15 ms and the whole limit is in use, the limit may grow.
+//!
+//! The hard part is to know the 10 ms on a server that is never idle. From time to time the limit is therefore halved for one window, and the
+//! latency of this *probe* becomes the baseline.
 
 use std::time::Duration;
 

@@ -1,4 +1,10 @@
-//! Next step for a job whose lease has expired. Pure.
+//! Decides what happens to a job whose lease has expired. Pure.
+//!
+//! A worker with eight jobs dies. Perhaps one of them crashed it, or perhaps it was only replaced by a deployment. Charging all eight an
+//! attempt would turn healthy jobs into dead letters, and charging none would let a poison job kill workers forever.
+//!
+//! So we bisect. The eight jobs run next in groups of at most four, those that lose their lease again in groups of two, and then alone. By
+//! then the healthy ones have completed. Only the losses of a job that ran alone count against it.
 
 use std::time::Duration;
 

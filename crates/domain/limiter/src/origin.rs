@@ -1,7 +1,13 @@
-//! History of a limit, which decides the content of unknown buckets and the moments at which known ones change. Pure.
+//! How many tokens does a bucket have if the backend has no record of it? Pure.
 //!
-//! A backend knows all tokens that were spent since its start. If the limit is younger, an unknown bucket was never used and is full.
-//! Otherwise it may have been empty at that start, and has the tokens that the rates of the limit have given since.
+//! Assuming a full bucket would grant an extra burst after each restart of Redis. Assuming an empty one would reject every new customer. So we
+//! compute how many tokens it can have earned in the worst case.
+//!
+//! A backend knows all tokens that were spent since its own start. If the limit is younger than that, an unknown bucket was never used, and is
+//! full. Otherwise it may have been empty at that start: with 10 tokens a minute and a Redis that restarted 30 seconds ago, it has 5.
+//!
+//! The rate may have changed in the meantime, so a limit keeps a history of its versions. The same history tells a known bucket at which moment
+//! a new rate began to apply.
 
 use std::fmt;
 use std::sync::Arc;

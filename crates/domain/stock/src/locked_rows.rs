@@ -1,6 +1,10 @@
 //! SKUs whose stock rows are locked by another client.
 //!
-//! Their commands wait outside of the batch queues, so that a locked row delays no other SKU.
+//! Batching makes strangers depend on each other. If an administrator leaves a transaction open on the row of one lamp, a batch with one order
+//! for that lamp waits, and with it the orders for a hundred other SKUs and all batches behind them.
+//!
+//! So a batch waits only briefly for its locks, and the SKUs that it could not lock are recorded here. Their commands wait outside of the batch
+//! queues until the row is free or their deadline has passed, while all other SKUs keep selling.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -127,7 +127,7 @@ pub(super) async fn serve(
     }
 }
 
-async fn speak<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     settings: &Settings,
     (stream, peer): (S, SocketAddr),
     router: Router,

@@ -1,3 +1,14 @@
+//! Reads the change feed on PostgreSQL, where rows do not become visible in the order of their numbers.
+//!
+//! Suppose transaction A appends entry 41, and B appends entry 42 and commits first. A consumer that remembered "I have read up to 42"
+//! would never see 41. Waiting for A is no solution either, because one slow transaction would then delay all changes.
+//!
+//! So a position is a snapshot, here "everything except A". The next poll returns the entries of the transactions that have finished since
+//! that snapshot, and 41 arrives late but is not lost. If they need several pages, all pages are read against the same pair of snapshots.
+//!
+//! Transaction ids mean nothing in another copy of the database. The first page therefore also checks that the database is still the one of
+//! the position, and reports missed changes after a restore or a failover.
+
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};

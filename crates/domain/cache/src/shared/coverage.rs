@@ -1,4 +1,11 @@
-//! Decides whether a value that another server has loaded contains all changes that this process knows. Pure.
+//! Decides whether a value from Redis, which another server has loaded, contains all changes that this process knows. Pure.
+//!
+//! Deleting keys in Redis after a write is not enough, because a deletion can be lost or overtaken by a slow load. Instead, each value says
+//! how far its server had read the change feed before the load, for example "all transactions before 500 were finished". If this process has
+//! seen transaction 510 change that product, the value may lack the change, and counts as a miss. If the last change was 490, it is good.
+//!
+//! To bound its memory, the process remembers the last change for each slot of a hash table, so a collision costs a miss and nothing else. It
+//! also knows nothing about the time before it began to read the feed, and rejects values from then.
 
 #[cfg(test)]
 mod model;

@@ -1,7 +1,11 @@
 //! Decides which stored variant each row of a shop file describes, and with that its SKU and its slug.
 //!
-//! A SKU belongs to its present owner. A row that has no SKU, or that of another variant, is identified by its slug and its option values.
-//! A row that could be several variants is rejected.
+//! A merchant imports an export, edits the shop, and imports the next one. Rows have no id that we could rely on: SKUs are often missing, and
+//! duplicating a product in Shopify copies them. If a row for "Linen shirt, M" carries the SKU of the stored "Cotton shirt, M", trusting the
+//! SKU would overwrite the cotton shirt and hand its stock to another product.
+//!
+//! So a SKU belongs to its present owner. A row that has no SKU, or that of another variant, is identified by its slug and its option values.
+//! A row that could be several variants is rejected, because a wrong guess would go unnoticed.
 
 mod group;
 
