@@ -107,7 +107,9 @@ impl<'a> Shop<'a> {
     /// Returns the number of jobs in PostgreSQL. Fails if a job exists twice.
     pub(super) async fn jobs(&self) -> Result<u64> {
         let database = self.database.database.as_ref().context("not PostgreSQL")?;
-        let row = database.psql("SELECT count(*), count(DISTINCT args::text) FROM stanchion_jobs.jobs").await;
+        let row = database
+            .psql("SELECT count(*), count(DISTINCT args::text) FROM stanchion_jobs.jobs")
+            .await;
         let (all, distinct) = row.trim().split_once('|').context("no counts")?;
         ensure!(all == distinct, "{all} jobs for {distinct} messages");
         Ok(all.parse()?)
