@@ -3,7 +3,7 @@ use sqlx::PgConnection;
 use stanchion_kernel::Timestamp;
 
 use super::Change;
-use crate::{StoreError, Tx, TxKind};
+use crate::{Backend, StoreError, Tx, TxKind};
 
 const APPEND_SQLITE: &str = "INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
 const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
@@ -11,13 +11,18 @@ const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, ver
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
 pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError> {
-    match tx.kind() {
-        TxKind::Sqlite(tx, clock) => {
+    let store = tx.store().clone();
+    match (tx.kind(), store.backend()) {
+        (TxKind::Sqlite(tx, clock), _) => {
             let now = clock.now();
             tx.run(move |connection| append_sqlite(connection, now, &changes))
                 .await
         }
-        TxKind::Postgres(tx) => append_postgres(tx, &changes).await,
+        (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
+            let append = append_postgres(tx, &changes);
+            postgres.timed("feed_append", append).await
+        }
+        _ => unreachable!("a transaction runs on the database of its store"),
     }
 }
 

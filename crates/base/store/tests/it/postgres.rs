@@ -228,6 +228,7 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     store.ready().await.unwrap();
     let limit = Duration::from_secs(30);
     let held = store.begin().await.unwrap();
+    let mut appending = store.begin().await.unwrap();
     let idle = store.begin().await.unwrap();
     idle.rollback().await.unwrap();
     let postgres = backend(&store);
@@ -238,6 +239,10 @@ async fn connections_to_a_dead_server_time_out_and_are_closed() {
     let lost = tokio::time::timeout(limit, store.ping()).await;
     let lost = lost.expect("a response, though the server gives none");
     assert_matches!(lost, Err(StoreError::Unavailable(_)));
+    let append = stanchion_store::feed::append(&mut appending, Vec::new());
+    let appended = tokio::time::timeout(limit, append).await;
+    assert_matches!(appended, Ok(Err(StoreError::Unavailable(_))));
+    drop(appending);
     let committed = tokio::time::timeout(limit, held.commit()).await;
     let committed = committed.expect("a response, though the server gives none");
     assert_matches!(committed, Err(StoreError::CommitUnknown(_)));
