@@ -97,7 +97,7 @@ impl Follower {
     pub async fn follow<C: Consumer>(&self, mut tail: Tail, consumer: &mut C) -> C::Error {
         // The last call before the read in progress, and the start of that read.
         let mut read = None;
-        let (mut unapplied, mut is_failing) = (None, false);
+        let (mut unapplied, mut has_page, mut is_failing) = (None, false, false);
         loop {
             let last_call = self.callers.last.load(Ordering::SeqCst);
             let (call, started) = *read.get_or_insert((last_call, tail.now()));
@@ -106,6 +106,7 @@ impl Follower {
                     if std::mem::take(&mut is_failing) {
                         tracing::info!(consumer = tail.name(), "the change feed can be read again");
                     }
+                    has_page = !is_complete;
                     if is_complete {
                         read = None;
                         self.callers.answered.send_modify(|it| it.succeeded = call);
@@ -116,6 +117,10 @@ impl Follower {
                 Err(error) => {
                     if !std::mem::replace(&mut is_failing, true) {
                         tracing::warn!(consumer = tail.name(), %error, "cannot read the change feed");
+                    }
+                    // Without a page the read has no snapshot yet, so the next attempt is a new read.
+                    if !has_page && unapplied.is_none() {
+                        read = None;
                     }
                     self.fail_calls_up_to(last_call);
                     sleep(self.interval.unwrap_or(RETRY)).await;

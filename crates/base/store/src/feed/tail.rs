@@ -23,6 +23,7 @@ pub struct Tail {
     read_at: Duration,
     /// Whether the position was saved between two pages, so that the next page comes from an old snapshot.
     has_old_snapshot: bool,
+    is_in_background: bool,
 }
 
 /// Result of a poll.
@@ -77,6 +78,7 @@ impl Tail {
             has_old_snapshot: position.reading.is_some(),
             position,
             page: PAGE,
+            is_in_background: false,
             hints,
             read_at: store.clock().monotonic(),
         }
@@ -86,6 +88,14 @@ impl Tail {
     #[must_use]
     pub fn page(mut self, entries: usize) -> Self {
         self.page = entries.max(1);
+        self
+    }
+
+    /// Marks a consumer whose work on a page is slow, such as a search index. Its large pages stay off the connection that is reserved
+    /// for revocations and caches. It reports its lag itself, because the age of an entry does not include that work.
+    #[must_use]
+    pub fn in_background(mut self) -> Self {
+        self.is_in_background = true;
         self
     }
 
@@ -136,7 +146,11 @@ impl Tail {
 
     async fn read(&mut self) -> Result<Polled, StoreError> {
         self.hints.mark_unchanged();
-        let backend = self.store.backend().reserved(Reserved::Feed);
+        let backend = if self.is_in_background {
+            self.store.backend().clone()
+        } else {
+            self.store.backend().reserved(Reserved::Feed)
+        };
         let (entries, position) = match read(&backend, &self.position, self.page).await? {
             Read::Page(entries, position) => (entries, position),
             Read::Missed => return self.start_over().await,
@@ -189,7 +203,9 @@ impl Tail {
     }
 
     fn set_lag(&self, lag: Duration) {
-        gauge!("stanchion_feed_lag_seconds", "consumer" => self.name).set(lag.as_secs_f64());
+        if !self.is_in_background {
+            gauge!("stanchion_feed_lag_seconds", "consumer" => self.name).set(lag.as_secs_f64());
+        }
     }
 }
 

@@ -225,10 +225,17 @@ impl<'a> Indexer<'a> {
         let search = self.search;
         let store = &search.products.host().store;
         let tail = store.tail_from("search", self.start.clone()).page(PAGE);
+        let tail = tail.in_background();
         match search.follower.follow(tail, &mut self).await {
+            Failure::Database(_) if self.needs_repair() => Failure::Outdated("damage"),
             Failure::Database(_) => Failure::Outdated("standby"),
             failure => failure,
         }
+    }
+
+    fn needs_repair(&self) -> bool {
+        let may_rebuild = self.now() > self.following_since + DAMAGE_INTERVAL;
+        may_rebuild && self.is_damaged.load(Ordering::Relaxed)
     }
 
     fn has_published(&self) -> bool {
@@ -411,8 +418,7 @@ impl Consumer for Indexer<'_> {
         if page.fresh_as_of.is_some() || self.has_published() {
             self.publish(page.fresh_as_of);
         }
-        let may_rebuild = self.now() > self.following_since + DAMAGE_INTERVAL;
-        if may_rebuild && self.is_damaged.load(Ordering::Relaxed) {
+        if self.needs_repair() {
             return Err(Failure::Outdated("damage"));
         }
         Ok(())
@@ -421,8 +427,12 @@ impl Consumer for Indexer<'_> {
     fn is_fatal(&self, failure: &Failure) -> bool {
         match failure {
             // A standby has no feed that would bring the index on disk up to date.
-            Failure::Database(ShopError::Store(StoreError::ReadOnly(_))) => !self.has_published(),
-            Failure::Database(_) => false,
+            Failure::Database(ShopError::Store(StoreError::ReadOnly(_)))
+                if !self.has_published() =>
+            {
+                true
+            }
+            Failure::Database(_) => self.needs_repair(),
             Failure::Index(_) | Failure::Outdated(_) => true,
         }
     }
