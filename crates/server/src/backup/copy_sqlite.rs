@@ -12,7 +12,6 @@ use super::{Schema, file};
 
 const ATTACH: &str = "ATTACH DATABASE ?1 AS source";
 const DETACH: &str = "DETACH DATABASE source";
-const DELETE: &str = include_str!("delete.sql");
 const COPY: &str =
     "INSERT INTO main.{table} ({columns}) SELECT {columns} FROM source.{table} NOT INDEXED";
 const COPY_OBJECTS: &str = include_str!("copy_objects.sql");
@@ -88,7 +87,7 @@ fn copy_rows(database: &Connection, found: &[Table], schema: &Schema) -> Result<
         }
         let table = quoted(&table.name);
         // Migrations can add rows.
-        database.execute(&DELETE.replace("{table}", &format!("main.{table}")), [])?;
+        database.execute(&format!("DELETE FROM main.{table}"), [])?;
         let copy = COPY.replace("{table}", &table);
         database.execute(&copy.replace("{columns}", &columns), [])?;
     }

@@ -17,7 +17,6 @@ const FETCH: &str = "FETCH 256 FROM archived";
 const MICROSECONDS: &str = include_str!("microseconds_postgres.sql");
 const CLOSE: &str = "CLOSE archived";
 const WRITE: &str = "INSERT INTO {table} ({columns}) VALUES ({values})";
-const DELETE: &str = include_str!("delete.sql");
 const NUMBER_OF_ID: &str = "(SELECT number FROM {target} WHERE id = ?)";
 /// Number of rows between the two databases.
 const QUEUE: usize = 256;
@@ -58,7 +57,7 @@ async fn copy_table(
     pair: &Pair,
 ) -> Result<Connection, StoreError> {
     let (rows, queue) = mpsc::channel(QUEUE);
-    let delete = DELETE.replace("{table}", &quoted(&pair.sqlite));
+    let delete = format!("DELETE FROM {}", quoted(&pair.sqlite));
     let write = write(pair);
     let written = blocking(move || insert(database, &delete, &write, queue));
     let read = async {

@@ -18,7 +18,6 @@ const IS_USED: &str = include_str!("is_used_postgres.sql");
 const READ: &str = "SELECT {values} FROM {table}";
 const WRITE: &str = "INSERT INTO {table} ({columns}) SELECT {values} FROM unnest({parameters}) AS restored ({names})";
 const ANALYZE: &str = "ANALYZE {tables}";
-const DELETE: &str = include_str!("delete.sql");
 const ID_OF_NUMBER: &str = "(SELECT id FROM {target} WHERE number = {column})";
 /// Largest number of rows in one statement.
 const MAX_ROWS: usize = 1_000;
@@ -92,7 +91,7 @@ async fn copy_table(
     pair: &Pair,
 ) -> Result<Connection, StoreError> {
     // Migrations can add rows.
-    let delete = DELETE.replace("{table}", &pair.postgres);
+    let delete = format!("DELETE FROM {}", pair.postgres);
     tx.execute(AssertSqlSafe(delete)).await?;
     let (batches, mut queue) = mpsc::channel(1);
     let kinds: Vec<Kind> = pair.columns.iter().map(PairedColumn::transferred).collect();

@@ -12,7 +12,8 @@ const RECORD: &str =
 const EXISTS: &str = "SELECT to_regclass($1) IS NOT NULL";
 /// Locks out other migrating processes until the transaction ends. It also removes the statement timeout, because an index on a
 /// large table takes long.
-const LOCK: &str = include_str!("lock_postgres.sql");
+const LOCK: &str = "SELECT pg_advisory_xact_lock(hashtextextended('stanchion migrate', 0)),
+    set_config('statement_timeout', '0', true), set_config('lock_timeout', '0', true)";
 
 pub(super) async fn apply(postgres: &Postgres, set: Migrations) -> Result<usize, StoreError> {
     let mut steps = 0;
