@@ -217,10 +217,18 @@ async fn a_limit_of_the_configuration_cannot_be_changed(url: &str) {
 }
 
 async fn limits_beyond_the_bound_are_rejected(url: &str) {
-    let registry = registry(&store(url).await, Vec::new());
-    for n in 0..MAX_STORED {
-        put(&registry, limit(&format!("limit-{n}"), 1)).await;
-    }
+    let store = store(url).await;
+    execute(
+        &store,
+        "WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 999)
+        INSERT INTO stanchion_limiter_limits (name, tokens, period_us, burst, fallback, shadow, parts, version, updated_at_us)
+        SELECT 'limit-' || n, 1, 1000000, 1, 'deny', 0, 1, 1, 0 FROM numbers",
+        "INSERT INTO stanchion_limiter.limits (name, tokens, period_us, burst, fallback, shadow, parts, version, updated_at)
+        SELECT 'limit-' || n, 1, 1000000, 1, 'deny', false, 1, 1, now() FROM generate_series(1, 999) AS n",
+    )
+    .await;
+    let registry = registry(&store, Vec::new());
+    put(&registry, limit(&format!("limit-{MAX_STORED}"), 1)).await;
     let refused = registry.put(limit("more", 1), &Precondition::None).await;
     assert_matches!(refused, Err(RegistryError::Full));
     // Existing limits can still be changed.

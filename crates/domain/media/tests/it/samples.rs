@@ -12,10 +12,15 @@ use stanchion_media::{EncodedRendition, Encoding, Extent, ImageInfo, JpegCodec, 
 /// Pixels of a scene without symmetry: red increases to the right, green increases downwards, and one corner is blue.
 pub(crate) fn scene(width: u32, height: u32) -> Vec<u8> {
     let mut pixels = Vec::new();
+    let mut row = Vec::new();
     for y in 0..height {
-        for x in 0..width {
-            pixels.extend_from_slice(&color(x, y, width, height));
+        // A large image has only a few hundred different rows, and their first pixel tells them apart.
+        if !row.starts_with(&color(0, y, width, height)) {
+            row = (0..width)
+                .flat_map(|x| color(x, y, width, height))
+                .collect();
         }
+        pixels.extend_from_slice(&row);
     }
     pixels
 }
