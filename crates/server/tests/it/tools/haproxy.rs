@@ -145,7 +145,11 @@ async fn a_rolling_restart_behind_haproxy_fails_no_request() {
     }
     for (server, port) in servers.iter_mut().zip(ports) {
         terminate(&server.running).await;
+        let returned = || proxy.stdout().matches(" is UP").count();
+        let before = returned();
         *server = start_server(directory, port).await;
+        let is_back = || async { returned() > before };
+        eventually("the proxy uses the new server", DEADLINE, is_back).await;
     }
     load.has_ended.store(true, Ordering::Relaxed);
     clients.close();
