@@ -34,7 +34,7 @@ public class Shop {
         var line = new Line().sku(product.getSku()).quantity(2L);
         var held = stock.createReservation(new ReservationInput().addLinesItem(line), null);
         System.out.println("reserved " + held.getState());
-        System.out.println("sold " + stock.commitReservation(held.getId(), null, null).getState());
+        System.out.println("sold " + stock.commitReservation(held.getId(), null, null, null).getState());
     }
 
     private static List<Product> list(CatalogApi catalog, List<String> attributes) throws ApiException {
