@@ -104,7 +104,7 @@ impl Baseline {
         Self {
             endpoint: endpoint.clone(),
             limits: Limits::new(window, question, endpoint, (1.5 * p95).max(p95 + min_shift)),
-            goodput: window.goodput(&endpoint.service, &usual),
+            goodput: usual_goodput(window, &endpoint.service, &usual),
             backlogs: backlogs(window, &endpoint.service, &usual),
             cause: cause.and_then(values),
         }
@@ -166,6 +166,14 @@ impl Baseline {
 fn intervals(period: &Period) -> impl Iterator<Item = Period> {
     let starts = period.clone().step_by(INTERVAL as usize);
     starts.map(|start| start..(start + INTERVAL).min(period.end))
+}
+
+/// Returns the goodput that a recovery must reach. A surge can begin well before it slows anything down, for example while it fills a
+/// queue. The end of the baseline then has requests that never return, so a lower rate at its start counts instead.
+fn usual_goodput(window: &Window, service: &Name, baseline: &Period) -> f64 {
+    let start = baseline.start..baseline.end.min(baseline.start + 2 * INTERVAL);
+    let [early, whole] = [&start, baseline].map(|period| window.goodput(service, period));
+    if early > 0.0 { early.min(whole) } else { whole }
 }
 
 /// Returns the p95 of each interval of a period.

@@ -155,6 +155,24 @@ fn shedding_alone_is_no_recovery() {
 }
 
 #[test]
+fn a_recovery_need_not_reach_the_surge_that_preceded_the_onset() {
+    let mut server = Server::new(&[], 0.2, "search");
+    let surge = (40..50).map(|at: i64| {
+        let endpoint = Operation::new("shop", "GET /");
+        Span {
+            weight: 60.0,
+            ..Span::request(at as u128 + 9_000, endpoint, at * SECOND, 1)
+        }
+    });
+    let mut batch = Batch::default();
+    batch.spans.extend(surge);
+    server.window.add_own(batch);
+    assert_eq!(server.run(10, healthy), None);
+    assert_eq!(server.run(26, slow_search), Some(Open));
+    assert_eq!(server.run(60, healthy), Some(Recovered));
+}
+
+#[test]
 fn a_backlog_is_no_recovery() {
     let mut server = Server::with_incident(&[], 0.2, "search");
     let backlog = (60..130).map(|at| point("shop", "waiting_jobs", at, 500.0));
