@@ -10,6 +10,7 @@ use crate::{StoreError, Tx, TxKind};
 
 const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
+const STORE_POSTGRES: &str = include_str!("idempotency/store_postgres.sql");
 const SELECT_SQLITE: &str = "SELECT fingerprint, status, headers, body FROM stanchion_store_idempotency WHERE caller = ?1 AND route = ?2 AND key = ?3";
 const SELECT_POSTGRES: &str = "SELECT fingerprint, status::bigint, headers, body FROM stanchion_store.idempotency WHERE caller = $1 AND route = $2 AND key = $3";
 const RESPONSE_SQLITE: &str = "UPDATE stanchion_store_idempotency SET status = ?4, headers = ?5, body = ?6 WHERE caller = ?1 AND route = ?2 AND key = ?3";
@@ -60,7 +61,7 @@ impl IdempotencyKey {
     /// # Errors
     /// [`StoreError::Busy`] if that transaction does not finish within the lock timeout, or another error of the database.
     pub async fn claim(&self, tx: &mut Tx, keep: Duration) -> Result<Claim, StoreError> {
-        let keep_us = i64::try_from(keep.as_micros()).unwrap_or(i64::MAX);
+        let keep_us = micros(keep);
         match tx.kind() {
             TxKind::Sqlite(tx, clock) => {
                 let (key, now) = (self.clone(), clock.now().as_micros());
@@ -153,18 +154,8 @@ impl IdempotencyKey {
         match tx.kind() {
             TxKind::Sqlite(tx, _) => {
                 let (key, response) = (self.clone(), response.clone());
-                let step = move |connection: &Connection| -> Result<(), StoreError> {
-                    connection.prepare_cached(RESPONSE_SQLITE)?.execute((
-                        key.caller,
-                        key.route,
-                        key.key,
-                        response.status,
-                        response.headers,
-                        response.body,
-                    ))?;
-                    Ok(())
-                };
-                tx.run(step).await
+                tx.run(move |connection| key.respond_sqlite(connection, &response))
+                    .await
             }
             TxKind::Postgres(tx) => {
                 sqlx::query(RESPONSE_POSTGRES)
@@ -180,6 +171,76 @@ impl IdempotencyKey {
             }
         }
     }
+
+    fn respond_sqlite(
+        &self,
+        connection: &Connection,
+        response: &StoredResponse,
+    ) -> Result<(), StoreError> {
+        connection.prepare_cached(RESPONSE_SQLITE)?.execute((
+            &self.caller,
+            &self.route,
+            &self.key,
+            response.status,
+            &response.headers,
+            &response.body,
+        ))?;
+        Ok(())
+    }
+}
+
+/// Stores the responses to several requests for the time `keep`, without claiming their keys first. This suits a batch whose keys are
+/// nearly always new.
+///
+/// # Errors
+/// [`StoreError::Duplicate`] if a key is known, or another error of the database. The transaction must then be rolled back.
+pub async fn store_responses(
+    tx: &mut Tx,
+    responses: Vec<(IdempotencyKey, StoredResponse)>,
+    keep: Duration,
+) -> Result<(), StoreError> {
+    if responses.is_empty() {
+        return Ok(());
+    }
+    let (store, keep_us) = (tx.store().clone(), micros(keep));
+    let known = || StoreError::Duplicate("an idempotency key is known".to_owned());
+    match (tx.kind(), store.backend()) {
+        (TxKind::Sqlite(tx, clock), _) => {
+            let now = clock.now().as_micros();
+            let store = move |connection: &Connection| {
+                responses.iter().try_for_each(|(key, response)| {
+                    match key.claim_sqlite(connection, now, keep_us)? {
+                        Claim::Fresh => key.respond_sqlite(connection, response),
+                        _ => Err(known()),
+                    }
+                })
+            };
+            tx.run(store).await
+        }
+        (TxKind::Postgres(tx), Backend::Postgres(postgres)) => {
+            let keys = responses.iter().map(|(key, _)| key);
+            let values = responses.iter().map(|(_, response)| response);
+            let store = sqlx::query(STORE_POSTGRES)
+                .bind(Vec::from_iter(keys.clone().map(|it| it.caller.as_str())))
+                .bind(Vec::from_iter(keys.clone().map(|it| it.route.as_str())))
+                .bind(Vec::from_iter(keys.clone().map(|it| it.key.as_str())))
+                .bind(Vec::from_iter(keys.map(|it| it.fingerprint)))
+                .bind(Vec::from_iter(
+                    values.clone().map(|it| i32::from(it.status)),
+                ))
+                .bind(Vec::from_iter(values.clone().map(|it| it.headers.as_str())))
+                .bind(Vec::from_iter(values.map(|it| it.body.as_slice())))
+                .bind(keep_us);
+            let stored = postgres.timed("idempotency_store", store.execute(&mut **tx));
+            let are_new = stored.await?.rows_affected() == responses.len() as u64;
+            are_new.then_some(()).ok_or_else(known)
+        }
+        _ => unreachable!("a transaction runs on the database of its store"),
+    }
+}
+
+fn micros(duration: Duration) -> i64 {
+    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }
 
 impl Store {

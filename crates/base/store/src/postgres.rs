@@ -329,6 +329,8 @@ fn with_settings(
         // Statements take milliseconds, so that parallel workers and JIT compilation would cost more than they save.
         ("max_parallel_workers_per_gather", "0".to_owned()),
         ("jit", "off".to_owned()),
+        // Every statement has an index. A prepared one keeps its plan, which must not depend on the table being small at that time.
+        ("enable_seqscan", "off".to_owned()),
     ];
     // PostgreSQL accepts `-c name=`, `-cname=` and `--name=`, with `-` for `_`.
     let given = options

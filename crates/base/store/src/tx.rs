@@ -42,6 +42,18 @@ impl Tx {
         &mut self.kind
     }
 
+    /// Makes the transaction fail with [`StoreError::Busy`] after 100 ms at a locked row, because it writes for several callers, and the
+    /// others should not wait. That is far below `deadlock_timeout`, so it also gives way in a deadlock. SQLite has no row locks.
+    pub async fn shorten_lock_timeout(&mut self) -> Result<(), StoreError> {
+        if let (TxKind::Postgres(tx), Backend::Postgres(postgres)) =
+            (&mut self.kind, self.store.backend())
+        {
+            let set = sqlx::raw_sql("SET LOCAL lock_timeout = '100ms'").execute(&mut **tx);
+            postgres.timed("lock_timeout", set).await?;
+        }
+        Ok(())
+    }
+
     /// Commits the transaction to disk and sends a hint to the consumers of the feed.
     ///
     /// # Errors

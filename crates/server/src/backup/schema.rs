@@ -20,6 +20,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_limiter_histories",
         "stanchion_limiter_servers",
         "stanchion_store_collection_pauses",
+        "stanchion_store_heartbeats",
         // Columns of one database, which have defaults or identify the database.
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",

@@ -24,7 +24,7 @@ const SCOPES: &str =
 const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 9] = [
+const NOT_IN_BACKUPS: [&str; 10] = [
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
     "stanchion_incident_lease",
@@ -34,6 +34,7 @@ const NOT_IN_BACKUPS: [&str; 9] = [
     "stanchion_server_last_backup",
     "stanchion_store_collection_pauses",
     "stanchion_store_feed",
+    "stanchion_store_heartbeats",
 ];
 
 /// Name of a database for a file.

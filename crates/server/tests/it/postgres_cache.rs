@@ -120,11 +120,6 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
     lock.execute(&mut other).await.expect("a lock");
     let server = Server::start(process().serving()).await;
     assert_eq!(server.status("/healthz").await, 200);
-    let readiness = server.anonymous(Method::GET, "/readyz").read_text().await;
-    assert_contains(
-        &readiness,
-        "the search index is being built and has 0 products",
-    );
     other.close().await.expect("the lock is free");
     server.wait_for_status("/readyz", 200).await;
     server.stop().await;

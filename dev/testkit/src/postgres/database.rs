@@ -54,6 +54,13 @@ impl Database {
         }
     }
 
+    /// Plans later statements like the connections of the store, which prefer an index even for an empty table.
+    pub async fn disable_sequential_scans(&self) {
+        let name = &self.name;
+        self.psql(&format!("ALTER DATABASE {name} SET enable_seqscan = off"))
+            .await;
+    }
+
     /// Returns the plan of a statement with parameters, in the format of `EXPLAIN`.
     ///
     /// # Panics

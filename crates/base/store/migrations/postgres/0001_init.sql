@@ -41,6 +41,28 @@ CREATE TABLE stanchion_store.feed (
 );
 CREATE INDEX feed_by_transaction ON stanchion_store.feed (xid, seq);
 
+-- The first entries of the transactions that are not finished in `seen`: later ones, and those that were running then. As a stable
+-- function it reads with the snapshot of its caller.
+--
+-- It is a function so that it keeps its plan. The estimated cost grows with the feed, and PostgreSQL plans a prepared statement for each
+-- call while its cost is above that of its earlier plans.
+CREATE FUNCTION stanchion_store.feed_since(seen pg_snapshot, max_entries bigint) RETURNS SETOF stanchion_store.feed
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+    RETURN QUERY
+    SELECT fresh.*
+    FROM (
+        SELECT * FROM stanchion_store.feed WHERE xid >= pg_snapshot_xmax(seen)
+        UNION ALL
+        SELECT * FROM stanchion_store.feed WHERE xid = ANY (ARRAY(SELECT pg_snapshot_xip(seen)))
+        -- Hides the order below, for which the planner would walk the whole feed by number.
+        OFFSET 0
+    ) AS fresh
+    ORDER BY fresh.seq
+    LIMIT max_entries;
+END
+$$;
+
 -- The newest transaction with pruned rows (`xid`), and the last transaction that pruned (`pruned_by`). A consumer has missed changes if
 -- it sees `pruned_by` before it has read `xid`.
 CREATE TABLE stanchion_store.feed_pruned (
@@ -85,4 +107,10 @@ CREATE INDEX object_references_by_key ON stanchion_store.object_references (key)
 CREATE TABLE stanchion_store.collection_pauses (
     id uuid PRIMARY KEY,
     ends_at timestamptz NOT NULL
+);
+
+-- The time until which some server has promised a service, such as a search index.
+CREATE TABLE stanchion_store.heartbeats (
+    service text PRIMARY KEY,
+    expires_at timestamptz NOT NULL
 );

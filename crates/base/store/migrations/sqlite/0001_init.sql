@@ -50,3 +50,9 @@ CREATE TABLE stanchion_store_collection_pauses (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),
     ends_at_us INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+
+-- The time until which some server has promised a service, such as a search index.
+CREATE TABLE stanchion_store_heartbeats (
+    service TEXT PRIMARY KEY,
+    expires_at_us INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;

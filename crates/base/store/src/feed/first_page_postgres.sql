@@ -1,5 +1,5 @@
--- Returns the state of the feed, and the entries of transactions that are not finished in the snapshot $1: later transactions, and
--- those that were running then. The whole statement uses one snapshot, which pg_current_snapshot() returns.
+-- Returns the state of the feed, and up to $4 entries of transactions that are not finished in the snapshot $1. The whole statement uses
+-- one snapshot, which pg_current_snapshot() returns.
 SELECT now.*, f.seq, f.xid::text::bigint AS xid, f.topic, f.key, f.version, f.kind, f.state, f.at
 FROM (
     SELECT
@@ -44,16 +44,5 @@ FROM (
     LEFT JOIN stanchion_store.feed_pruned AS p ON true
     LEFT JOIN LATERAL (SELECT xid, seq, at FROM stanchion_store.feed ORDER BY xid DESC, seq DESC LIMIT 1) AS newest ON true
 ) AS now
-LEFT JOIN LATERAL (
-    SELECT fresh.*
-    FROM (
-        SELECT begun.* FROM stanchion_store.feed AS begun
-        WHERE begun.xid >= pg_snapshot_xmax($1::text::pg_snapshot)
-        UNION ALL
-        SELECT ended.* FROM stanchion_store.feed AS ended
-        WHERE ended.xid = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot)))
-    ) AS fresh
-    ORDER BY fresh.seq
-    LIMIT $4
-) AS f ON true
+LEFT JOIN stanchion_store.feed_since($1::text::pg_snapshot, $4) AS f ON true
 ORDER BY f.seq

@@ -18,6 +18,8 @@ use crate::StoreError;
 
 /// Pause after an error. It is short, because caches cannot be used for long without the feed.
 const RETRY: Duration = Duration::from_millis(50);
+/// Shortest pause between two reads for which no caller waits. Without it, every follower of every server would read after every commit.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 /// State that a [`Follower`] keeps up to date.
 pub trait Consumer: Send {
@@ -49,7 +51,8 @@ pub struct Page {
 
 /// Reads the change feed for one [`Consumer`], and lets callers wait until it has caught up. Cheap to clone.
 ///
-/// By default it reads after each hint of a commit, and at least every [`feed_poll`](crate::StoreConfig::feed_poll).
+/// By default it reads after a hint of a commit, with 10 ms between two reads unless a caller waits, and at least every
+/// [`feed_poll`](crate::StoreConfig::feed_poll).
 #[derive(Clone, Debug, Default)]
 pub struct Follower {
     interval: Option<Duration>,
@@ -110,7 +113,7 @@ impl Follower {
                     if is_complete {
                         read = None;
                         self.callers.answered.send_modify(|it| it.succeeded = call);
-                        self.pause(&mut tail).await;
+                        self.pause(&mut tail, call).await;
                     }
                 }
                 Err(error) if consumer.is_fatal(&error) => return error,
@@ -129,16 +132,24 @@ impl Follower {
         }
     }
 
-    async fn pause(&self, tail: &mut Tail) {
+    /// Waits until the next read is due, or there is a call after the `answered` one.
+    async fn pause(&self, tail: &mut Tail, answered: u64) {
         let due = async {
             match self.interval {
                 Some(interval) => sleep(interval).await,
-                None => tail.wait().await,
+                None => tokio::join!(tail.wait(), sleep(MIN_PAUSE)).0,
             }
+        };
+        let called = async {
+            while self.callers.last.load(Ordering::SeqCst) == answered {
+                self.callers.called.notified().await;
+            }
+            // The other writers of a shared commit are about to call, too.
+            tokio::task::yield_now().await;
         };
         tokio::select! {
             () = due => {}
-            () = self.callers.called.notified() => {}
+            () = called => {}
         }
     }
 

@@ -7,3 +7,4 @@ SET LOCAL lock_timeout = {lock_timeout};
 SET LOCAL idle_in_transaction_session_timeout = {idle_timeout};
 SET LOCAL max_parallel_workers_per_gather = 0;
 SET LOCAL jit = off;
+SET LOCAL enable_seqscan = off;

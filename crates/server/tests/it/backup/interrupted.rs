@@ -53,6 +53,7 @@ const SCHEMA: Schema = Schema {
         "stanchion_store_feed",
         "stanchion_store_feed_pruned",
         "stanchion_store_collection_pauses",
+        "stanchion_store_heartbeats",
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",
     ],
