@@ -35,6 +35,11 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Reads the values that a batch needs, without locks.
     async fn view(&self, batch: &Batch) -> Result<View, StoreError>;
 
+    /// Reads only the stored outcomes of a [view](StockStore::view).
+    async fn outcomes(&self, batch: &Batch) -> Result<Vec<Known>, StoreError> {
+        Ok(self.view(batch).await?.known)
+    }
+
     /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 

@@ -132,11 +132,6 @@ impl Command {
         let key = self.key.as_ref();
         key.is_some_and(|key| key.route != IMPLICIT_ROUTE)
     }
-
-    /// The lowest SKU, which decides the queue.
-    pub(crate) fn first_sku(&self) -> &str {
-        self.skus().first().copied().unwrap_or_default()
-    }
 }
 
 /// Commands that are decided together, in their order. Cheap to clone.

@@ -9,7 +9,7 @@ pub struct StockConfig {
     pub strategy: Strategy,
     /// Largest number of attempts at a command, 1 or more.
     pub attempts: u32,
-    /// Longest wait of a command in its queue. From the start of its batch, attempts begin within the same time again, so that
+    /// Longest wait of a command in the queue. From the start of its batch, attempts begin within the same time again, so that
     /// a command that has waited for long does not end the retries of the others. An attempt in progress is bounded by the
     /// timeouts of the store.
     pub deadline: Duration,
@@ -17,9 +17,7 @@ pub struct StockConfig {
     pub first_pause: Duration,
     /// Longest pause after any attempt.
     pub longest_pause: Duration,
-    /// Number of batch queues, 1 or more. Each has at most one batch in progress, and so one connection.
-    pub batch_queues: usize,
-    /// Largest number of commands that wait in a queue, 1 or more. Half as many may wait for locked rows.
+    /// Largest number of commands that wait in the queue, 1 or more. Half as many may wait for locked rows.
     pub max_waiting: usize,
     /// Largest number of lines in a batch, 1 or more.
     pub batch_lines: usize,
@@ -55,7 +53,6 @@ impl Default for StockConfig {
             deadline: Duration::from_secs(2),
             first_pause: Duration::from_millis(2),
             longest_pause: Duration::from_millis(100),
-            batch_queues: 8,
             max_waiting: 4096,
             batch_lines: 1000,
             keep_outcomes: Duration::from_hours(24),

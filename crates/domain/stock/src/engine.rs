@@ -43,7 +43,7 @@ impl Engine {
             jitter: Jitter::Full,
         };
         Self {
-            // Half of a queue, so that the commands of a released row leave room for other SKUs.
+            // Half of the queue, so that the commands of a released row leave room for other SKUs.
             locked: LockedRows::new((config.max_waiting / 2).max(1)),
             sweep: Mutex::default(),
             backend,
@@ -85,7 +85,7 @@ impl Engine {
         }
     }
 
-    /// Finds the rows that another client has locked, and keeps their SKUs out of the queues. Returns whether there
+    /// Finds the rows that another client has locked, and keeps their SKUs out of the queue. Returns whether there
     /// are any.
     pub(crate) async fn find_locked(
         self: &Arc<Self>,
@@ -97,7 +97,7 @@ impl Engine {
         Ok(found)
     }
 
-    /// Keeps the SKUs of locked rows out of the queues until their locks are free.
+    /// Keeps the SKUs of locked rows out of the queue until their locks are free.
     pub(crate) fn block_locked_rows(self: &Arc<Self>, locks: Vec<RowLock>) {
         if self.locked.add(locks) {
             drop(tokio::spawn(watch_locks(Arc::downgrade(self))));

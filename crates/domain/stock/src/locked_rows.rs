@@ -4,7 +4,7 @@
 //! for that lamp waits, and with it the orders for a hundred other SKUs and all batches behind them.
 //!
 //! So a batch waits only briefly for its locks, and the SKUs that it could not lock are recorded here. Their commands wait outside of the batch
-//! queues until the row is free or their deadline has passed, while all other SKUs keep selling.
+//! queue until the row is free or their deadline has passed, while all other SKUs keep selling.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -19,12 +19,12 @@ pub(crate) fn batch(size: usize) {
     histogram!("stanchion_stock_batch_commands").record(number(size));
 }
 
-/// `stanchion_stock_batch_queue_depth`: commands that wait for the next batch, by queue.
-pub(crate) fn queue_depth(queue: usize, depth: usize) {
-    gauge!("stanchion_stock_batch_queue_depth", "queue" => queue.to_string()).set(number(depth));
+/// `stanchion_stock_batch_queue_depth`: commands that wait for the next batch.
+pub(crate) fn queue_depth(depth: usize) {
+    gauge!("stanchion_stock_batch_queue_depth").set(number(depth));
 }
 
-/// `stanchion_stock_locked_skus`: SKUs that are kept out of the queues, because another client has locked their rows.
+/// `stanchion_stock_locked_skus`: SKUs that are kept out of the queue, because another client has locked their rows.
 pub(crate) fn locked_rows(count: usize) {
     gauge!("stanchion_stock_locked_skus").set(number(count));
 }

@@ -21,7 +21,7 @@ use crate::error::StockError;
 use crate::model::{Lines, Outcome, Refusal, Reservation, StockRow};
 use crate::observe;
 use crate::request::{Adjust, Amend, Reserve, SetLowStock, check_key, check_reference, check_ttl};
-use crate::strategy::batched::{self, Queues};
+use crate::strategy::batched::{self, Queue};
 use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
 pub use counts::{COUNT_CHUNK, Counted, Hold, MAX_HOLDS};
@@ -42,7 +42,7 @@ pub const MIGRATIONS: Migrations = Migrations {
     }],
 };
 
-/// The stock in a database. Cheap to clone; all clones share their batch queues.
+/// The stock in a database. Cheap to clone; all clones share their batch queue.
 ///
 /// Every change is acknowledged after its commit, happens once per idempotency key, raises the versions of its rows and appends
 /// its movements. If the caller stops waiting, its command may still be decided.
@@ -54,7 +54,7 @@ pub const MIGRATIONS: Migrations = Migrations {
 #[derive(Clone, Debug)]
 pub struct Stock {
     engine: Arc<Engine>,
-    queues: Arc<Queues>,
+    queue: Arc<Queue>,
     strategy: Strategy,
 }
 
@@ -91,11 +91,11 @@ impl Stock {
         config: StockConfig,
     ) -> Self {
         let strategy = config.strategy;
-        let queues = Arc::new(Queues::new(&config));
+        let queue = Arc::new(Queue::new(&config));
         let engine = Arc::new(Engine::new(backend, ids, clock, entropy, config));
         Self {
             engine,
-            queues,
+            queue,
             strategy,
         }
     }
@@ -327,10 +327,10 @@ impl Stock {
         }
     }
 
-    /// Number of commands that wait for the next batch in the queue of a SKU.
+    /// Number of commands that wait for the next batch.
     #[must_use]
-    pub fn waiting(&self, sku: &str) -> usize {
-        self.queues.depth(sku)
+    pub fn waiting(&self) -> usize {
+        self.queue.depth()
     }
 
     /// Reads a reservation to learn its rows, and decides an action on it. Starts again if it was amended in between.
@@ -391,7 +391,7 @@ impl Stock {
                 let connection = &mut StickyConnection::default();
                 atomic::run(engine, connection, engine.batch([command]), engine.until()).await
             }
-            Strategy::Batched => batched::run(engine, &self.queues, command).await,
+            Strategy::Batched => batched::run(engine, &self.queue, command).await,
         }
     }
 }

@@ -186,7 +186,7 @@ impl Shop {
         .await
     }
 
-    /// Reserves the hot product and five changing ones. The hot one has the lowest SKU, so that all orders share its batch queue.
+    /// Reserves the hot product and five changing ones.
     pub(super) async fn reserve_hot_product(&self, number: usize) -> Option<Bytes> {
         let others = (BESTSELLERS + 1..PRODUCTS).cycle().skip(number % PRODUCTS);
         let products: Vec<_> = others.take(5).chain([BESTSELLERS]).collect();

@@ -50,7 +50,6 @@ impl Simulation {
     pub fn run_beside_a_locked_row(self) -> History {
         self.play(async |random| {
             let config = StockConfig {
-                batch_queues: *random.pick(&[1, 2, 8]),
                 shortest_ttl: Duration::from_micros(1),
                 ..StockConfig::default()
             };
@@ -160,7 +159,6 @@ fn config(random: &Random) -> StockConfig {
         deadline: *random.pick(&[60, 500, 2000].map(Duration::from_millis)),
         first_pause: Duration::from_millis(2),
         longest_pause: Duration::from_millis(50),
-        batch_queues: *random.pick(&[1, 2, 8]),
         max_waiting: *random.pick(&[1, 2, 4, 4096]),
         batch_lines: *random.pick(&[1, 3, 1000]),
         keep_outcomes: *random.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),

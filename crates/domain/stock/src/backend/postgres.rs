@@ -7,17 +7,17 @@ mod write;
 use async_trait::async_trait;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Postgres, Reserved, Store, StoreError, Transaction};
+use stanchion_store::{Postgres, Reserved, SharedReads, Store, StoreError, Transaction};
 
 use super::{DueSearch, ReservationScan, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
 use crate::command::Batch;
 use crate::config::StockConfig;
-use crate::decide::{Plan, View, decide};
+use crate::decide::{Known, Plan, View, decide};
 use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
-const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0";
+const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on";
 const ADD_EMPTY: &str = include_str!("postgres/add_empty.sql");
 const REMOVE_EMPTY: &str = include_str!("postgres/remove_empty.sql");
 const LOCK_TIMEOUT: &str = "SELECT current_setting('lock_timeout')";
@@ -36,12 +36,17 @@ pub(crate) struct PostgresLedger {
     sales: Postgres,
     /// The application's query for uncounted SKUs.
     uncounted: Option<&'static str>,
+    /// Reads of single reservations, with which each commit, release and amendment begins.
+    reservations: SharedReads<Uuid, Option<Reservation>, StoreError>,
 }
 
 impl PostgresLedger {
     pub(crate) fn new(store: Store, postgres: Postgres, config: &StockConfig) -> Self {
         let sales = postgres.reserved(Reserved::Sales);
+        let shared = sales.clone();
+        let read = move |ids| reservations_by_id(shared.clone(), ids);
         Self {
+            reservations: SharedReads::new("stock_reservation", read, |error| Some(error)),
             store,
             postgres,
             sales,
@@ -88,6 +93,18 @@ impl PostgresLedger {
         }
         Ok(())
     }
+}
+
+/// Reads the reservation with each id.
+async fn reservations_by_id(
+    sales: Postgres,
+    ids: Vec<Uuid>,
+) -> Result<Vec<Option<Reservation>>, StoreError> {
+    let mut connection = sales.acquire().await?;
+    let found = read::reservations(&mut connection, ids.clone(), false);
+    let (_, found) = sales.timed("stock_reservation", found).await?;
+    let with_id = |id| found.iter().find(|found| found.id == id).cloned();
+    Ok(ids.into_iter().map(with_id).collect())
 }
 
 /// Locks, decides and writes in the open transaction of a connection. Returns the outcomes, and whether the change feed
@@ -154,6 +171,12 @@ impl StockStore for PostgresLedger {
         let mut connection = self.sales.acquire().await?;
         let view = read::view(&mut connection, batch, false, self.uncounted);
         self.sales.timed("stock_view", view).await
+    }
+
+    async fn outcomes(&self, batch: &Batch) -> Result<Vec<Known>, StoreError> {
+        let mut connection = self.sales.acquire().await?;
+        let known = read::known(&mut connection, batch);
+        self.sales.timed("stock_view", known).await
     }
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {
@@ -257,14 +280,10 @@ impl StockStore for PostgresLedger {
         tx: Option<&mut dyn Transaction>,
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError> {
-        let (_, found) = match tx {
-            Some(tx) => read::reservations(tx.postgres()?, vec![id], false).await?,
-            None => {
-                let mut connection = self.sales.acquire().await?;
-                let found = read::reservations(&mut connection, vec![id], false);
-                self.sales.timed("stock_reservation", found).await?
-            }
+        let Some(tx) = tx else {
+            return Ok(self.reservations.read(vec![id]).await?.pop().flatten());
         };
+        let (_, found) = read::reservations(tx.postgres()?, vec![id], false).await?;
         Ok(found.into_iter().next())
     }
 
@@ -301,8 +320,8 @@ impl StockStore for PostgresLedger {
 
     async fn audit(&self, limit: u32) -> Result<Vec<Finding>, StoreError> {
         let mut tx = self.postgres.begin().await?;
-        // The audit reads all rows, and the statement timeout is meant for requests.
-        sqlx::query(UNBOUNDED).execute(&mut *tx).await?;
+        // The audit reads all rows, and the settings of the connection are meant for requests.
+        sqlx::raw_sql(UNBOUNDED).execute(&mut *tx).await?;
         let rows: Vec<(String, String, String)> = sqlx::query_as(AUDIT)
             .bind(i64::from(limit))
             .fetch_all(&mut *tx)

@@ -1,6 +1,6 @@
 use stanchion_store::{Connection, Postgres, StoreError};
 
-/// A connection that a batch queue keeps between two batches.
+/// A connection that the batch queue keeps between two batches.
 ///
 /// The pool lends its connections in rotation, and each connection has its own PostgreSQL process with its own caches. A kept
 /// connection is therefore faster. It is kept only while the pool has other free connections.

@@ -29,7 +29,7 @@ impl Stock {
         });
         let mut batch = self.engine.batch(commands.collect::<Vec<_>>());
         batch.is_retry = true;
-        let known = self.engine.backend.view(&batch).await?.known;
+        let known = self.engine.backend.outcomes(&batch).await?;
         let outcome = |key: &IdempotencyKey| {
             let scope = (&key.key, &key.caller, &key.route);
             let first = known

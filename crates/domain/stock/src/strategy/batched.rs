@@ -1,8 +1,12 @@
+//! One queue for all SKUs, whose commands are decided together in batches.
+//!
+//! Several queues would not help. A cart with a lamp and a bulb can be in only one of them, so their batches would wait for each other's
+//! row locks, and each batch would share its commit with fewer carts.
+
 mod batch;
 #[cfg(test)]
 mod tests;
 
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -48,47 +52,40 @@ impl Pending {
     }
 }
 
-/// The batch queues. Each SKU belongs to one of them.
+/// The commands that wait for the next batch.
 #[derive(Debug)]
-pub(crate) struct Queues(Vec<(Mutex<BatchQueue<Pending>>, Notify)>);
+pub(crate) struct Queue {
+    waiting: Mutex<BatchQueue<Pending>>,
+    /// Notified when a command joins the busy queue.
+    arrival: Notify,
+}
 
-impl Queues {
+impl Queue {
     pub(crate) fn new(config: &StockConfig) -> Self {
         let bounds = Bounds {
             queue: config.max_waiting,
             batch_lines: config.batch_lines,
         };
-        let queue = |_| (Mutex::new(BatchQueue::new(bounds)), Notify::new());
-        Self((0..config.batch_queues.max(1)).map(queue).collect())
+        Self {
+            waiting: Mutex::new(BatchQueue::new(bounds)),
+            arrival: Notify::new(),
+        }
     }
 
-    /// The number of the queue of a SKU.
-    fn of(&self, sku: &str) -> usize {
-        let mut hasher = DefaultHasher::new();
-        sku.hash(&mut hasher);
-        let queues = u64::try_from(self.0.len()).unwrap_or(u64::MAX);
-        usize::try_from(hasher.finish() % queues).unwrap_or_default()
+    fn lock(&self) -> MutexGuard<'_, BatchQueue<Pending>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock(&self, at: usize) -> MutexGuard<'_, BatchQueue<Pending>> {
-        self.0[at].0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Notified when a command joins a busy queue.
-    fn arrival(&self, at: usize) -> &Notify {
-        &self.0[at].1
-    }
-
-    /// Number of commands that wait in the queue of a SKU.
-    pub(crate) fn depth(&self, sku: &str) -> usize {
-        self.lock(self.of(sku)).depth()
+    /// Number of waiting commands.
+    pub(crate) fn depth(&self) -> usize {
+        self.lock().depth()
     }
 }
 
-/// Decides a command in the queue of its lowest SKU.
+/// Decides a command in the next batch.
 pub(crate) async fn run(
     engine: &Arc<Engine>,
-    queues: &Arc<Queues>,
+    queue: &Arc<Queue>,
     mut command: Command,
 ) -> Result<Outcome, StockError> {
     let until = engine.until();
@@ -98,13 +95,12 @@ pub(crate) async fn run(
             return Err(engine.busy());
         }
         let (response, answered) = oneshot::channel();
-        let at = queues.of(command.first_sku());
         let lines = command.skus().len();
         let pending = Pending { command, response };
-        let offer = queues.lock(at).offer(pending, lines, until);
+        let offer = queue.lock().offer(pending, lines, until);
         match offer {
-            Offer::Start => drop(tokio::spawn(work(Worker::new(engine, queues, at)))),
-            Offer::Wait => queues.arrival(at).notify_one(),
+            Offer::Start => drop(tokio::spawn(work(Worker::new(engine, queue)))),
+            Offer::Wait => queue.arrival.notify_one(),
             Offer::Full(_) => return Err(engine.busy()),
         }
         match answered.await {
@@ -118,13 +114,13 @@ pub(crate) async fn run(
     }
 }
 
-/// Decides the batches of a queue until it is empty.
+/// Decides the batches of the queue until it is empty.
 async fn work(mut worker: Worker) {
     while let Some(batch) = worker.next() {
         tokio::select! {
             biased;
             () = batch::decide(&worker.engine, &mut worker.connection, batch) => {}
-            () = reject_late(&worker.engine, &worker.queues, worker.at) => {}
+            () = reject_late(&worker.engine, &worker.queue) => {}
         }
         worker.admit_callers().await;
         worker.linger().await;
@@ -133,10 +129,10 @@ async fn work(mut worker: Worker) {
 
 /// Rejects the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a
 /// batch for many seconds.
-async fn reject_late(engine: &Engine, queues: &Queues, at: usize) {
+async fn reject_late(engine: &Engine, queue: &Queue) {
     loop {
         tokio::time::sleep(LATE_CHECK).await;
-        let late = queues.lock(at).take_late(engine.clock.monotonic());
+        let late = queue.lock().take_late(engine.clock.monotonic());
         for pending in late {
             pending.respond(Err(engine.busy()));
         }
@@ -146,18 +142,16 @@ async fn reject_late(engine: &Engine, queues: &Queues, at: usize) {
 /// The only worker of a busy queue. Dropping it early, by a panic or with the runtime, makes the queue idle again.
 struct Worker {
     engine: Arc<Engine>,
-    queues: Arc<Queues>,
-    at: usize,
+    queue: Arc<Queue>,
     connection: StickyConnection,
     is_done: bool,
 }
 
 impl Worker {
-    fn new(engine: &Arc<Engine>, queues: &Arc<Queues>, at: usize) -> Self {
+    fn new(engine: &Arc<Engine>, queue: &Arc<Queue>) -> Self {
         Self {
             engine: Arc::clone(engine),
-            queues: Arc::clone(queues),
-            at,
+            queue: Arc::clone(queue),
             connection: StickyConnection::default(),
             is_done: false,
         }
@@ -167,10 +161,10 @@ impl Worker {
     fn next(&mut self) -> Option<Vec<Pending>> {
         let now = self.engine.clock.monotonic();
         let (next, depth) = {
-            let mut queue = self.queues.lock(self.at);
+            let mut queue = self.queue.lock();
             (queue.next(now), queue.depth())
         };
-        observe::queue_depth(self.at, depth);
+        observe::queue_depth(depth);
         // From now on another worker may own the queue.
         self.is_done = next.is_none();
         let next = next?;
@@ -183,10 +177,10 @@ impl Worker {
     /// Lets callers that just got their result join the next batch with their next call. Ends when a turn of the runtime
     /// brings no new command.
     async fn admit_callers(&self) {
-        let mut waiting = self.depth();
+        let mut waiting = self.queue.depth();
         for _ in 0..TURNS {
             tokio::task::yield_now().await;
-            let more = self.depth();
+            let more = self.queue.depth();
             if more == waiting {
                 break;
             }
@@ -198,23 +192,19 @@ impl Worker {
     async fn linger(&self) {
         let over = tokio::time::sleep(LINGER);
         tokio::pin!(over);
-        while self.connection.is_kept() && self.depth() == 0 {
+        while self.connection.is_kept() && self.queue.depth() == 0 {
             tokio::select! {
-                () = self.queues.arrival(self.at).notified() => {}
+                () = self.queue.arrival.notified() => {}
                 () = &mut over => return,
             }
         }
-    }
-
-    fn depth(&self) -> usize {
-        self.queues.lock(self.at).depth()
     }
 }
 
 impl Drop for Worker {
     fn drop(&mut self) {
         if !self.is_done {
-            drop(self.queues.lock(self.at).abandon());
+            drop(self.queue.lock().abandon());
         }
     }
 }

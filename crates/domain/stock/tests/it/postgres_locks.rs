@@ -140,11 +140,7 @@ async fn an_uncommitted_new_row_delays_only_its_own_sku() {
     let mut tx = subject.store.begin().await.unwrap();
     let created = subject.other.adjust(first.clone(), Some(&mut tx)).await;
     created.unwrap();
-    let one_queue = StockConfig {
-        batch_queues: 1,
-        ..service()
-    };
-    let stock = over(subject.stock.backend(), one_queue);
+    let stock = over(subject.stock.backend(), service());
     let later = stock.clone();
     let received = tokio::spawn(async move { later.adjust(first, None).await });
     for _ in 0..5 {

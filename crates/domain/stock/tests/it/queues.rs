@@ -1,4 +1,4 @@
-//! The batch queues of a server.
+//! The batch queue of a server.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,14 +21,11 @@ fn call(stock: &Stock, sku: &str, quantity: i64) -> Call {
 }
 
 fn batched() -> StockConfig {
-    StockConfig {
-        batch_queues: 1,
-        ..config(Strategy::Batched)
-    }
+    config(Strategy::Batched)
 }
 
-async fn waiting(stock: &Stock, sku: &str, count: usize) {
-    let is_so = || async { stock.waiting(sku) == count };
+async fn waiting(stock: &Stock, count: usize) {
+    let is_so = || async { stock.waiting() == count };
     eventually("calls wait in the queue", Duration::from_secs(10), is_so).await;
 }
 
@@ -51,7 +48,7 @@ async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
     let mut calls = Vec::new();
     for (n, units) in [6, 5, 2, 1, 1].into_iter().enumerate() {
         calls.push(call(&stock, "A", units));
-        waiting(&stock, "A", n + 1).await;
+        waiting(&stock, n + 1).await;
     }
     // One write for the first command, and one for all others.
     gate.open(2);
@@ -65,6 +62,23 @@ async fn commands_that_arrive_during_a_batch_are_decided_together_in_order() {
 }
 
 #[tokio::test]
+async fn commands_for_different_skus_share_a_batch() {
+    let (subject, _file) = databases::sqlite(Strategy::Batched).await;
+    let skus = ["B", "C", "D", "E", "F"];
+    for sku in skus {
+        receive(&subject.stock, sku, 1).await;
+    }
+    let (stock, gate, first) = with_running_batch(&subject, batched()).await;
+    let calls = skus.map(|sku| call(&stock, sku, 1));
+    waiting(&stock, skus.len()).await;
+    gate.open(2);
+    for call in [first].into_iter().chain(calls) {
+        call.await.unwrap().unwrap();
+    }
+    assert_eq!(gate.arrived(), 2);
+}
+
+#[tokio::test]
 async fn a_full_queue_rejects_commands_at_once() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     let bounds = StockConfig {
@@ -73,7 +87,7 @@ async fn a_full_queue_rejects_commands_at_once() {
     };
     let (stock, gate, first) = with_running_batch(&subject, bounds).await;
     let second = call(&stock, "A", 1);
-    waiting(&stock, "A", 1).await;
+    waiting(&stock, 1).await;
     let refused = stock.reserve(reserve("A", 1), None).await;
     assert!(
         matches!(refused, Err(StockError::Busy { retry_after }) if retry_after > Duration::ZERO),
@@ -94,7 +108,7 @@ async fn a_late_command_is_rejected_while_the_batch_before_it_hangs() {
     };
     let (stock, gate, first) = with_running_batch(&subject, bounds).await;
     let second = call(&stock, "A", 1);
-    waiting(&stock, "A", 1).await;
+    waiting(&stock, 1).await;
     let late = tokio::time::timeout(Duration::from_secs(20), second).await;
     let late = late.unwrap().unwrap();
     assert_matches!(late, Err(StockError::Busy { .. }));
@@ -144,7 +158,7 @@ async fn a_waiting_command_is_decided_after_its_caller_went_away() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     let (stock, gate, first) = with_running_batch(&subject, batched()).await;
     let second = call(&stock, "A", 2);
-    waiting(&stock, "A", 1).await;
+    waiting(&stock, 1).await;
     second.abort();
     gate.open(2);
     first.await.unwrap().unwrap();
@@ -156,13 +170,13 @@ async fn a_waiting_command_is_decided_after_its_caller_went_away() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn busy_queues_leave_connections_for_other_calls_on_postgres() {
+async fn a_busy_queue_leaves_connections_for_other_calls_on_postgres() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let skus = ["A", "B", "C", "D"];
     for sku in skus {
         receive(&subject.stock, sku, 1_000_000).await;
     }
-    // The queues share a single connection with all other calls.
+    // The queue shares a single connection with all other calls.
     let (_store, stock) = databases::on_one_connection(database.url(), Strategy::Batched).await;
     let over = Arc::new(AtomicBool::new(false));
     let client = |n: usize| {

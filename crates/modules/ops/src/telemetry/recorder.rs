@@ -108,7 +108,7 @@ fn create_stock_metrics() {
     metrics::counter!("stanchion_stock_expired_total").increment(0);
     // The histogram has no value before the first batch.
     drop(metrics::histogram!("stanchion_stock_batch_commands"));
-    metrics::gauge!("stanchion_stock_batch_queue_depth", "queue" => "0").set(0.0);
+    metrics::gauge!("stanchion_stock_batch_queue_depth").set(0.0);
     for reason in ["insufficient", "settled", "key_reused"] {
         metrics::counter!("stanchion_stock_refused_total", "reason" => reason).increment(0);
     }

@@ -5,14 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use stanchion_stock::{Outcome, Reservation, Stock, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::{Batcher, StoreError};
+use stanchion_store::{SharedReads, StoreError};
 use tokio::sync::OwnedMutexGuard;
 
 use super::Sales;
 use crate::ShopError;
-
-/// Maximum number of keys that share a lookup.
-const MAX_KEYS: usize = 100;
 
 type KeyLock = tokio::sync::Mutex<()>;
 
@@ -27,7 +24,7 @@ pub enum KeyLookup {
 
 #[derive(Debug)]
 pub(super) struct Replays {
-    lookups: Batcher<IdempotencyKey, Result<Option<Outcome>, StockError>>,
+    lookups: SharedReads<IdempotencyKey, Option<Outcome>, StockError>,
     /// Locks of running requests by caller, route and key.
     locks: Mutex<HashMap<[String; 3], Weak<KeyLock>>>,
 }
@@ -36,15 +33,13 @@ impl Replays {
     pub(super) fn new(stock: Stock) -> Self {
         let look_up = move |keys: Vec<IdempotencyKey>| {
             let stock = stock.clone();
-            async move {
-                match stock.outcomes(&keys).await {
-                    Ok(outcomes) => outcomes.into_iter().map(Ok).collect(),
-                    Err(error) => vec![Err(error); keys.len()],
-                }
-            }
+            async move { stock.outcomes(&keys).await }
         };
         Self {
-            lookups: Batcher::new(MAX_KEYS, look_up),
+            lookups: SharedReads::new("stock_view", look_up, |error| match error {
+                StockError::Store(error) => Some(error),
+                _ => None,
+            }),
             locks: Mutex::default(),
         }
     }
@@ -70,20 +65,8 @@ impl Sales {
         self.products.check_writable()?;
         let look_up = async {
             let guard = self.replays.lock_of(key).lock_owned().await;
-            let outcomes = self.replays.lookups.call(vec![key.clone()]).await;
-            let outcome = match outcomes.and_then(|mut outcomes| outcomes.pop()) {
-                Some(Ok(outcome)) => outcome,
-                Some(Err(StockError::Store(error))) if error.is_transient() => {
-                    return Err(error.into());
-                }
-                // Another key of the batch may have caused the error.
-                _ => self
-                    .stock
-                    .outcomes(std::slice::from_ref(key))
-                    .await?
-                    .pop()
-                    .flatten(),
-            };
+            let mut outcomes = self.replays.lookups.read(vec![key.clone()]).await?;
+            let outcome = outcomes.pop().flatten();
             Ok(outcome.map_or(KeyLookup::New(guard), KeyLookup::Known))
         };
         let found = tokio::time::timeout(self.stock.config().deadline, look_up).await;

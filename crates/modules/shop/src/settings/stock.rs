@@ -6,9 +6,7 @@ use stanchion_stock::StockConfig;
 stanchion_kernel::section! {
     /// `[stock]`: stock and reservations.
     [stock] StockSection {
-        /// Number of batch queues. Each one has at most one batch, and so one connection, in progress.
-        batch_queues: usize = StockConfig::default().batch_queues, Integer(1..=1_000);
-        /// Timeout for a change in its queue, and then for its locks and retries. The client then gets 503 with `Retry-After`.
+        /// Timeout for a change in the queue, and then for its locks and retries. The client then gets 503 with `Retry-After`.
         deadline_ms: u64 = millis(StockConfig::default().deadline), Integer(10..=60_000);
         /// Maximum number of attempts when concurrent changes conflict. After the last one the client gets 409 with the
         /// current stock level.
@@ -22,7 +20,6 @@ impl StockSection {
     /// Returns the settings of the ledger.
     pub fn config(&self) -> StockConfig {
         StockConfig {
-            batch_queues: self.batch_queues,
             deadline: Duration::from_millis(self.deadline_ms),
             attempts: self.attempts,
             ..StockConfig::default()

@@ -221,7 +221,10 @@ pub(super) async fn held_until(
 }
 
 /// Reads the stored outcomes of the batch's keys.
-async fn known(connection: &mut PgConnection, batch: &Batch) -> Result<Vec<Known>, StoreError> {
+pub(super) async fn known(
+    connection: &mut PgConnection,
+    batch: &Batch,
+) -> Result<Vec<Known>, StoreError> {
     let keys: Vec<&IdempotencyKey> = batch.keys().collect();
     if keys.is_empty() {
         return Ok(Vec::new());

@@ -2,7 +2,7 @@
 WITH found AS (
     SELECT id, state, lines::text, created_at, expires_at, settled_at, version, reference
     FROM stanchion_stock.reservations
-    WHERE id = ANY (:ids::uuid[])
+    WHERE id = ANY ((SELECT :ids::uuid[])::uuid[])
     ORDER BY id FOR NO KEY UPDATE --? locked
 )
 SELECT clock_timestamp(), found.* FROM found

@@ -3,7 +3,7 @@
 WITH found AS (
     SELECT s.sku, s.on_hand, s.reserved, s.version, s.low_stock, s.updated_at
     FROM stanchion_stock.stock AS s
-    WHERE s.sku = ANY (:skus::text[])
+    WHERE s.sku = ANY ((SELECT :skus::text[])::text[])
         AND (SELECT set_config('lock_timeout', :lock_timeout_ms, true)) IS NOT NULL --? limited
     ORDER BY s.sku
     FOR NO KEY UPDATE --? locked
@@ -13,4 +13,6 @@ FROM (VALUES (1)) AS always
 LEFT JOIN found AS f ON true
 -- An uncounted SKU is a row without figures.
 UNION ALL --? uncounted
-SELECT clock_timestamp(), u.sku, NULL, NULL, NULL, NULL, NULL FROM ({uncounted}) AS u WHERE u.sku = ANY (:skus::text[]) --? uncounted
+SELECT clock_timestamp(), u.sku, NULL, NULL, NULL, NULL, NULL --? uncounted
+FROM unnest((SELECT :skus::text[])) AS wanted (sku), --? uncounted
+    LATERAL (SELECT sku FROM ({uncounted}) AS u WHERE sku = ANY (ARRAY[wanted.sku]) ORDER BY sku LIMIT 1) AS u --? uncounted

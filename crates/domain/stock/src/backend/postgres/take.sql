@@ -5,7 +5,7 @@ WITH taken AS (
     UPDATE stanchion_stock.stock
     SET reserved = reserved + :quantity, version = version + 1, updated_at = clock_timestamp()
     WHERE sku = :sku AND on_hand - reserved - :quantity > low_stock
-        AND NOT EXISTS (SELECT FROM ({uncounted}) AS u WHERE u.sku = :sku) --? uncounted
+        AND (SELECT sku FROM ({uncounted}) AS u WHERE sku = ANY (ARRAY[:sku]) ORDER BY sku LIMIT 1) IS NULL --? uncounted
         AND (SELECT set_config('lock_timeout', :lock_timeout_ms, true)) IS NOT NULL --? limited
     RETURNING sku, version, updated_at
 ), made AS (

@@ -83,3 +83,27 @@ async fn every_statement_uses_an_index() {
     database.psql("VACUUM ANALYZE").await;
     database.assert_indexed(&statements(), &ALL).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn plans_of_a_sale_for_tiny_tables_are_right_for_large_ones() {
+    let database = Server::shared().await.empty_database().await;
+    migrated(database.url()).await;
+    database.disable_sequential_scans().await;
+    let write = WRITE.postgres(&["rows", "changed"]).sql;
+    let sale = [
+        (
+            STOCK_ROWS.postgres(&["locked", "limited"]).sql,
+            "stock_pkey",
+        ),
+        (RESERVATIONS.postgres(&["locked"]).sql, "reservations_pkey"),
+        (REQUESTS, "requests_pkey"),
+        (write, "stock_pkey"),
+        (write, "reservations_pkey"),
+    ];
+    for rows in ["0", "3"] {
+        database.psql(&FILL.replace(":rows", rows)).await;
+        database.psql("VACUUM ANALYZE").await;
+        database.assert_indexed(&sale, &ALL).await;
+    }
+}

@@ -1,17 +1,18 @@
 -- Writes a plan with one statement. Each part returns the number of written rows, and the caller commits only if they
 -- match the plan. If a stock row does not have the expected version, the other parts write nothing. The caller then gets
 -- a conflict instead of a duplicate movement. An expired key may be used again. Held reservations are found by
--- `settled_at`, because the planner might read the index of all held reservations for a condition on `state`.
+-- `settled_at`, because the planner might read the index of all held reservations for a condition on `state`. `ANY` allows only a
+-- lookup for each row: with `=`, a plan from the time when the table was small could read all of it.
 WITH updated AS (
     SELECT 0 AS rows WHERE false --? !rows
     UPDATE stanchion_stock.stock AS s --? rows
     SET on_hand = c.on_hand, reserved = c.reserved, version = c.version, low_stock = c.low_stock, --? rows
         updated_at = :now --? rows
     FROM unnest( --? rows
-        :row_sku::text[], :row_expected::bigint[], :row_on_hand::bigint[], :row_reserved::bigint[], --? rows
+        (SELECT :row_sku::text[]), :row_expected::bigint[], :row_on_hand::bigint[], :row_reserved::bigint[], --? rows
         :row_version::bigint[], :row_low_stock::bigint[] --? rows
     ) AS c (sku, expected, on_hand, reserved, version, low_stock) --? rows
-    WHERE s.sku = c.sku AND s.version = c.expected --? rows
+    WHERE s.sku = ANY (ARRAY[c.sku]) AND s.version = c.expected --? rows
     RETURNING 1 --? rows
 ), added AS (
     SELECT 0 WHERE false --? !new
@@ -40,10 +41,10 @@ WITH updated AS (
     UPDATE stanchion_stock.reservations AS r --? changed
     SET state = c.state, lines = c.lines::jsonb, expires_at = c.expires_at, settled_at = c.settled_at, version = c.version --? changed
     FROM unnest( --? changed
-        :changed_id::uuid[], :changed_expected::bigint[], :changed_state::text[], :changed_lines::text[], --? changed
+        (SELECT :changed_id::uuid[]), :changed_expected::bigint[], :changed_state::text[], :changed_lines::text[], --? changed
         :changed_expires_at::timestamptz[], :changed_settled_at::timestamptz[], :changed_version::bigint[] --? changed
     ) AS c (id, expected, state, lines, expires_at, settled_at, version) --? changed
-    WHERE r.id = c.id AND r.version = c.expected AND r.settled_at IS NULL AND (SELECT met FROM expected) --? changed
+    WHERE r.id = ANY (ARRAY[c.id]) AND r.version = c.expected AND r.settled_at IS NULL AND (SELECT met FROM expected) --? changed
     RETURNING 1 --? changed
 ), moved AS (
     SELECT 0 WHERE false --? !moved
