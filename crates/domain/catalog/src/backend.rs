@@ -169,11 +169,16 @@ pub trait CatalogStore:
     /// Reads all products, and lists the first `limit` of those that are unreadable.
     async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError>;
 
-    /// Creates a product.
+    /// Creates products, and returns them in the same order.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`] or a [group conflict](CatalogError::is_group_conflict).
-    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError>;
+    /// [`CatalogError::SkuTaken`] or a [group conflict](CatalogError::is_group_conflict) of any of them. The others may be written to
+    /// `tx` then, so the caller must roll it back.
+    async fn create(
+        &self,
+        tx: Option<&mut Tx>,
+        batch: Vec<Prepared>,
+    ) -> Result<Vec<Product>, CatalogError>;
 
     /// Changes a product. An edit without effect keeps the version.
     ///

@@ -11,7 +11,7 @@ use crate::backend::CatalogStore;
 use crate::backend::postgres::PostgresCatalog;
 use crate::backend::sqlite::SqliteCatalog;
 use crate::import::MAX_SKUS;
-use crate::model::{NewProduct, Product};
+use crate::model::{NewProduct, Product, Status};
 use crate::popularity::{ViewBatcher, view_batcher};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
@@ -93,11 +93,17 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::Unreadable`], or [`CatalogError::Store`] if the database fails.
     pub async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
-        let Some(product) = self.reads.product(id).await? else {
+        let Some(product) = self.reads.products.read(vec![id]).await?.pop().flatten() else {
             return Ok(None);
         };
         self.check_readable(&product)?;
         Ok(Some(self.published(product)))
+    }
+
+    /// Like [`CatalogStore::statuses`], but concurrent calls share a query.
+    pub async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
+        let skus = skus.iter().map(|sku| (*sku).to_owned());
+        self.reads.statuses.read(skus.collect()).await
     }
 
     /// Reads the products of a page in the order of `ids`; `None` for one that does not exist or is unreadable. Like a list, it ends
@@ -154,7 +160,20 @@ impl Catalog {
         tx: Option<&mut Tx>,
         new: NewProduct,
     ) -> Result<Product, CatalogError> {
-        self.backend.create(tx, self.prepare(new)).await
+        Ok(self.create_all(tx, vec![new]).await?.remove(0))
+    }
+
+    /// Creates several products with the statements of one, and returns them in the same order.
+    ///
+    /// # Errors
+    /// That of [`Catalog::create`] for any of the products. Others may be written then, so `tx` must be rolled back.
+    pub async fn create_all(
+        &self,
+        tx: Option<&mut Tx>,
+        batch: Vec<NewProduct>,
+    ) -> Result<Vec<Product>, CatalogError> {
+        let batch = batch.into_iter().map(|new| self.prepare(new));
+        self.backend.create(tx, batch.collect()).await
     }
 
     /// Number of further SKUs that imports can compare.

@@ -1,51 +1,54 @@
-//! Combines concurrent reads by id into one query. A query starts after all requests that it serves, so that a result is never
-//! older than its request.
+//! Reads by id and by SKU, for which concurrent callers share a query.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use metrics::histogram;
 use stanchion_kernel::Uuid;
-use stanchion_kernel::calls::{self, CallKind};
-use stanchion_store::Batcher;
+use stanchion_store::{SharedReads, StoreError};
 
 use crate::CatalogError;
 use crate::backend::CatalogStore;
-use crate::model::Product;
+use crate::model::{Product, Status};
 
-/// Largest number of requests that one query serves.
-const MAX_BATCH: usize = 100;
-
-/// Reads products by id for concurrent callers.
 #[derive(Debug)]
 pub(crate) struct ReadBatcher {
-    backend: Arc<dyn CatalogStore>,
-    reads: Batcher<Uuid, Option<Product>>,
+    pub(crate) products: SharedReads<Uuid, Option<Product>, CatalogError>,
+    pub(crate) statuses: SharedReads<String, Option<Status>, CatalogError>,
 }
 
 impl ReadBatcher {
     pub(crate) fn new(backend: Arc<dyn CatalogStore>) -> Self {
         let shared = Arc::clone(&backend);
-        let read = move |ids| read(Arc::clone(&shared), ids);
+        let by_id = move |ids| products(Arc::clone(&shared), ids);
+        let by_sku = move |skus| statuses(Arc::clone(&backend), skus);
         Self {
-            backend,
-            reads: Batcher::new(MAX_BATCH, read),
+            products: SharedReads::new("product_get", by_id, store_error),
+            statuses: SharedReads::new("product_statuses", by_sku, store_error),
         }
-    }
-
-    /// Reads a product; `None` if it does not exist or is deleted.
-    pub(crate) async fn product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
-        let _call = calls::begin(CallKind::Statement, "product_get");
-        if let Some(found) = self.reads.call(vec![id]).await {
-            return Ok(found.into_iter().next().flatten());
-        }
-        // The shared query failed. This caller repeats the read alone, to get its own result or error.
-        Ok(self.backend.products(&[id]).await?.pop())
     }
 }
 
-/// Returns a product for each id, and nothing after an error.
-async fn read(backend: Arc<dyn CatalogStore>, ids: Vec<Uuid>) -> Vec<Option<Product>> {
+fn store_error(error: &CatalogError) -> Option<&StoreError> {
+    match error {
+        CatalogError::Store(error) => Some(error),
+        _ => None,
+    }
+}
+
+async fn statuses(
+    backend: Arc<dyn CatalogStore>,
+    skus: Vec<String>,
+) -> Result<Vec<Option<Status>>, CatalogError> {
+    let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
+    backend.statuses(&skus).await
+}
+
+/// Returns a product for each id.
+async fn products(
+    backend: Arc<dyn CatalogStore>,
+    ids: Vec<Uuid>,
+) -> Result<Vec<Option<Product>>, CatalogError> {
     histogram!("stanchion_catalog_gathered_ids")
         .record(f64::from(u32::try_from(ids.len()).unwrap_or(u32::MAX)));
     let mut left: HashMap<Uuid, usize> = HashMap::with_capacity(ids.len());
@@ -53,9 +56,7 @@ async fn read(backend: Arc<dyn CatalogStore>, ids: Vec<Uuid>) -> Vec<Option<Prod
         *left.entry(*id).or_default() += 1;
     }
     let different: Vec<Uuid> = left.keys().copied().collect();
-    let Ok(found) = backend.products(&different).await else {
-        return Vec::new();
-    };
+    let found = backend.products(&different).await?;
     let found = found.into_iter().map(|product| (product.id, product));
     let mut found: HashMap<Uuid, Product> = found.collect();
     let mut next = |id: Uuid| {
@@ -68,5 +69,5 @@ async fn read(backend: Arc<dyn CatalogStore>, ids: Vec<Uuid>) -> Vec<Option<Prod
             found.get(&id).cloned()
         }
     };
-    ids.into_iter().map(&mut next).collect()
+    Ok(ids.into_iter().map(&mut next).collect())
 }

@@ -13,6 +13,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::CatalogError;
 use crate::error::corrupt;
+use crate::model::ProductInput;
 use crate::model::{
     AttributesJson, Category, Image, NewProduct, Price, PrivateAttributes, Product,
 };
@@ -220,7 +221,7 @@ fn json(value: &(impl Serialize + ?Sized)) -> String {
 }
 
 /// Hashes the options, because their values can be too long for an index. Their order does not count, and `42` equals `"42"`.
-fn options_key(product: &NewProduct) -> Option<String> {
+pub(crate) fn options_key(product: &ProductInput) -> Option<String> {
     let options = product
         .attributes
         .iter()

@@ -112,7 +112,7 @@ impl ShopError {
         )
     }
 
-    fn of_store(&self) -> Option<&StoreError> {
+    pub(crate) fn of_store(&self) -> Option<&StoreError> {
         match self {
             Self::Catalog(CatalogError::Store(error))
             | Self::Stock(StockError::Store(error))

@@ -1,6 +1,7 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 mod categories;
+mod creations;
 mod groups;
 pub(crate) mod import;
 pub(crate) mod shop_files;
@@ -29,6 +30,7 @@ use crate::catalog_cache::{CatalogCache, Written};
 use crate::error::ShopError;
 use crate::settings::ShopSettings;
 use crate::status_cache::StatusCache;
+use creations::{Creation, Creations, Respond};
 
 /// Largest number of attempts at a transaction.
 pub(crate) const ATTEMPTS: u32 = 5;
@@ -44,6 +46,7 @@ pub struct Products(Arc<Inner>);
 struct Inner {
     host: Host,
     catalog: Catalog,
+    creations: Creations,
     cache: CatalogCache,
     stock: Stock,
     statuses: StatusCache,
@@ -75,6 +78,7 @@ impl Products {
             ..settings.stock.config()
         };
         Ok(Self(Arc::new(Inner {
+            creations: Creations::new(host, &catalog),
             cache: CatalogCache::new(
                 host,
                 catalog.clone(),
@@ -112,12 +116,21 @@ impl Products {
         &self.0.stock
     }
 
-    /// Creates a product.
+    /// Creates a product. Concurrent calls share a transaction.
     ///
     /// # Errors
     /// [`CatalogError::SkuTaken`], errors of the database.
     pub async fn create(&self, new: NewProduct) -> Result<Product, ShopError> {
-        let create = async { Ok(self.0.catalog.create(None, new).await?) };
+        let create = async {
+            let creation = Creation {
+                new: new.clone(),
+                once: None,
+            };
+            match self.0.creations.create(creation).await? {
+                Some((product, _)) => Ok(product),
+                None => Ok(self.0.catalog.create(None, new).await?),
+            }
+        };
         self.write(create, |product| Written::from(product)).await
     }
 
@@ -129,22 +142,32 @@ impl Products {
         &self,
         new: NewProduct,
         key: &IdempotencyKey,
-        respond: impl FnOnce(&Product) -> Result<StoredResponse, ShopError>,
+        respond: impl Fn(&Product) -> Result<StoredResponse, ShopError> + Send + Sync + 'static,
     ) -> Result<KeyedResponse, ShopError> {
         #[derive(Deserialize)]
         struct Created {
             id: Uuid,
             slug: Option<String>,
         }
-        let create = async |tx: &mut Tx| respond(&self.0.catalog.create(Some(tx), new).await?);
+        let respond: Respond = Arc::new(respond);
+        let create = async {
+            let creation = Creation {
+                new: new.clone(),
+                once: Some((key.clone(), Arc::clone(&respond))),
+            };
+            if let Some((_, Some(response))) = self.0.creations.create(creation).await? {
+                return Ok(KeyedResponse::First(response));
+            }
+            let alone = async |tx: &mut Tx| respond(&self.0.catalog.create(Some(tx), new).await?);
+            run_once(&self.0.host, key, alone).await
+        };
         // A retry acknowledges the write too, and another server may have made it.
         let written = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
             let created = serde_json::from_slice::<Created>(&response.body);
             let (ids, slug) = created.map_or((None, None), |it| (Some(vec![it.id]), it.slug));
             Written { ids, slug }
         };
-        self.write(run_once(&self.0.host, key, create), written)
-            .await
+        self.write(create, written).await
     }
 
     /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction.

@@ -148,8 +148,10 @@ fn statement(name: &'static str, template: &str) -> Statement {
         };
         format!("${}::{element}[]", index + 1 + FIRST_PARAMETERS)
     });
+    // In one line, so that a condition at its end applies to all of it.
+    let product = include_str!("postgres/product_columns.sql").replace('\n', " ");
     let text = template
-        .replace("{product}", include_str!("postgres/product_columns.sql"))
+        .replace("{product}", &product)
         .replace("{selected}", &selected)
         .replace(
             "{columns}",

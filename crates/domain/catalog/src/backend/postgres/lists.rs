@@ -110,7 +110,7 @@ impl Parameters<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::backend::postgres::{categories, groups, views};
+    use crate::backend::postgres::{categories, groups, products, views};
     use crate::backend::{UNTRACKED_POSTGRES, plans};
     use sqlx::Row as _;
     use stanchion_kernel::Uuid;
@@ -135,20 +135,15 @@ mod tests {
     }
 
     async fn check_lookups(database: &stanchion_testkit::Database) {
-        let lock = super::super::products::LOCK_SKUS.postgres(&["skip"]).sql;
+        let lock = products::LOCK_SKUS.postgres(&["skip"]).sql;
         let untracked = format!("SELECT 1 FROM ({UNTRACKED_POSTGRES}) AS u WHERE sku = ANY ($1)");
         for (sql, values, index) in [
             (&*untracked, "'{S-1,S-2}'", "products_by_sku"),
             (lock, "'{S-1}'", "products_by_sku"),
             (
-                super::super::products::BY_ID.postgres(&[]).sql,
+                products::BY_ID.postgres(&[]).sql,
                 "'00000000-0000-0000-0000-000000000000'",
                 "products_pkey",
-            ),
-            (
-                groups::VARIANTS.postgres(&[]).sql,
-                "'{thing-7}'",
-                "products_by_options",
             ),
             (
                 groups::GROUPS,
@@ -161,7 +156,7 @@ mod tests {
                 "products_by_options",
             ),
             (
-                super::super::products::BY_OPTIONS,
+                products::BY_OPTIONS,
                 "'thing-7', 'key'",
                 "products_by_options",
             ),
@@ -176,6 +171,38 @@ mod tests {
                 .await;
             assert!(plan.contains(index), "{plan}");
         }
+    }
+
+    /// These statements stay prepared while an import fills the table.
+    async fn check_prepared_lookups(database: &stanchion_testkit::Database) {
+        let lookups = [
+            (products::PRODUCTS.postgres(&[]).sql, "products_pkey"),
+            (products::PRODUCTS.postgres(&["lock"]).sql, "products_pkey"),
+            (products::STATUSES, "products_by_sku"),
+            (products::KNOWN.postgres(&[]).sql, "products_by_sku"),
+            (groups::VARIANTS.postgres(&[]).sql, "products_by_options"),
+        ];
+        let whole = [
+            "products",
+            "products_pkey",
+            "products_by_sku",
+            "products_by_options",
+        ];
+        database.assert_indexed(&lookups, &whole).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn plans_for_an_empty_catalog_are_right_for_a_large_one() {
+        let database = Server::shared().await.empty_database().await;
+        let store = stanchion_store::Store::connect(database.url())
+            .await
+            .unwrap();
+        store.prepare(crate::MIGRATIONS, true).await.unwrap();
+        database.disable_sequential_scans().await;
+        check_prepared_lookups(&database).await;
+        database.psql("VACUUM ANALYZE").await;
+        check_prepared_lookups(&database).await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -213,17 +240,11 @@ mod tests {
             assert!(plan.contains("products_by_sku"), "{query:?}\n{plan}");
         }
         check_lookups(&database).await;
+        check_prepared_lookups(&database).await;
         let uses = [categories::ACTIVE, categories::IN_USE].map(|sql| (sql, "_in_category"));
         database
             .assert_indexed(&uses, &["products", "collections"])
             .await;
-        let known = statement("product_known", include_str!("known.sql")).postgres(&[]);
-        let explain: &str = format!("EXPLAIN {}", known.sql).leak();
-        let skus: Vec<String> = (0..50).map(|n| format!("S-{n}")).collect();
-        let lines = sqlx::query_scalar(explain).bind(skus);
-        let lines: Vec<String> = lines.fetch_all(postgres.pool()).await.unwrap();
-        let plan = lines.join("\n");
-        assert!(plan.contains("products_by_sku"), "{plan}");
         let explain: &str = format!("EXPLAIN {}", views::POPULARITY).leak();
         let lines: Vec<String> = sqlx::query_scalar(explain)
             .fetch_all(postgres.pool())

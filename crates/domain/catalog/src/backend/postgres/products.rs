@@ -16,14 +16,14 @@ use crate::backend::{
 };
 use crate::cursor::Position;
 use crate::error::corrupt;
-use crate::model::{Product, Revision, Status};
+use crate::model::{Product, ProductInput, Revision, Status};
 use crate::query::CheckedQuery;
-use crate::row::{COLUMNS, Column, Prepared, read_product};
+use crate::row::{COLUMNS, Column, Prepared, options_key, read_product};
 use crate::{CatalogError, Unreadable};
 
-static PRODUCTS: LazyLock<Statement> =
+pub(super) static PRODUCTS: LazyLock<Statement> =
     LazyLock::new(|| statement("product_get", include_str!("products.sql")));
-static KNOWN: LazyLock<Statement> =
+pub(super) static KNOWN: LazyLock<Statement> =
     LazyLock::new(|| statement("product_known", include_str!("known.sql")));
 static WRITE: LazyLock<Statement> =
     LazyLock::new(|| statement("product_write", include_str!("write.sql")));
@@ -31,7 +31,7 @@ static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 pub(super) static BY_ID: LazyLock<Statement> =
     LazyLock::new(|| statement("product_check", include_str!("by_id.sql")));
-const STATUSES: &str = "SELECT sku, status FROM stanchion_catalog.products WHERE sku = ANY ($1::text[]) AND deleted_at IS NULL";
+pub(super) const STATUSES: &str = include_str!("statuses.sql");
 const BY_SKU: &str =
     "SELECT id FROM stanchion_catalog.products WHERE sku = $1 AND deleted_at IS NULL";
 pub(super) const BY_OPTIONS: &str = "SELECT sku FROM stanchion_catalog.products WHERE slug = $1 AND options_key = $2 AND deleted_at IS NULL";
@@ -59,8 +59,7 @@ impl CatalogStore for PostgresCatalog {
     ) -> Result<Vec<Option<Product>>, CatalogError> {
         let statement = KNOWN.postgres(&[]);
         let skus: Vec<String> = skus.iter().map(|sku| (*sku).to_owned()).collect();
-        // A cached plan from the time when the table was empty can use any index.
-        let find = sqlx::query(statement.sql).persistent(false).bind(skus);
+        let find = sqlx::query(statement.sql).bind(skus);
         self.read_up_to(max_bytes, statement.name, find).await
     }
 
@@ -130,13 +129,23 @@ impl CatalogStore for PostgresCatalog {
         Ok(found)
     }
 
-    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
-        let create = self.write(tx, "product_create", [new], |connection, new| {
+    async fn create(
+        &self,
+        tx: Option<&mut Tx>,
+        batch: Vec<Prepared>,
+    ) -> Result<Vec<Product>, CatalogError> {
+        let create = self.write(tx, "product_create", batch, |connection, batch| {
             Box::pin(async move {
-                add_categories(connection, new).await?;
-                match write(connection, "create", new).await?.first() {
-                    Some(row) => read_product(row),
-                    None => Err(taken(connection, &new[0]).await),
+                add_categories(connection, batch).await?;
+                let rows = write(connection, "create", batch).await?;
+                let rows = rows.iter().map(|row| Ok((row.try_get("id")?, row)));
+                let rows = rows.collect::<sqlx::Result<HashMap<Uuid, &PgRow>>>()?;
+                match batch.iter().find(|new| !rows.contains_key(&new.id)) {
+                    Some(skipped) => Err(taken(connection, skipped).await),
+                    None => batch
+                        .iter()
+                        .map(|new| read_product(rows[&new.id]))
+                        .collect(),
                 }
             })
         });
@@ -158,21 +167,12 @@ impl CatalogStore for PostgresCatalog {
                 let Some(new) = edited(&current, precondition, edit)? else {
                     return Ok(current);
                 };
-                let new = [new];
-                // Without the savepoint a unique violation would end the caller's transaction.
-                let mut savepoint = connection.begin().await?;
-                add_categories(&mut savepoint, &new).await?;
-                match write(&mut savepoint, "replace", &new).await {
-                    Ok(_) => savepoint.commit().await?,
-                    Err(error) => {
-                        savepoint.rollback().await?;
-                        if matches!(error, CatalogError::Store(StoreError::Duplicate(_))) {
-                            return Err(taken(connection, &new[0]).await);
-                        }
-                        return Err(error);
-                    }
-                }
-                product(connection, *id).await
+                let rows = if needs_only_its_row(&current, &new.product) {
+                    write(connection, "replace", &[new]).await?
+                } else {
+                    replace_in_savepoint(connection, new).await?
+                };
+                read_product(rows.first().ok_or(CatalogError::NotFound)?)
             })
         });
         update.await
@@ -298,6 +298,39 @@ impl CatalogStore for PostgresCatalog {
     }
 }
 
+/// Whether an edit can neither collide with another product nor add a category, as is the case for a new price.
+fn needs_only_its_row(current: &Product, new: &ProductInput) -> bool {
+    let is_same = |old: ProductInput| {
+        (&old.sku, &old.slug, options_key(&old)) == (&new.sku, &new.slug, options_key(new))
+            && (&old.category, &old.collections) == (&new.category, &new.collections)
+    };
+    current.unreadable.is_empty() && current.to_input().is_ok_and(is_same)
+}
+
+/// Replaces a product under a savepoint, because a unique violation would otherwise end the caller's transaction.
+async fn replace_in_savepoint(
+    connection: &mut PgConnection,
+    new: Prepared,
+) -> Result<Vec<PgRow>, CatalogError> {
+    let (mut savepoint, new) = (connection.begin().await?, [new]);
+    add_categories(&mut savepoint, &new).await?;
+    match write(&mut savepoint, "replace", &new).await {
+        Ok(rows) => {
+            savepoint.commit().await?;
+            Ok(rows)
+        }
+        Err(error) => {
+            savepoint.rollback().await?;
+            match error {
+                CatalogError::Store(StoreError::Duplicate(_)) => {
+                    Err(taken(connection, &new[0]).await)
+                }
+                error => Err(error),
+            }
+        }
+    }
+}
+
 /// Names the product that has the SKU or the options of `new`.
 async fn taken(connection: &mut PgConnection, new: &Prepared) -> CatalogError {
     let find = async {
@@ -372,7 +405,7 @@ async fn write(
     let rows = write.fetch_all(&mut *connection).await?;
     let changes = rows
         .iter()
-        .map(|row| Ok(written(row.try_get(0)?, row.try_get(1)?)));
+        .map(|row| Ok(written(row.try_get("id")?, row.try_get("version")?)));
     let changes = changes.collect::<sqlx::Result<Vec<Change>>>()?;
     if !changes.is_empty() {
         append_postgres(connection, &changes).await?;

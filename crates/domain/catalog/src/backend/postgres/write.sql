@@ -13,5 +13,4 @@ SET ({columns}) = ROW ({excluded.columns}), version = p.version + 1, --? !create
     updated_at = greatest(excluded.updated_at, p.updated_at + interval '1 microsecond') --? !create
 WHERE p.id = excluded.id AND p.version = excluded.version - 1 --? upsert
 RETURNING p.id, p.version, p.sku --? upsert
-RETURNING p.id, p.version, p.sku --? replace
-RETURNING p.id, p.version, {selected}, p.popularity, p.created_at, p.updated_at, NULL::text AS images --? create
+RETURNING {product} --? !upsert

@@ -146,11 +146,18 @@ impl CatalogStore for SqliteCatalog {
         self.sqlite.survey("product_check", find).await?
     }
 
-    async fn create(&self, tx: Option<&mut Tx>, new: Prepared) -> Result<Product, CatalogError> {
+    async fn create(
+        &self,
+        tx: Option<&mut Tx>,
+        batch: Vec<Prepared>,
+    ) -> Result<Vec<Product>, CatalogError> {
         let create = self.write(tx, "product_create", move |connection, now| {
-            add_categories(connection, now, std::slice::from_ref(&new))?;
-            write(connection, now, &new)?;
-            existing(connection, new.id)
+            add_categories(connection, now, &batch)?;
+            let create = |new: &Prepared| {
+                write(connection, now, new)?;
+                existing(connection, new.id)
+            };
+            batch.iter().map(create).collect()
         });
         create.await
     }

@@ -40,8 +40,9 @@ pub(crate) async fn create_product(
         let (headers, body) = created(&shop, &shop.products.create(new).await?)?;
         return Ok((StatusCode::CREATED, headers, body).into_response());
     };
-    let respond = |product: &Product| {
-        let (headers, body) = created(&shop, product)?;
+    let shared = Arc::clone(&shop);
+    let respond = move |product: &Product| {
+        let (headers, body) = created(&shared, product)?;
         Ok(idempotency::stored(StatusCode::CREATED, &headers, &body))
     };
     idempotency::respond(shop.products.create_once(new, &key, respond).await?)
