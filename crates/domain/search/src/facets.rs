@@ -113,17 +113,22 @@ fn facet<'a>(query: &'a Query, name: &str, mut counts: HashMap<&'a str, usize>) 
 
 /// Counts all values in one pass. The variants of a group are adjacent, so it is enough to remember the last group of each value.
 fn count<'a>(index: &'a Snapshot, docs: &Docs) -> Counts<'a> {
-    let (mut counts, mut docs) = (Counts::new(), index.docs(docs).peekable());
-    while let Some(segment) = docs.peek().map(|doc| doc.segment) {
+    let mut counts = Counts::new();
+    for segment in index.segments.iter() {
+        let mut blocks = segment.blocks(docs).peekable();
+        if blocks.peek().is_none() {
+            continue;
+        }
         // The number of groups, and the last one, counted from 1.
         let mut tallies = vec![(0_u32, 0_u32); segment.columns.values.len()];
-        while let Some(doc) = docs.next_if(|doc| doc.segment.base == segment.base) {
-            for value in doc.values() {
+        blocks.flat_map(|(_, rows)| rows).for_each(|row| {
+            let (group, values) = segment.columns.facets_of(row);
+            for value in values {
                 let (groups, last) = &mut tallies[*value as usize];
-                *groups += u32::from(*last != doc.row.group + 1);
-                *last = doc.row.group + 1;
+                *groups += u32::from(*last != group + 1);
+                *last = group + 1;
             }
-        }
+        });
         let values = segment.columns.values.iter().zip(tallies);
         for (text, (groups, _)) in values.filter(|(_, (groups, _))| *groups > 0) {
             let (name, value) = text.split_once(':').unwrap_or_default();

@@ -104,7 +104,7 @@ impl Matches {
         }
         let at_least = matches.at_least(index, visible);
         let all = matches.words.len();
-        let is_enough = |count: &usize| index.groups(&at_least[*count], ENOUGH) == ENOUGH;
+        let is_enough = |count: &usize| index.groups(&at_least[*count]) >= ENOUGH;
         let required = match earlier {
             Some(plan) => plan.required.min(all),
             None if is_tolerant => (1..=all).rev().find(is_enough).unwrap_or(all.min(1)),
@@ -212,6 +212,21 @@ impl Matches {
         let is_lacking = |word: &&Word| best.is_some_and(|best| !word.docs().contains(best.number));
         let words = self.words.iter().filter(is_lacking);
         words.map(|word| word.wanted.text.clone()).collect()
+    }
+
+    /// Returns a part of `docs` that has at least `groups` groups and is more relevant than all the rest, so that only it must be ranked.
+    /// For example, if enough products have all words in their name, those that have one only in the description cannot be on the page.
+    pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, groups: usize) -> Option<Docs> {
+        let with_all_words = |tier: usize| {
+            let mut leaders = docs.clone();
+            self.words
+                .iter()
+                .for_each(|word| leaders.intersect_with(&word.tiers[tier]));
+            &leaders | &(&self.whole & docs)
+        };
+        (0..TIERS)
+            .map(with_all_words)
+            .find(|leaders| index.groups(leaders) >= groups)
     }
 
     /// Returns a number that is higher for a better match, and 0 without a text.

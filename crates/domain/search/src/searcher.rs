@@ -53,7 +53,8 @@ impl Snapshot {
         self.check(query, &visible)?;
         let matches = Matches::find(self, query, &visible)?;
         let selection = self.select(query, visible, matches.docs.clone())?;
-        let (total, mut page) = self.page(query, &selection.docs, &matches);
+        let total = self.count(query, &selection.docs);
+        let mut page = self.page(query, &selection.docs, &matches);
         let has_more = page.len() > query.limit;
         page.truncate(query.limit);
         let next = page.last().filter(|_| has_more).map(|(key, _)| Cursor {
@@ -67,9 +68,9 @@ impl Snapshot {
             total,
             complete: matches
                 .complete
-                .map_or(total, |docs| self.groups(&(&docs & &selection.docs), total)),
+                .map_or(total, |docs| self.groups(&(&docs & &selection.docs))),
             facets: facets(self, query, &selection, total)?,
-            prices: prices(self.docs(any_price.as_ref().unwrap_or(&selection.docs))),
+            prices: self.prices(any_price.as_ref().unwrap_or(&selection.docs)),
             corrected: matches.plan.corrected,
             dropped: matches.plan.dropped,
             next,
@@ -85,7 +86,7 @@ impl Snapshot {
         } else if has_range
             && query.currency.is_none()
             && !visible.is_clear()
-            && prices(self.docs(visible)).is_none()
+            && self.prices(visible).is_none()
         {
             "a price range needs `currency`, because the catalog has several currencies".to_owned()
         } else {
@@ -150,13 +151,46 @@ impl Snapshot {
         accepted
     }
 
-    /// Counts the hits, and returns those of the page and one more.
+    /// Counts the hits.
+    fn count(&self, query: &Query, docs: &Docs) -> usize {
+        match query.mode {
+            Mode::Storefront => self.groups(docs),
+            Mode::Exact => docs.count_ones(..),
+        }
+    }
+
+    /// Returns the range of the prices; `None` if there are none, or they have several currencies. It skips
+    /// the blocks of documents that cannot widen the range.
+    fn prices(&self, docs: &Docs) -> Option<PriceRange> {
+        let first = self.docs(docs).next()?.row;
+        let (mut min, mut max) = (first.price, first.price);
+        for segment in self.segments.iter() {
+            for (block, rows) in segment.blocks(docs) {
+                let known = segment.columns.block_prices[block];
+                if known.is_some_and(|(currency, low, high)| {
+                    currency == first.currency && min <= low && high <= max
+                }) {
+                    continue;
+                }
+                for row in rows.map(|row| &segment.columns.rows[row]) {
+                    if row.currency != first.currency {
+                        return None;
+                    }
+                    (min, max) = (min.min(row.price), max.max(row.price));
+                }
+            }
+        }
+        let currency = unpack_currency(first.currency);
+        Some(PriceRange { min, max, currency })
+    }
+
+    /// Returns the hits of the page and one more.
     fn page<'a>(
         &'a self,
         query: &Query,
         docs: &Docs,
         matches: &Matches,
-    ) -> (usize, Vec<(Key<&'a str>, Doc<'a>)>) {
+    ) -> Vec<(Key<&'a str>, Doc<'a>)> {
         let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
         let order = |one: &Key<&str>, other: &Key<&str>| match is_ascending {
             true => one.cmp(other),
@@ -167,9 +201,13 @@ impl Snapshot {
             .as_ref()
             .map(|it| it.last.with_name(it.last.name.as_str()));
         let wanted = query.offset + query.limit + 1;
-        let (mut total, mut page, mut worst) = (0, Vec::new(), None);
+        let starts_with_the_best = query.sort == Sort::Relevance && after.is_none();
+        let leaders = starts_with_the_best
+            .then(|| matches.leaders(self, docs, wanted))
+            .flatten();
+        let (mut page, mut worst) = (Vec::new(), None);
         let mut docs = self
-            .docs(docs)
+            .docs(leaders.as_ref().unwrap_or(docs))
             .map(|doc| (self.key(query.sort, doc, matches), doc))
             .peekable();
         while let Some(mut best) = docs.next() {
@@ -187,7 +225,6 @@ impl Snapshot {
                     best = other;
                 }
             }
-            total += 1;
             let is_after = after.is_none_or(|after| order(&after, &best.0).is_lt());
             if is_after && worst.is_none_or(|worst| order(&best.0, &worst).is_lt()) {
                 page.push(best);
@@ -206,7 +243,7 @@ impl Snapshot {
             page.truncate(wanted);
         }
         page.sort_unstable_by(|a, b| order(&a.0, &b.0));
-        (total, page.split_off(query.offset.min(page.len())))
+        page.split_off(query.offset.min(page.len()))
     }
 
     fn key<'a>(&self, sort: Sort, doc: Doc<'a>, matches: &Matches) -> Key<&'a str> {
@@ -239,10 +276,14 @@ impl Snapshot {
                 .filter(|doc| docs.contains(doc.number))
         };
         let comparable = variants().filter(|doc| doc.row.currency == best.row.currency);
+        let widen =
+            |(min, max): (i64, i64), doc: Doc<'_>| (min.min(doc.row.price), max.max(doc.row.price));
+        let (min, max) = comparable.fold((best.row.price, best.row.price), widen);
+        let currency = unpack_currency(best.row.currency);
         Ok(Hit {
             id: Uuid::from_u128(best.row.id),
             item: self.item(best)?,
-            prices: prices(comparable).expect("the best variant is among them"),
+            prices: PriceRange { min, max, currency },
             availability: variants()
                 .map(|doc| self.availability(doc))
                 .max()
@@ -267,14 +308,4 @@ impl<Name> Key<Name> {
             id: self.id,
         }
     }
-}
-
-/// Returns the range of the prices; `None` if there are none, or they have several currencies.
-fn prices<'a>(mut docs: impl Iterator<Item = Doc<'a>>) -> Option<PriceRange> {
-    let first = docs.next()?.row;
-    let (min, max) = docs.try_fold((first.price, first.price), |(min, max), Doc { row, .. }| {
-        (row.currency == first.currency).then(|| (min.min(row.price), max.max(row.price)))
-    })?;
-    let currency = unpack_currency(first.currency);
-    Some(PriceRange { min, max, currency })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::iter::successors;
+use std::ops::Range;
 use std::sync::Arc;
 
 use fixedbitset::{Block, FixedBitSet};
@@ -52,6 +53,13 @@ pub(crate) struct Columns {
     pub(crate) values: Vec<String>,
     /// Indexes into `values`, for one row after another.
     row_values: Vec<u32>,
+    /// For each row, the first row of its group and its range of `row_values`. They are apart from `rows`, because counting the facets
+    /// of a common word reads them for most of the catalog.
+    facets: Vec<(u32, Range<u32>)>,
+    /// The last row of each group.
+    group_ends: FixedBitSet,
+    /// The currency and the lowest and highest price of each block of a set; `None` if it has several currencies.
+    pub(crate) block_prices: Vec<Option<(u32, i64, i64)>>,
 }
 
 pub(crate) struct Row {
@@ -64,8 +72,6 @@ pub(crate) struct Row {
     pub(crate) currency: u32,
     pub(crate) name_length: u32,
     pub(crate) name_key: u32,
-    /// Range of `row_values`.
-    values: (u32, u32),
 }
 
 /// A document with its columns.
@@ -76,16 +82,10 @@ pub(crate) struct Doc<'a> {
     pub(crate) segment: &'a Segment,
 }
 
-impl<'a> Doc<'a> {
+impl Doc<'_> {
     /// Returns the number of the first document of its group.
     pub(crate) fn group(&self) -> usize {
         self.segment.base + self.row.group as usize
-    }
-
-    /// Returns its indexes into [`Columns::values`].
-    pub(crate) fn values(&self) -> &'a [u32] {
-        let (start, end) = self.row.values;
-        &self.segment.columns.row_values[start as usize..end as usize]
     }
 }
 
@@ -248,12 +248,22 @@ impl Snapshot {
         })
     }
 
-    /// Counts the groups that have a variant in a set, up to `limit`.
-    pub(crate) fn groups(&self, docs: &Docs, limit: usize) -> usize {
-        let mut last = None;
-        let groups = self.docs(docs).map(|doc| doc.group());
-        let first = groups.filter(|group| last.replace(*group) != Some(*group));
-        first.take(limit).count()
+    /// Counts the groups that have a variant in a set, 64 documents at a time.
+    ///
+    /// The bits of a group of four variants are like a binary number. Adding `0111` to its lower three bits carries into the fourth if any
+    /// of them is set. So one long addition moves a bit to the last variant of each group that has a match, and these bits are counted.
+    pub(crate) fn groups(&self, docs: &Docs) -> usize {
+        let (mut count, mut carry) = (0, false);
+        let ends = self
+            .segments
+            .iter()
+            .flat_map(|it| it.columns.group_ends.as_slice());
+        for (docs, ends) in docs.as_slice().iter().zip(ends) {
+            let sum;
+            (sum, carry) = (docs & !ends).carrying_add(!ends, carry);
+            count += ((sum | docs) & ends).count_ones() as usize;
+        }
+        count
     }
 
     /// Returns the [items](crate::Variant::item) of those variants that are in the index.
@@ -288,6 +298,24 @@ impl Segment {
         &mut docs.as_mut_slice()[self.base / BITS..]
     }
 
+    /// Iterates over the blocks of a set that have a document of this segment. Each has its number in the segment, and its rows.
+    pub(crate) fn blocks(
+        &self,
+        docs: &Docs,
+    ) -> impl Iterator<Item = (usize, impl Iterator<Item = usize>)> {
+        let blocks = &docs.as_slice()[self.base / BITS..][..self.columns.block_prices.len()];
+        let blocks = blocks.iter().enumerate().filter(|(_, bits)| **bits != 0);
+        blocks.map(|(at, bits)| {
+            let rest = successors(Some(*bits), |bits| {
+                Some(bits & (bits - 1)).filter(|rest| *rest != 0)
+            });
+            (
+                at,
+                rest.map(move |bits| at * BITS + bits.trailing_zeros() as usize),
+            )
+        })
+    }
+
     pub(crate) fn doc(&self, number: usize) -> Doc<'_> {
         let row = &self.columns.rows[number - self.base];
         Doc {
@@ -320,6 +348,9 @@ impl Columns {
             name_keys: dictionary(name_keys.as_ref())?,
             values: dictionary(values.as_ref())?,
             row_values: Vec::new(),
+            facets: Vec::with_capacity(reader.max_doc() as usize),
+            group_ends: FixedBitSet::with_capacity(reader.max_doc() as usize),
+            block_prices: Vec::new(),
         };
         let implied = columns.add_ancestors(parents);
         let (mut first, mut last_group) = (0, None);
@@ -354,10 +385,37 @@ impl Columns {
                 currency: currency as u32,
                 name_length: name_length as u32,
                 name_key: name_key.unwrap_or_default() as u32,
-                values: (start, columns.row_values.len() as u32),
             });
+            columns
+                .facets
+                .push((first, start..columns.row_values.len() as u32));
         }
+        columns.summarize();
         Ok(columns)
+    }
+
+    fn summarize(&mut self) {
+        for group in self.rows.chunk_by(|one, next| one.group == next.group) {
+            self.group_ends
+                .insert(group[0].group as usize + group.len() - 1);
+        }
+        let prices = self.rows.chunks(BITS).map(|rows| {
+            let first = (rows[0].currency, rows[0].price, rows[0].price);
+            rows.iter().try_fold(first, |(currency, min, max), row| {
+                (row.currency == currency)
+                    .then(|| (currency, min.min(row.price), max.max(row.price)))
+            })
+        });
+        self.block_prices = prices.collect();
+    }
+
+    /// Returns the first row of a row's group, and the row's indexes into [`Columns::values`].
+    pub(crate) fn facets_of(&self, row: usize) -> (u32, &[u32]) {
+        let (group, values) = &self.facets[row];
+        (
+            *group,
+            &self.row_values[values.start as usize..values.end as usize],
+        )
     }
 
     /// Adds the ancestors of all categories to `values`. Returns their indexes by the index of each category.

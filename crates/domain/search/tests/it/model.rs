@@ -265,3 +265,52 @@ fn unknown_facets_and_prices_in_several_currencies_are_rejected() {
         Err(SearchError::InvalidQuery(_))
     );
 }
+
+/// Counts and price ranges work on blocks of 64 variants, and a first page ranks only the best matches.
+#[test]
+fn shortcuts_for_large_results_agree_with_a_naive_model() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    let (mut ids, mut lamps) = (1.., Vec::new());
+    for group in 0..60_usize {
+        let variants = ids.by_ref().take(group * 37 % 150 + 1).map(|id: usize| {
+            let (name, description) = match id * 7_919 % 211 {
+                0 => ("Lamp", ""),
+                1 => ("Lamps", ""),
+                2..6 => ("Shade", "For a lamp"),
+                _ => ("Chair", ""),
+            };
+            Variant {
+                price: (id * 104_729 % 9_973) as i64,
+                ..variant(id, &id.to_string(), &format!("Old {name}"), description)
+            }
+        });
+        let variants: Vec<_> = variants.collect();
+        let found = variants.iter().filter(|it| it.name != "Old Chair");
+        lamps.extend(found.map(|it| (group, it.price)));
+        writer.add(Some(&group.to_string()), &variants).unwrap();
+        if group % 25 == 9 {
+            writer.commit("").unwrap();
+        }
+    }
+    let index = writer.snapshot();
+    let search = |limit| {
+        index
+            .search(&Query {
+                limit,
+                ..query(Mode::Storefront, "lamp")
+            })
+            .unwrap()
+    };
+    let all = search(100);
+    let groups: BTreeSet<_> = lamps.iter().map(|(group, _)| group).collect();
+    assert_eq!((all.total, all.hits.len()), (groups.len(), groups.len()));
+    let prices: BTreeSet<_> = lamps.iter().map(|(_, price)| *price).collect();
+    let range = all.prices.as_ref().unwrap();
+    assert_eq!(
+        (prices.first(), prices.last()),
+        (Some(&range.min), Some(&range.max))
+    );
+    for limit in 1..all.total {
+        assert_eq!(items(&search(limit)), items(&all)[..limit]);
+    }
+}
