@@ -157,7 +157,7 @@ impl Modules {
             switches: queues.map(Switch::Queue).chain(events.switches()).collect(),
             migrations: &MIGRATIONS,
             can_serve_from_cache: Arc::new(move || cache.can_serve()),
-            progress: Arc::new(move || search.progress()),
+            progress: Arc::new(move || search.readiness_blocker()),
         };
         let auth = authenticator(host, config).await?;
         let console = Console::new(host, &config.console, config.media.base_url()?)?;

@@ -2,6 +2,7 @@
 
 mod documents;
 mod indexer;
+mod peers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -79,6 +80,8 @@ struct State {
     built: usize,
     /// Monotonic time up to which the index contains all changes.
     read_at: Duration,
+    /// Whether this server has found that no other one has an index.
+    is_alone: bool,
 }
 
 /// A state of the index.
@@ -131,12 +134,18 @@ impl Search {
             let background = &self.0.products.host().background;
             background.run("search-index", Arc::clone(&self.0), indexer::run);
             background.run("search-lag", Arc::clone(&self.0), indexer::measure_lag);
+            background.run("search-peers", Arc::clone(&self.0), peers::watch);
             let _readiness_reports_the_rest = self.index().await;
         }
     }
 
+    /// Returns why the server should get no traffic yet: it is building its first index, and another server has one.
+    pub fn readiness_blocker(&self) -> Option<String> {
+        self.progress().filter(|_| !self.0.state.borrow().is_alone)
+    }
+
     /// Returns the progress of the first index, while the server waits for it.
-    pub fn progress(&self) -> Option<String> {
+    fn progress(&self) -> Option<String> {
         let state = self.0.state.borrow();
         let is_missing = self.0.settings.enabled && state.index.is_none();
         is_missing.then(|| {

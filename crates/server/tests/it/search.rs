@@ -4,6 +4,7 @@ use std::fs;
 
 use reqwest::Method;
 use serde_json::json;
+use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains, eventually};
 
 use crate::process::{Arguments as _, DEADLINE, fail, import, stanchion, succeed};
@@ -18,10 +19,10 @@ fn lines(name: &str, count: usize) -> Vec<u8> {
     (0..count).map(line).collect::<String>().into_bytes()
 }
 
-/// Starts a server, and checks its first search after it has become ready. `build` is the reason for a new index.
+/// Starts a server, and checks its first search as soon as it has an index. `build` is the reason for a new index.
 async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>) -> Server {
     let server = Server::start(process).await;
-    server.wait_for_status("/readyz", 200).await;
+    server.wait_for_status("/v1/search", 200).await;
     assert_eq!(server.json(&format!("/v1/search?q={text}")).await["total"], total);
     let metrics = server.text("/metrics").await;
     let reason = metrics.split("stanchion_search_builds_total{reason=\"").nth(1);
@@ -96,6 +97,39 @@ async fn a_disabled_search_and_wrong_synonyms_name_their_settings() {
     for path in ["/readyz", "/v1/products"] {
         assert_eq!(server.status(path).await, 200);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_server_waits_for_its_index_only_while_another_server_has_one() {
+    let directories = [(); 2].map(|()| TempDir::new().expect("a directory"));
+    let database = Postgres::shared().await.empty_database().await;
+    let process = |at: usize| {
+        let store = format!("file:{}", directories[0].path().join("images").display());
+        serve(directories[at].path()).migrating(database.url()).env("STANCHION_MEDIA__STORE", store)
+    };
+    let old = Server::with_key(process(0)).await;
+    old.product("MUG-1").await;
+    old.adjust("MUG-1", 5).await;
+    let has_heartbeat = async || !database.psql("TABLE stanchion_store.heartbeats").await.trim().is_empty();
+    eventually("the old server announces its index", DEADLINE, has_heartbeat).await;
+    // A build reads the categories, and a checkout does not.
+    let mut other = PgConnection::connect(database.url()).await.expect("a session");
+    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.categories");
+    lock.execute(&mut other).await.expect("a lock");
+
+    let new = Server::with_key(process(1)).await;
+    let (status, problem) = new.anonymous(Method::GET, "/readyz").status_and_json().await;
+    assert_eq!(status, 503);
+    assert_contains(&problem.to_string(), "the search index is being built");
+    old.running.sigkill();
+    new.wait_for_status("/readyz", 200).await;
+    new.post("/v1/reservations", json!({"lines": [{"sku": "MUG-1", "quantity": 1}]})).await;
+    let search = new.anonymous(Method::GET, "/v1/search?q=mug").fetch().await;
+    assert!(search.status() == 503 && search.headers().contains_key("retry-after"));
+
+    other.close().await.expect("the lock is free");
+    new.wait_for_status("/v1/search?q=mug", 200).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
