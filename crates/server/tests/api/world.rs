@@ -46,6 +46,8 @@ pub(crate) struct Options {
     /// Settings of the other sections, as TOML.
     pub(crate) settings: &'static str,
     pub(crate) on_postgres: bool,
+    /// Follows the change feed for API keys, as a real server does. Otherwise each request reads its key.
+    pub(crate) caches_keys: bool,
     pub(crate) database: Option<fn(&mut StoreConfig)>,
     /// Rate limits of routes, with the clock of their buckets.
     pub(crate) route_limits: Option<(Vec<RouteLimit>, Clock)>,
@@ -124,6 +126,9 @@ impl World {
             let limits = Arc::get_mut(&mut modules.limits).unwrap();
             limits.registry = registry(&store, clock, &route_limits).await;
             limits.route_limits = route_limits;
+        }
+        if options.caches_keys {
+            modules.ops.auth.follow_in(&host.background);
         }
         modules.shop.start_cache().await.unwrap();
         modules.shop.search.start().await;

@@ -1,0 +1,105 @@
+//! Concurrent requests create their products in one transaction, and still get their own results.
+
+use std::collections::HashSet;
+
+use futures_util::future::join_all;
+use reqwest::{RequestBuilder, StatusCode};
+use sqlx::{Connection as _, PgConnection};
+use stanchion_testkit::{Postgres, eventually};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Options, Pending as _, SOON, World, id_of, merged, product};
+
+on_both_databases! {
+    a_refused_product_does_not_fail_the_others
+    concurrent_retries_create_one_product
+}
+
+fn create(world: &World, writer: &str, sku: &str, idempotency_key: &str) -> RequestBuilder {
+    let request = world
+        .post_as(writer, "/v1/products")
+        .json(&product(sku, "active"));
+    request.header("idempotency-key", idempotency_key)
+}
+
+async fn a_refused_product_does_not_fail_the_others(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    create(&world, &writer, "OLD", "old")
+        .fetch()
+        .created()
+        .await;
+    let in_new_category = merged(
+        product("OLD", "active"),
+        &serde_json::json!({"category": "refused"}),
+    );
+    let taken_sku = world
+        .post_as(&writer, "/v1/products")
+        .json(&in_new_category);
+    let reused_key = create(&world, &writer, "REFUSED", "old");
+    for (round, (bad, status)) in [(taken_sku, 409), (reused_key, 422)]
+        .into_iter()
+        .enumerate()
+    {
+        let skus: Vec<_> = (0..16).map(|n| format!("NEW-{round}-{n}")).collect();
+        let good = |skus: &[String]| {
+            join_all(Vec::from_iter(
+                skus.iter()
+                    .map(|sku| create(&world, &writer, sku, sku).fetch().created()),
+            ))
+        };
+        let (first, refused, last) = tokio::join!(good(&skus[..8]), bad.status(), good(&skus[8..]));
+        assert_eq!(refused, status);
+        for (sku, created) in skus.iter().zip(first.into_iter().chain(last)) {
+            assert_eq!(created["sku"], *sku);
+            assert_eq!(
+                create(&world, &writer, sku, sku).fetch().created().await,
+                created
+            );
+        }
+    }
+    assert_eq!(world.catalog.statuses(&["REFUSED"]).await.unwrap(), [None]);
+    assert_eq!(world.catalog.categories().await.unwrap().len(), 1);
+}
+
+async fn concurrent_retries_create_one_product(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let retry = |_| create(&world, &writer, "LAMP", "lamp").fetch().created();
+    let responses = join_all((0..16).map(retry)).await;
+    assert_eq!(responses.iter().map(id_of).collect::<HashSet<_>>().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
+    let database = Postgres::shared().await.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let create_many = |prefix: &str| {
+        let skus = (0..64).map(|n| format!("{prefix}-{n}"));
+        join_all(Vec::from_iter(skus.map(|sku| {
+            create(&world, &writer, &sku, &sku).fetch().created()
+        })))
+    };
+    create_many("A").await;
+    let commits = "SELECT count(DISTINCT xmin::text) < count(*) FROM stanchion_catalog.products";
+    assert_eq!(database.psql(commits).await.trim(), "t");
+
+    let mut other = PgConnection::connect(database.url()).await.unwrap();
+    let rename = sqlx::raw_sql(
+        "BEGIN; UPDATE stanchion_catalog.products SET sku = 'LOCKED' WHERE sku = 'A-0'",
+    );
+    rename.execute(&mut other).await.unwrap();
+    let locked = tokio::spawn(create(&world, &writer, "LOCKED", "locked").status());
+    let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    eventually("the request waits", SOON, async || {
+        database.psql(waiting).await.trim() == "1"
+    })
+    .await;
+    create(&world, &writer, "FREE", "free")
+        .fetch()
+        .created()
+        .await;
+    assert!(!locked.is_finished());
+    other.close().await.unwrap();
+    assert_eq!(locked.await.unwrap(), StatusCode::CREATED);
+}
