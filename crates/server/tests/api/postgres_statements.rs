@@ -20,7 +20,7 @@ SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'S-' || n, 
 FROM generate_series(0, 10000) AS n;
 INSERT INTO stanchion_stock.stock SELECT sku, 100, 0, 1, 0, now() FROM stanchion_catalog.products;
 INSERT INTO stanchion_store.feed (topic, key, version, kind) SELECT 'other', sku, 1, 'created' FROM stanchion_catalog.products;
-ANALYZE";
+ANALYZE stanchion_catalog.products, stanchion_stock.stock, stanchion_store.feed";
 
 /// Lists the statements that ran for most requests, with the calls and plans for each request. Rarer ones belong to background tasks.
 const STATEMENTS: &str = r"

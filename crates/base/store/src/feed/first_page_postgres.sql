@@ -39,9 +39,10 @@ FROM (
             ),
             false
         ) AS missed
-    FROM stanchion_store.instance AS i
+    -- Tables with one row are never analyzed. Without the limits, the planner would expect thousands, and plan each call anew.
+    FROM (SELECT *, xmin, tableoid FROM stanchion_store.instance LIMIT 1) AS i
     CROSS JOIN stanchion_store.cluster_id() AS cluster (id)
-    LEFT JOIN stanchion_store.feed_pruned AS p ON true
+    LEFT JOIN (SELECT * FROM stanchion_store.feed_pruned LIMIT 1) AS p ON true
     LEFT JOIN LATERAL (SELECT xid, seq, at FROM stanchion_store.feed ORDER BY xid DESC, seq DESC LIMIT 1) AS newest ON true
 ) AS now
 LEFT JOIN stanchion_store.feed_since($1::text::pg_snapshot, $4) AS f ON true
