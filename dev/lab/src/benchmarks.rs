@@ -2,10 +2,10 @@
 
 pub(crate) mod brokers;
 pub(crate) mod cache;
-pub(crate) mod catalog;
 pub(crate) mod guard;
 pub(crate) mod incident;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
 pub(crate) mod peers;
+pub(crate) mod shop;
 pub(crate) mod stock;

@@ -49,6 +49,16 @@ impl Window {
     }
 }
 
+/// Returns the duration of some work in seconds, and its result.
+pub(crate) async fn timed<T>(
+    work: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<(f64, T)> {
+    let clock = Clock::system();
+    let began = clock.monotonic();
+    let result = work.await?;
+    Ok(((clock.monotonic() - began).as_secs_f64(), result))
+}
+
 const WARM: u8 = 0;
 const COUNTED: u8 = 1;
 const ENDED: u8 = 2;

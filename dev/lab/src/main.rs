@@ -33,8 +33,8 @@ struct Lab {
 
 #[derive(Subcommand)]
 enum Benchmark {
-    /// Measure the creation of products on both databases.
-    Catalog(benchmarks::catalog::Options),
+    /// Measure carts, checkouts and edits beside plain SQL, and a mixed day of a shop.
+    Shop(benchmarks::shop::Options),
     /// Compare the locking strategies of the stock.
     Stock(benchmarks::stock::Options),
     /// Measure the throughput of the job queue.
@@ -63,7 +63,7 @@ enum Benchmark {
 async fn main() -> anyhow::Result<()> {
     stanchion_testkit::allow_servers();
     match Lab::parse().benchmark {
-        Benchmark::Catalog(options) => benchmarks::catalog::run(&options).await,
+        Benchmark::Shop(options) => benchmarks::shop::run(&options).await,
         Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,
         Benchmark::Limiter(options) => benchmarks::limiter::run(&options).await,

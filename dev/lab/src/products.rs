@@ -2,10 +2,72 @@
 
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use stanchion::demo;
+
+use crate::peers::wrk::{self, Load, Plan};
+
+/// Files with products and queries.
+pub(crate) struct Data {
+    pub(crate) catalog: PathBuf,
+    pub(crate) queries: PathBuf,
+    /// Attributes that are counted as facets, beside the category.
+    pub(crate) attributes: [&'static str; 4],
+}
+
+impl Data {
+    /// Uses `catalog.ndjson` and `queries.txt` in the directory `given`. Without one, it writes `count` demo products to `scratch`, and
+    /// the first three words of each name as a query.
+    pub(crate) fn new(given: Option<&Path>, scratch: &Path, count: usize) -> anyhow::Result<Self> {
+        let directory = given.unwrap_or(scratch);
+        let data = Self {
+            catalog: directory.join("catalog.ndjson"),
+            queries: directory.join("queries.txt"),
+            // Demo products have no brand.
+            attributes: [
+                "color",
+                "size",
+                "material",
+                given.map_or("weight_g", |_| "brand"),
+            ],
+        };
+        if given.is_none() {
+            generate(&data.catalog, count)?;
+            let queries = demo::products(demo::SEED, count).map(|product| {
+                let words: Vec<_> = product.name.split(' ').take(3).collect();
+                words.join(" ") + "\n"
+            });
+            std::fs::write(&data.queries, queries.collect::<String>())?;
+        }
+        Ok(data)
+    }
+
+    /// Returns the path of a search with five facets, without its text.
+    pub(crate) fn search_path(&self) -> String {
+        let facets = self.attributes.join("&facet=");
+        format!("/v1/search?limit=24&facet=category&facet={facets}")
+    }
+
+    /// Sends the queries to `url` in the order of their file.
+    pub(crate) fn search(
+        &self,
+        url: &str,
+        key: &str,
+        connections: u32,
+        seconds: u32,
+    ) -> anyhow::Result<Load> {
+        let queries = self.queries.to_string_lossy();
+        wrk::run_without_errors(&Plan {
+            url,
+            key: Some(key),
+            connections,
+            seconds,
+            script: &include_str!("queries.lua").replace("FILE", &queries),
+        })
+    }
+}
 
 /// Writes demo products in the format of `stanchion import`.
 pub(crate) fn generate(path: &Path, count: usize) -> anyhow::Result<()> {

@@ -33,8 +33,8 @@ impl Deref for Server {
 }
 
 /// Timeout for the start of a server, which includes the first build of its search index.
-const START: Duration = Duration::from_mins(2);
-const COMMAND: Duration = Duration::from_mins(5);
+const START: Duration = Duration::from_mins(5);
+const COMMAND: Duration = Duration::from_mins(15);
 
 impl Binary {
     pub(crate) fn build() -> anyhow::Result<Self> {
@@ -114,7 +114,7 @@ impl Binary {
         self.serve_with(database, more, &[]).await
     }
 
-    /// Starts a server with further environment variables, and waits until it is ready.
+    /// Starts a server with further environment variables, and waits until it is ready and can search.
     pub(crate) async fn serve_with(
         &self,
         database: &str,
@@ -128,6 +128,19 @@ impl Binary {
         let command = command.envs(variables.iter().copied());
         let process = stanchion_testkit::Server::start(command).await;
         wait_until_up(&listen, "/readyz").await?;
+        // A server is ready before it has its search index, whose build would disturb every measurement.
+        let has_index = async {
+            while get(&listen, "/v1/search?limit=1")
+                .await?
+                .starts_with("HTTP/1.0 503")
+            {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+            anyhow::Ok(())
+        };
+        tokio::time::timeout(START, has_index)
+            .await
+            .context("the server has no search index")??;
         Ok(Server {
             process,
             _images: Arc::clone(&self.images),

@@ -2,24 +2,23 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Context as _;
-use stanchion_testkit::Postgres;
 
 use crate::tool;
 
-const WRITE: &str = include_str!("write.pgbench.sql");
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS lab_writes (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, body text NOT NULL)";
-
-/// Measures durable inserts per second. Each transaction inserts one row with the size of a product.
-pub(crate) async fn inserts(server: &Postgres, clients: u32, seconds: u32) -> anyhow::Result<f64> {
-    server.psql(TABLE).await;
+/// Runs a script with prepared statements in the database of `url`, and returns its transactions per second.
+pub(crate) fn run(url: &str, script: &str, clients: u32, seconds: u32) -> anyhow::Result<f64> {
     let directory = tempfile::tempdir()?;
-    let script = directory.path().join("script.sql");
-    std::fs::write(&script, WRITE)?;
-    let script = script.to_string_lossy();
-    let (clients, seconds) = (clients.to_string(), seconds.to_string());
-    let file = ["--no-vacuum", "--file", &script];
-    let load = ["--client", &clients, "--jobs", "2", "--time", &seconds];
-    let text = pgbench(server, &[file.as_slice(), load.as_slice()].concat())?;
+    let file = directory.path().join("script.sql");
+    std::fs::write(&file, script)?;
+    let mut command = Command::new(binary());
+    command.args(["--no-vacuum", "--protocol", "prepared", "--jobs", "2"]);
+    command.args([
+        "--client",
+        &clients.to_string(),
+        "--time",
+        &seconds.to_string(),
+    ]);
+    let text = tool::text(command.arg("--file").arg(file).arg(url), "postgresql")?;
     parse(&text).with_context(|| format!("unexpected output of pgbench: {text}"))
 }
 
@@ -27,13 +26,6 @@ pub(crate) async fn inserts(server: &Postgres, clients: u32, seconds: u32) -> an
 fn parse(text: &str) -> Option<f64> {
     let rest = text.lines().find_map(|line| line.strip_prefix("tps = "))?;
     rest.split(' ').next()?.parse().ok()
-}
-
-fn pgbench(server: &Postgres, arguments: &[&str]) -> anyhow::Result<String> {
-    let (mut command, port) = (Command::new(binary()), server.port().to_string());
-    command.args(["--host", "127.0.0.1", "--port", &port]);
-    command.args(["--username", "postgres"]).args(arguments);
-    tool::text(command.arg("postgres"), "postgresql")
 }
 
 /// Finds pgbench. Debian installs it in a directory that is not in `PATH`.

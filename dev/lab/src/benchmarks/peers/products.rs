@@ -18,7 +18,7 @@ const POCKETBASE: GoBinary<'_> = GoBinary {
 const PEER: &str = "PocketBase 0.36";
 const CLIENTS: u32 = 32;
 
-const CREATE: &str = include_str!("../catalog/create.lua");
+const CREATE: &str = include_str!("create.lua");
 
 /// Requests of a server.
 struct Api {

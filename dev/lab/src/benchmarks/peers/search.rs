@@ -2,16 +2,13 @@
 
 mod meilisearch;
 
-use std::path::{Path, PathBuf};
 use std::time::Duration;
-
-use stanchion::demo;
-use stanchion_kernel::Clock;
 
 use self::meilisearch::{Meilisearch, PEER};
 use super::{Bench, Options, ROUNDS};
-use crate::peers::wrk::{self, Load, Plan};
-use crate::products::generate;
+use crate::load::timed;
+use crate::peers::wrk::Load;
+use crate::products::Data;
 use crate::report::Report;
 use crate::server::Server;
 use crate::summary::{Summary, median, ratio};
@@ -19,14 +16,6 @@ use crate::summary::{Summary, median, ratio};
 const CLIENTS: u32 = 4;
 const TARGET_RATIO: f64 = 2.0;
 const P99_TARGET_MS: f64 = 10.0;
-
-/// Files with products and queries.
-struct Data {
-    catalog: PathBuf,
-    queries: PathBuf,
-    /// Attributes that are counted as facets, beside the category.
-    attributes: [&'static str; 4],
-}
 
 /// State of the comparison.
 struct Search<'a> {
@@ -42,10 +31,7 @@ pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<
         return Ok(());
     }
     let directory = bench.directory.path();
-    let data = match &options.catalog {
-        Some(directory) => Data::in_directory(directory, "brand"),
-        None => Data::generate(directory, bench.products)?,
-    };
+    let data = Data::new(options.catalog.as_deref(), directory, bench.products)?;
     let theirs = Meilisearch::start(directory).await?;
     let indexed = theirs.index(&data).await?;
     let url = format!("sqlite:{}", directory.join("search.db").display());
@@ -63,28 +49,6 @@ pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<
     search.report.write(&options.out, "search")
 }
 
-impl Data {
-    fn in_directory(directory: &Path, attribute: &'static str) -> Self {
-        Self {
-            catalog: directory.join("catalog.ndjson"),
-            queries: directory.join("queries.txt"),
-            attributes: ["color", "size", "material", attribute],
-        }
-    }
-
-    /// Writes demo products, and the first three words of each name as a query. Demo products have no brand.
-    fn generate(directory: &Path, count: usize) -> anyhow::Result<Self> {
-        let data = Self::in_directory(directory, "weight_g");
-        generate(&data.catalog, count)?;
-        let queries = demo::products(demo::SEED, count).map(|product| {
-            let words: Vec<_> = product.name.split(' ').take(3).collect();
-            words.join(" ") + "\n"
-        });
-        std::fs::write(&data.queries, queries.collect::<String>())?;
-        Ok(data)
-    }
-}
-
 impl Search<'_> {
     /// Starts a server without an index, and then again with the index on disk. The arguments are durations in seconds.
     async fn start(&mut self, url: &str, imported: f64, indexed: f64) -> anyhow::Result<Server> {
@@ -97,7 +61,7 @@ impl Search<'_> {
         let what = format!("import of {lines} variants into SQLite");
         report.note(&what, format!("{imported:.1} s"), String::new());
         report.note(
-            "first start until ready, with the build of the index",
+            "first start until searches succeed, with the build of the index",
             format!("{built:.1} s"),
             format!("{PEER} stores and indexes them in {indexed:.1} s"),
         );
@@ -107,7 +71,10 @@ impl Search<'_> {
     /// Loads both servers alternately.
     fn compare(&mut self, server: &Server, peer: &Meilisearch) -> anyhow::Result<()> {
         let attributes = self.data.attributes.as_slice();
-        let urls = [url(server, attributes), peer.url(attributes)];
+        let urls = [
+            server.base.clone() + &self.data.search_path(),
+            peer.url(attributes),
+        ];
         let (mut rates, mut p99) = ([vec![], vec![]], [vec![], vec![]]);
         for round in 0..=ROUNDS {
             for (at, url) in urls.iter().enumerate() {
@@ -137,30 +104,6 @@ impl Search<'_> {
 
     /// Sends the queries in the order of their file. Meilisearch has no master key and ignores ours.
     fn load(&self, url: &str, seconds: u32) -> anyhow::Result<Load> {
-        let queries = self.data.queries.to_string_lossy();
-        wrk::run_without_errors(&Plan {
-            url,
-            key: Some(&self.key),
-            connections: CLIENTS,
-            seconds,
-            script: &include_str!("search/queries.lua").replace("FILE", &queries),
-        })
+        self.data.search(url, &self.key, CLIENTS, seconds)
     }
-}
-
-/// Returns the URL of a search without its text. The category is a facet too.
-fn url(server: &Server, attributes: &[&str]) -> String {
-    let facets = attributes.join("&facet=");
-    format!(
-        "{}/v1/search?limit=24&facet=category&facet={facets}",
-        server.base
-    )
-}
-
-/// Returns the duration of some work in seconds, and its result.
-async fn timed<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<(f64, T)> {
-    let clock = Clock::system();
-    let began = clock.monotonic();
-    let result = work.await?;
-    Ok(((clock.monotonic() - began).as_secs_f64(), result))
 }

@@ -1,0 +1,59 @@
+-- Each global function sets wrk up for one journey. `products` lists the id and the SKU of each product on sale.
+local ffi = require("ffi")
+ffi.cdef("int getpid(void);")
+local run, sent = ffi.C.getpid(), 0
+math.randomseed(run)
+wrk.headers["Content-Type"] = "application/json"
+
+local function unique()
+   sent = sent + 1
+   return string.format("%08x-%d-%d", math.random(2 ^ 30), run, sent)
+end
+
+local function with_key(method, path, body)
+   wrk.headers["Idempotency-Key"] = unique()
+   return wrk.format(method, path, nil, body)
+end
+
+-- One product from each third of the list, so that no SKU occurs twice.
+local function lines()
+   local third = math.floor(#products / 3)
+   local function line(part)
+      return '{"sku":"' .. products[part * third + math.random(third)][2] .. '","quantity":1}'
+   end
+   return '{"lines":[' .. line(0) .. "," .. line(1) .. "," .. line(2) .. "]}"
+end
+
+function cart()
+   request = function() return with_key("POST", "/v1/reservations", lines()) end
+end
+
+function checkout()
+   local to_change, to_commit = {}, {}
+   response = function(_, _, body)
+      if body:find('"state":"held"', 1, true) then
+         local is_new = body:find('"version":1[,}]')
+         table.insert(is_new and to_change or to_commit, "/v1/reservations/" .. body:match('"id":"(.-)"'))
+      end
+   end
+   request = function()
+      if #to_commit > 0 then return with_key("POST", table.remove(to_commit) .. "/commit", "") end
+      if #to_change > 0 then return with_key("PATCH", table.remove(to_change), lines()) end
+      return with_key("POST", "/v1/reservations", lines())
+   end
+end
+
+function reprice()
+   wrk.headers["If-Match"] = "*"
+   request = function()
+      local body = '{"price":{"amount":' .. math.random(100000) .. "}}"
+      return wrk.format("PATCH", "/v1/products/" .. products[math.random(#products)][1], nil, body)
+   end
+end
+
+function create()
+   request = function()
+      local body = '{"sku":"' .. unique() .. '","name":"New lamp","category":"Lamps","price":{"amount":4900,"currency":"EUR"},"status":"active"}'
+      return with_key("POST", "/v1/products", body)
+   end
+end

@@ -1,0 +1,16 @@
+-- Tables that a team would write by hand. The products have our indexes and the same rows.
+CREATE SCHEMA plain;
+CREATE TABLE plain.products (LIKE stanchion_catalog.products INCLUDING ALL);
+INSERT INTO plain.products TABLE stanchion_catalog.products;
+CREATE TABLE plain.stock (
+    sku text COLLATE "C" PRIMARY KEY, on_hand bigint NOT NULL, reserved bigint NOT NULL CHECK (reserved <= on_hand), version bigint NOT NULL
+) WITH (fillfactor = 20);
+INSERT INTO plain.stock SELECT 'S-' || n, 1000000, 0, 1 FROM generate_series(1, 20000) AS n;
+CREATE TABLE plain.reservations (id bigserial PRIMARY KEY, lines jsonb NOT NULL, expires_at timestamptz NOT NULL);
+CREATE INDEX ON plain.reservations (expires_at);
+CREATE TABLE plain.movements (
+    sku text COLLATE "C", version bigint, delta bigint NOT NULL, reservation bigint NOT NULL, at timestamptz NOT NULL, PRIMARY KEY (sku, version)
+);
+CREATE TABLE plain.requests (key uuid PRIMARY KEY, outcome text NOT NULL, expires_at timestamptz NOT NULL);
+CREATE INDEX ON plain.requests (expires_at);
+CREATE TABLE plain.feed (seq bigserial PRIMARY KEY, key text NOT NULL);

@@ -1,1 +1,0 @@
-INSERT INTO lab_writes (body) VALUES (repeat('product ', 60));
