@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::future::try_join_all;
-use stanchion_kernel::{Entropy, Uuid};
-use tokio::time::{Instant, sleep_until};
+use stanchion_kernel::{Clock, Entropy, Uuid};
+use tokio::time::sleep;
 
 use super::{Product, Shop};
 use crate::connection::{Connection, request};
@@ -88,7 +88,8 @@ impl Day<'_> {
     async fn run(&self, rate: u32) -> anyhow::Result<(bool, String)> {
         let connections = (0..CONNECTIONS).map(|_| Connection::open(self.shop.server.address()));
         let connections = try_join_all(connections).await?;
-        let (start, next) = (Instant::now(), AtomicU32::new(0));
+        let clock = Clock::system();
+        let (start, next) = (clock.monotonic(), AtomicU32::new(0));
         let shopper = async |mut connection: Connection| {
             let mut times = Vec::new();
             loop {
@@ -100,9 +101,9 @@ impl Day<'_> {
                     start + Duration::from_secs(number.into()) / rate,
                     *self.pick(&self.actions),
                 );
-                sleep_until(due).await;
+                sleep(due.saturating_sub(clock.monotonic())).await;
                 self.act(&mut connection, action).await?;
-                times.push((action, due.elapsed()));
+                times.push((action, clock.monotonic().saturating_sub(due)));
             }
         };
         let times = try_join_all(connections.into_iter().map(shopper))
