@@ -18,10 +18,10 @@ use stanchion_incident::ingest::Tap;
 use stanchion_jobs::LinkTrace as AdoptJob;
 use stanchion_kernel::Clock;
 use stanchion_web::AdoptContext;
-use tracing::Level;
-use tracing_subscriber::Layer as _;
+use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, ParseError, Targets, filter_fn};
 use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::{Layer, Registry};
 
 use layer::LogLayer;
 pub use line::Line;
@@ -76,10 +76,6 @@ impl Telemetry {
         let filter = filter.with_targets(["krafka", "lapin"].map(|it| (it, LevelFilter::OFF)));
         let metrics = recorder::install()?;
         let queue = LogQueue::start(LOG_QUEUE_LINES)?;
-        // Spans are kept at every log level, because warnings show the trace id of their request.
-        let filter = filter.or(filter_fn(|event| {
-            event.is_span() && *event.level() <= Level::INFO
-        }));
         let tap = Tap::default();
         let log = LogLayer {
             format: section.log,
@@ -87,17 +83,13 @@ impl Telemetry {
             out: queue.clone(),
             tap: tap.clone(),
         };
-        let registry = tracing_subscriber::registry();
         #[cfg(feature = "otlp")]
-        let (registry, exporter) = {
-            let (layer, exporter) = export::layer(section)?.unzip();
-            (registry.with(layer), exporter)
-        };
+        let (export, exporter) = export::layer(section)?.unzip();
         #[cfg(not(feature = "otlp"))]
-        refuse_export(section)?;
+        let export = refuse_export(section)?;
         // `try_init` would also forward the crate `log` if any dependency enables that feature. A filtered `log_enabled!`, as in
         // each statement of `sqlx`, then discards the next line of its thread.
-        tracing::subscriber::set_global_default(registry.with(log.with_filter(filter)))
+        tracing::subscriber::set_global_default(subscriber(log, filter, export))
             .map_err(|error| TelemetryError::Installed(error.to_string()))?;
         panics::install_hook();
         Ok(Self {
@@ -147,12 +139,52 @@ impl Telemetry {
     }
 }
 
+/// Combines the log, with the levels of `targets`, and the export of spans.
+fn subscriber(
+    log: LogLayer,
+    targets: Targets,
+    export: Option<impl Layer<Registry> + Send + Sync>,
+) -> impl Subscriber + Send + Sync {
+    // Spans are kept at every log level, because warnings show the trace id of their request.
+    let spans = filter_fn(|event| event.is_span() && *event.level() <= Level::INFO);
+    let log = log.with_filter(targets.clone().or(spans));
+    // The filters of single layers do not stop a span from being created if there is no export. The HTTP/2 library would then spend a
+    // third of each request on its trace spans.
+    let is_wanted = filter_fn(move |event| {
+        *event.level() <= Level::INFO || targets.would_enable(event.target(), event.level())
+    });
+    Registry::default().with(export).with(log).with(is_wanted)
+}
+
 #[cfg(not(feature = "otlp"))]
-fn refuse_export(section: &TelemetrySection) -> Result<(), TelemetryError> {
+fn refuse_export(section: &TelemetrySection) -> Result<Option<LevelFilter>, TelemetryError> {
     match section.otlp_export {
         Some(_) => Err(TelemetryError::Export(
             "this build does not include the feature `otlp`".to_owned(),
         )),
-        None => Ok(()),
+        None => Ok(None),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_that_nobody_reads_are_not_created() {
+        let log = LogLayer {
+            format: TelemetrySection::default().log,
+            clock: Clock::system(),
+            out: LogQueue::start(1).unwrap(),
+            tap: Tap::default(),
+        };
+        let targets = "warn,chosen=debug".parse().unwrap();
+        let no_export: Option<LevelFilter> = None;
+        tracing::subscriber::with_default(subscriber(log, targets, no_export), || {
+            assert!(tracing::trace_span!(target: "h2", "frame").is_disabled());
+            assert!(tracing::debug_span!(target: "h2", "connection").is_disabled());
+            assert!(!tracing::debug_span!(target: "chosen", "step").is_disabled());
+            assert!(!tracing::info_span!("request").is_disabled());
+        });
     }
 }
