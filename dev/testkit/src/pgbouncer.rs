@@ -20,6 +20,16 @@ pub struct PgBouncer {
 }
 
 impl PgBouncer {
+    /// Whether the installed version tracks prepared statements, as `PgBouncer` does since 1.21.
+    pub async fn tracks_statements() -> bool {
+        let version = Process::new(find("pgbouncer", INSTALL))
+            .arg("--version")
+            .start();
+        version.wait(START).await;
+        let minor = version.stdout().split('.').nth(1).map(str::parse::<u32>);
+        matches!(minor, Some(Ok(21..)))
+    }
+
     /// Starts a pooler with at most `connections` connections to each database of `server`.
     ///
     /// # Panics
@@ -28,12 +38,15 @@ impl PgBouncer {
         let directory = TempDir::new().expect("a temporary directory can be made");
         let file = directory.path().join("pgbouncer.ini");
         let (port, server_port) = (free_port(), server.port());
-        let settings = format!(
+        let mut settings = format!(
             "[databases]\n* = host=127.0.0.1 port={server_port} user=postgres\n[pgbouncer]\n\
              listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
              pool_mode = transaction\ndefault_pool_size = {connections}\nmax_client_conn = 500\n\
              server_login_retry = 1\n"
         );
+        if Self::tracks_statements().await {
+            settings += "max_prepared_statements = 200\n";
+        }
         fs::write(&file, settings).expect("the settings can be written");
         let mut process = Process::new(find("pgbouncer", INSTALL));
         if rustix::process::geteuid().is_root() {

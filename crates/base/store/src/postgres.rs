@@ -3,6 +3,7 @@
 mod connection;
 mod hosts;
 mod pool;
+mod pooler;
 mod reachability;
 mod time;
 mod timeouts;
@@ -44,6 +45,8 @@ pub struct Postgres {
     acquire_timeout: Duration,
 }
 
+/// Number of prepared statements on each connection.
+const CACHED_STATEMENTS: usize = 256;
 const CHECK_CLIENT: &str = include_str!("postgres/check_client.sql");
 const BEGIN_POOLED: &str = include_str!("postgres/begin_pooled.sql");
 
@@ -57,10 +60,16 @@ impl Postgres {
         let mut hosts = hosts(config)?;
         let listening = direct(config).as_ref().map(self::hosts).transpose()?;
         hosts.select_at_start().await?;
+        let tracks = config.pooler && pooler::probe(hosts.current(), config.acquire_timeout).await;
+        if tracks {
+            for options in &mut hosts.all {
+                *options = options.clone().statement_cache_capacity(CACHED_STATEMENTS);
+            }
+        }
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
         let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
         let timeouts = Timeouts::new(config, clock);
-        let pool_of = |size| connections(config, size, &hosts, &timeouts);
+        let pool_of = |size| connections(config, size, &hosts, &timeouts, tracks);
         let reserve = |_| (pool_of(1), Arc::new(Semaphore::new(1)));
         let reserves: Arc<[_; Reserved::COUNT]> = Arc::new(std::array::from_fn(reserve));
         let connections = pool_of(config.max_connections.max(2));
@@ -207,8 +216,31 @@ impl Postgres {
     /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not respond. After any other error nothing is
     /// stored.
     pub async fn commit(&self, transaction: sqlx::Transaction<'_, Pg>) -> Result<(), StoreError> {
+        self.await_commit(transaction.commit()).await
+    }
+
+    /// Commits a transaction, and begins the next one in the same round trip. Behind a pooler there is no next one, because it would keep
+    /// a server connection from other clients.
+    ///
+    /// # Errors
+    /// As for [`Postgres::commit`].
+    pub async fn commit_and_chain(
+        &self,
+        mut transaction: sqlx::Transaction<'static, Pg>,
+    ) -> Result<Option<sqlx::Transaction<'static, Pg>>, StoreError> {
+        if self.pool.is_pooled() {
+            return self.commit(transaction).await.map(|()| None);
+        }
+        let commit = transaction.execute("COMMIT AND CHAIN");
+        self.await_commit(commit).await?;
+        Ok(Some(transaction))
+    }
+
+    async fn await_commit<T>(
+        &self,
+        commit: impl Future<Output = Result<T, sqlx::Error>>,
+    ) -> Result<(), StoreError> {
         let _call = calls::begin(CallKind::Statement, "commit");
-        let commit = transaction.commit();
         let committed = self.timeouts.wait(commit, timeouts::timed_out).await;
         committed.map_err(StoreError::of_commit)?;
         observe::committed();
@@ -276,7 +308,14 @@ fn max_writes(max_connections: u32) -> usize {
     writes.saturating_sub(1).max(1) as usize
 }
 
-fn connections(config: &StoreConfig, size: u32, hosts: &Hosts, timeouts: &Timeouts) -> PgPool {
+/// With `tracks`, each connection relies on a pooler that tracks prepared statements.
+fn connections(
+    config: &StoreConfig,
+    size: u32,
+    hosts: &Hosts,
+    timeouts: &Timeouts,
+    tracks: bool,
+) -> PgPool {
     let (lent, returned) = (timeouts.clone(), timeouts.clone());
     let (needs_writable, is_direct) = (hosts.needs_writable, !config.pooler);
     PgPoolOptions::new()
@@ -287,6 +326,11 @@ fn connections(config: &StoreConfig, size: u32, hosts: &Hosts, timeouts: &Timeou
             Box::pin(async move {
                 if needs_writable && timeouts::is_read_only(connection).await? {
                     return Err(Unreachable("the server is read-only".into()).into());
+                }
+                if tracks && !pooler::tracks_statements(connection).await? {
+                    let reason =
+                        "the pooler no longer tracks prepared statements; restart this process";
+                    return Err(Unreachable(reason.into()).into());
                 }
                 if is_direct {
                     let _unsupported_on_windows = connection.execute(CHECK_CLIENT).await;
@@ -348,10 +392,13 @@ fn with_settings(
         }
     }
     if config.pooler {
-        // A pooler rejects unknown settings, and the next transaction can have another server connection.
+        // A pooler rejects unknown settings, and the next transaction can have another server connection. Without a cache, statements
+        // have no names.
         return Ok(options.extra_float_digits(None).statement_cache_capacity(0));
     }
-    Ok(options.statement_cache_capacity(256).options(settings))
+    Ok(options
+        .statement_cache_capacity(CACHED_STATEMENTS)
+        .options(settings))
 }
 
 impl StoreConfig {

@@ -1,7 +1,5 @@
 -- Settings of a session do not reach the next transaction, because the pooler can change the server connection.
 BEGIN;
--- Statements that another client has prepared on this server connection can have the same names.
-DEALLOCATE ALL;
 SET LOCAL statement_timeout = {statement_timeout};
 SET LOCAL lock_timeout = {lock_timeout};
 SET LOCAL idle_in_transaction_session_timeout = {idle_timeout};

@@ -75,6 +75,10 @@ impl Pool {
         has_spare(&self.connections)
     }
 
+    pub(super) fn is_pooled(&self) -> bool {
+        self.begin.is_some()
+    }
+
     /// Gets a connection for single statements.
     pub(super) async fn acquire(&self) -> Result<Connection, Error> {
         Ok(Connection::new(match &self.begin {
@@ -133,7 +137,7 @@ impl Pool {
     /// Takes a connection for notifications; `None` if there can be none behind a pooler.
     pub(crate) async fn listener(&self) -> Result<Option<PgListener>, Error> {
         let connections = match self.listening.as_deref().cloned() {
-            None if self.begin.is_some() => return Ok(None),
+            None if self.is_pooled() => return Ok(None),
             None => self.connections.clone(),
             Some(mut hosts) => {
                 let selected = hosts.select().await;

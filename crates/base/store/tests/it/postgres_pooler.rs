@@ -48,6 +48,23 @@ async fn single_statements_behind_a_pooler_have_timeouts_and_are_committed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL and PgBouncer"]
+async fn statements_stay_prepared_only_if_the_pooler_tracks_them() {
+    let (_pooler, _database, config) = pooled().await;
+    let store = migrated(config).await;
+    let count = "SELECT coalesce(max(generic_plans + custom_plans), 0) FROM pg_prepared_statements WHERE statement = $1";
+    let mut calls: i64 = 0;
+    for _ in 0..20 {
+        let count = sqlx::query_scalar(count).bind(count);
+        calls = calls.max(count.fetch_one(backend(&store).pool()).await.unwrap());
+    }
+    match PgBouncer::tracks_statements().await {
+        true => assert!(calls >= 10, "one prepared statement served {calls} calls"),
+        false => assert_eq!(calls, 0),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 async fn the_error_for_an_unexpected_pooler_names_the_setting() {
     let (_pooler, _database, config) = pooled().await;
     let config = StoreConfig {
