@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_kernel::{Backoff, Jitter};
+use stanchion_kernel::{Backoff, Jitter, gather};
 use stanchion_store::{Listener, StoreError};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -115,16 +115,16 @@ impl Claimer {
         }
         // A busy worker claims for a quarter of its slots at once, but does not wait long for them.
         let enough = self.shared.config().concurrency / 4;
-        if (free.jobs as usize) >= enough {
-            return Some(free);
-        }
+        let free_jobs = || self.shared.capacity().free_slots().jobs as usize;
         let wait = async {
-            while (self.shared.capacity().free_slots().jobs as usize) < enough {
+            while free_jobs() < enough {
                 self.shared.freed.notified().await;
             }
         };
         let wait = tokio::time::timeout(self.shared.config().linger, wait);
         self.unless_stopped(wait).await;
+        // Short jobs that have started together also end together.
+        gather(free_jobs).await;
         let free = self.shared.capacity().free_slots();
         (!self.stop.is_cancelled()).then_some(free)
     }

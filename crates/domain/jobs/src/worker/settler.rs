@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::{Backoff, Jitter};
+use stanchion_kernel::{Backoff, Jitter, gather};
 use stanchion_store::StoreError;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -69,6 +69,9 @@ pub(super) async fn run(shared: Arc<Shared>, mut ended: mpsc::Receiver<Ended>, c
                     continue;
                 }
             }
+            gather(|| ended.len()).await;
+            let room = max_batch_size.saturating_sub(batch.len());
+            batch.extend(std::iter::from_fn(|| ended.try_recv().ok()).take(room));
             let results = settle(&shared, &batch).await;
             for (ended, result) in std::mem::take(&mut batch).into_iter().zip(results) {
                 if matches!(result, Ok(None)) {
