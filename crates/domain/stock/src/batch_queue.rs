@@ -5,6 +5,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+/// Number of commands, in a batch or waiting for one, from which a queue counts as busy.
+pub(crate) const BUSY: usize = 8;
+
 /// A bounded queue with at most one batch in progress.
 ///
 /// An item that is offered to an idle queue starts at once. Nothing waits for a batch to fill up.

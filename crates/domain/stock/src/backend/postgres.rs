@@ -11,6 +11,7 @@ use stanchion_store::{Postgres, Reserved, SharedReads, Store, StoreError, Transa
 
 use super::{DueSearch, ReservationScan, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
+use crate::batch_queue::BUSY;
 use crate::command::Batch;
 use crate::config::StockConfig;
 use crate::decide::{Known, Plan, View, decide};
@@ -59,11 +60,19 @@ impl PostgresLedger {
         sticky: &mut StickyConnection,
         batch: &Batch,
     ) -> Result<Vec<Outcome>, StoreError> {
-        let mut connection = sticky.take(&self.sales).await?;
-        let mut tx = connection.begin().await?;
-        let (outcomes, announced) = decide_on(&mut tx, batch, self.uncounted).await?;
-        self.sales.commit(tx).await?;
-        sticky.keep(&self.sales, connection).await?;
+        let (outcomes, announced);
+        if batch.commands.len() >= BUSY || sticky.has_begun() {
+            // Another batch will follow, which then does not have to wait for its `BEGIN`.
+            let mut tx = sticky.begin(&self.sales).await?;
+            (outcomes, announced) = decide_on(&mut tx, batch, self.uncounted).await?;
+            sticky.commit_and_chain(&self.sales, tx).await?;
+        } else {
+            let mut connection = sticky.take(&self.sales).await?;
+            let mut tx = connection.begin().await?;
+            (outcomes, announced) = decide_on(&mut tx, batch, self.uncounted).await?;
+            self.sales.commit(tx).await?;
+            sticky.keep(&self.sales, connection).await?;
+        }
         if announced {
             self.store.hint();
         }

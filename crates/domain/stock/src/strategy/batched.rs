@@ -10,19 +10,17 @@ mod tests;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use stanchion_kernel::gather;
 use stanchion_store::StoreError;
 use tokio::sync::{Notify, oneshot};
 
 use crate::backend::StickyConnection;
-use crate::batch_queue::{BatchQueue, Bounds, Offer};
+use crate::batch_queue::{BUSY, BatchQueue, Bounds, Offer};
 use crate::command::Command;
 use crate::config::StockConfig;
 use crate::engine::Engine;
 use crate::model::Outcome;
 use crate::{StockError, observe};
-
-/// Largest number of turns of the runtime between two batches.
-const TURNS: usize = 16;
 
 /// How long an idle queue keeps its connection.
 const LINGER: Duration = Duration::from_millis(5);
@@ -117,12 +115,13 @@ pub(crate) async fn run(
 /// Decides the batches of the queue until it is empty.
 async fn work(mut worker: Worker) {
     while let Some(batch) = worker.next() {
+        let callers = batch.len();
         tokio::select! {
             biased;
             () = batch::decide(&worker.engine, &mut worker.connection, batch) => {}
             () = reject_late(&worker.engine, &worker.queue) => {}
         }
-        worker.admit_callers().await;
+        worker.admit_callers(callers).await;
         worker.linger().await;
     }
 }
@@ -144,6 +143,8 @@ struct Worker {
     engine: Arc<Engine>,
     queue: Arc<Queue>,
     connection: StickyConnection,
+    /// Whether most callers of the last batch came back at once with their next call.
+    callers_return: bool,
     is_done: bool,
 }
 
@@ -153,6 +154,7 @@ impl Worker {
             engine: Arc::clone(engine),
             queue: Arc::clone(queue),
             connection: StickyConnection::default(),
+            callers_return: true,
             is_done: false,
         }
     }
@@ -174,18 +176,17 @@ impl Worker {
         Some(next.batch)
     }
 
-    /// Lets callers that just got their result join the next batch with their next call. Ends when a turn of the runtime
-    /// brings no new command.
-    async fn admit_callers(&self) {
-        let mut waiting = self.queue.depth();
-        for _ in 0..TURNS {
-            tokio::task::yield_now().await;
-            let more = self.queue.depth();
-            if more == waiting {
-                break;
-            }
-            waiting = more;
+    /// Lets callers that just got their result join the next batch with their next call.
+    ///
+    /// Callers behind a network cannot come back that quickly. For them a busy queue goes on at once, so that the database works on the
+    /// next batch while their responses are written.
+    async fn admit_callers(&mut self, callers: usize) {
+        let before = self.queue.depth();
+        if before >= BUSY && !self.callers_return {
+            return;
         }
+        let waiting = gather(|| self.queue.depth()).await;
+        self.callers_return = waiting.saturating_sub(before) > callers / 2;
     }
 
     /// Keeps the connection for a moment while the queue is empty, because its server process has warm caches.

@@ -79,6 +79,27 @@ async fn commands_for_different_skus_share_a_batch() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn busy_batches_are_committed_and_leave_no_transaction_open() {
+    let (subject, database) = databases::postgres(Strategy::Batched).await;
+    receive(&subject.stock, "A", 1_000).await;
+    let mut sold = 0;
+    // A single reservation is one statement, which must not end up in the transaction that a large batch has begun.
+    for buyers in [20, 20, 3, 1, 20, 1, 20] {
+        let calls = (0..buyers).map(|_| subject.stock.reserve(reserve("A", 1), None));
+        assert!(join_all(calls).await.iter().all(Result::is_ok));
+        sold += buyers;
+    }
+    let reserved = database
+        .psql("SELECT reserved FROM stanchion_stock.stock")
+        .await;
+    assert_eq!(reserved.trim(), sold.to_string());
+    let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'";
+    let is_closed = || async { database.psql(open).await.trim() == "0" };
+    eventually("no transaction is open", Duration::from_secs(10), is_closed).await;
+}
+
+#[tokio::test]
 async fn a_full_queue_rejects_commands_at_once() {
     let (subject, _file) = databases::sqlite(Strategy::Batched).await;
     let bounds = StockConfig {
