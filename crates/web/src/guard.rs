@@ -103,6 +103,14 @@ impl Guard {
         })
     }
 
+    /// Rejects a caller at once if [`Guard::admit`] would.
+    ///
+    /// # Errors
+    /// `overloaded`.
+    pub fn check(&self, class: Class, caller: &Caller) -> Result<(), Problem> {
+        Ok(self.shedder.check(class, caller.id)?)
+    }
+
     /// Waits for a slot of the adaptive limit. Move it into work that can outlive the request, and release it with [`finish`].
     ///
     /// # Errors

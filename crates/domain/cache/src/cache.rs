@@ -289,6 +289,12 @@ where
         source.map(|_| entry.value)
     }
 
+    /// Whether only a new load can provide the value of a key: there is no entry, not even a stale one, no load to join, and no Redis.
+    pub fn must_load(&self, key: &K) -> bool {
+        let table = &self.0.table;
+        self.0.shared.get().is_none() && table.get(key).is_none() && !table.is_loading(key)
+    }
+
     /// Whether the cache has entries that it can return while the database is unavailable.
     pub fn can_serve(&self) -> bool {
         self.0.feed.state(self.0.clock.monotonic()) != FeedState::Unknown

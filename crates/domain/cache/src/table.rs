@@ -158,6 +158,10 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         }
     }
 
+    pub(crate) fn is_loading(&self, key: &K) -> bool {
+        self.loads().by_key.contains_key(key)
+    }
+
     /// Returns the outcome of the load that [`Table::begin`] would replace.
     pub(crate) fn outdated_load(
         &self,

@@ -379,6 +379,14 @@ impl CatalogCache {
         self.list_with(key, freshness, load).await
     }
 
+    /// Rejects a request for a list whose load would find no slot. That is much cheaper than starting the load.
+    pub(crate) fn check_overload(&self, key: &ListKey, caller: &Caller) -> Result<(), Problem> {
+        if self.guard.shedder.is_overloaded(Class::Lists) && self.lists_of(key).must_load(key) {
+            self.guard.check(Class::Lists, caller)?;
+        }
+        Ok(())
+    }
+
     /// Like [`CatalogCache::list`], for a load that takes its slot itself, because it must wait for something else first.
     pub(crate) async fn list_with<F>(
         &self,

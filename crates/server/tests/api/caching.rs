@@ -83,6 +83,11 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
     assert!(is_stale(&world.get(LIST).fetch().await));
     let strict = world.get(LIST).header("cache-control", STRICT);
     problem(strict.fetch().await, "overloaded").await;
+    problem(
+        world.get("/v1/products?sku=OTHER").fetch().await,
+        "overloaded",
+    )
+    .await;
     drop(hanging);
     let is_current = || async { world.get(LIST).read_json().await["items"][0]["sku"] == "NEW" };
     eventually("the list is loaded again", SOON, is_current).await;

@@ -25,13 +25,11 @@ pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
 where
     F: Future<Output = Result<Bytes, E>> + Send + 'static,
 {
+    let cache = shop.products.cache();
+    cache.check_overload(key, caller)?;
     let freshness = freshness(shop, caller, request);
     // Boxed, so that the middleware does not copy the state of a load.
-    let list = Box::pin(
-        shop.products
-            .cache()
-            .list(key, freshness, Some(caller), load),
-    );
+    let list = Box::pin(cache.list(key, freshness, Some(caller), load));
     respond(shop, request, &list.await?)
 }
 
