@@ -4,6 +4,7 @@ pub(crate) mod brokers;
 pub(crate) mod cache;
 pub(crate) mod guard;
 pub(crate) mod incident;
+pub(crate) mod instructions;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
 pub(crate) mod peers;

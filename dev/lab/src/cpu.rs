@@ -1,9 +1,15 @@
 //! CPU time of processes.
 
 use std::path::Path;
+use std::time::Duration;
 
 /// Unit of CPU time in `/proc`, which is the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;
+
+const SETTLE_INTERVAL: Duration = Duration::from_millis(200);
+const SETTLE_CHECKS: u32 = 300;
+/// Largest load of a machine that counts as idle.
+const IDLE_CORES: f64 = 0.2;
 
 /// CPU time of a process, in seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -32,6 +38,31 @@ pub(crate) fn of_family(pid: u32) -> f64 {
     let children = processes.filter(|process| process.parent == pid);
     let alive: f64 = children.map(|child| child.used.own).sum();
     used.own + used.ended + alive
+}
+
+/// Waits until the machine is nearly idle, for at most a minute. Otherwise the work that one measurement leaves behind, such as a vacuum or
+/// a merge of the search index, would slow down the next one.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the load is measured over an interval"
+)]
+pub(crate) fn settle() {
+    for _ in 0..SETTLE_CHECKS {
+        let before = busy_ticks();
+        std::thread::sleep(SETTLE_INTERVAL);
+        let busy = (busy_ticks() - before) / TICKS_PER_SECOND;
+        if busy <= SETTLE_INTERVAL.as_secs_f64() * IDLE_CORES {
+            return;
+        }
+    }
+    eprintln!("the machine stays busy, so the next figure is too low");
+}
+
+/// CPU time of the whole machine since its start; zero without `/proc`.
+fn busy_ticks() -> f64 {
+    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    let user_nice_and_system = stat.split_whitespace().skip(1).take(3);
+    user_nice_and_system.flat_map(str::parse::<f64>).sum()
 }
 
 fn read(pid: &str) -> Option<Process> {

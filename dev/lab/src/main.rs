@@ -19,7 +19,7 @@ mod tool;
 
 use clap::{Parser, Subcommand};
 
-// The server uses the same allocator, so that the comparison with the minimal server is fair.
+// The server uses the same allocator, and some benchmarks run its crates in this process.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -54,9 +54,8 @@ enum Benchmark {
     Incident(benchmarks::incident::Options),
     /// Compare RabbitMQ and Kafka with the database alone, and measure webhooks.
     Brokers(benchmarks::brokers::Options),
-    /// Run a minimal HTTP server for the benchmarks `cache` and `guard`.
-    #[command(hide = true)]
-    Bare(peers::bare::Options),
+    /// Count the CPU instructions of the main requests, to tell a regression from noise.
+    Instructions(benchmarks::instructions::Options),
 }
 
 #[tokio::main]
@@ -73,6 +72,6 @@ async fn main() -> anyhow::Result<()> {
         Benchmark::Incident(options) => benchmarks::incident::run(&options).await,
         Benchmark::Guard(options) => benchmarks::guard::run(&options).await,
         Benchmark::Brokers(options) => benchmarks::brokers::run(&options).await,
-        Benchmark::Bare(options) => peers::bare::serve(&options).await,
+        Benchmark::Instructions(options) => benchmarks::instructions::run(&options).await,
     }
 }

@@ -1,7 +1,7 @@
 //! Other tools: those that benchmarks compare with Stanchion, and load generators.
 
-pub(crate) mod bare;
 pub(crate) mod grpc;
 pub(crate) mod install;
+pub(crate) mod nginx;
 pub(crate) mod pgbench;
 pub(crate) mod wrk;

@@ -104,15 +104,39 @@ impl Report {
     pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
         eprintln!("{}", self.markdown());
         std::fs::create_dir_all(directory)?;
-        let words = ["cargo".to_owned(), "lab".to_owned()].into_iter();
-        let command = words
-            .chain(std::env::args().skip(1))
-            .collect::<Vec<_>>()
-            .join(" ");
+        let command = command_line(std::env::args().skip(1));
         let markdown = format!("{}\nCreated by `{command}`.\n", self.markdown());
         let json = serde_json::to_string_pretty(self)? + "\n";
         AtomicFile::write(&directory.join(name).with_extension("md"), markdown)
             .and_then(|()| AtomicFile::write(&directory.join(name).with_extension("json"), json))
             .with_context(|| format!("cannot write to {}", directory.display()))
+    }
+}
+
+/// Returns the command that repeats a run, without the paths of this machine.
+fn command_line(mut arguments: impl Iterator<Item = String>) -> String {
+    let mut command = "cargo lab".to_owned();
+    while let Some(argument) = arguments.next() {
+        match argument.as_str() {
+            "--out" => drop(arguments.next()),
+            _ if argument.starts_with('/') => command += " DIRECTORY",
+            _ => command = format!("{command} {argument}"),
+        }
+    }
+    command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_of_a_report_has_no_local_paths() {
+        let arguments = "shop --out results --catalog /data/big --only sqlite/day".split(' ');
+        let command = command_line(arguments.map(str::to_owned));
+        assert_eq!(
+            command,
+            "cargo lab shop --catalog DIRECTORY --only sqlite/day"
+        );
     }
 }

@@ -13,6 +13,8 @@ use crate::connection::request;
 /// The released binary.
 pub(crate) struct Binary {
     path: PathBuf,
+    /// A command that runs the binary, such as a profiler; usually empty.
+    wrapper: Vec<String>,
     /// Temporary directory with an image store and a search index for each database.
     images: Arc<TempDir>,
 }
@@ -37,21 +39,26 @@ const START: Duration = Duration::from_mins(5);
 const COMMAND: Duration = Duration::from_mins(15);
 
 impl Binary {
+    /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to use instead.
     pub(crate) fn build() -> anyhow::Result<Self> {
-        Self::build_with("")
-    }
-
-    /// Builds the binary with optional features, which commas separate. `LAB_SERVER_BINARY` names a binary to use instead.
-    pub(crate) fn build_with(features: &str) -> anyhow::Result<Self> {
         let path = match std::env::var_os("LAB_SERVER_BINARY") {
             Some(path) => std::fs::canonicalize(path).context("cannot find LAB_SERVER_BINARY")?,
-            None => Self::compile(features)?,
+            None => Self::compile()?,
         };
         let images = Arc::new(TempDir::new()?);
-        Ok(Self { path, images })
+        Ok(Self {
+            path,
+            wrapper: Vec::new(),
+            images,
+        })
     }
 
-    fn compile(features: &str) -> anyhow::Result<PathBuf> {
+    /// Lets another command run the binary from now on.
+    pub(crate) fn under(self, wrapper: Vec<String>) -> Self {
+        Self { wrapper, ..self }
+    }
+
+    fn compile() -> anyhow::Result<PathBuf> {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut build = Command::new(cargo);
         // Build scripts depend on these variables of our own package and would run again each time.
@@ -70,7 +77,7 @@ impl Binary {
                 "stanchion",
                 "--message-format=json",
             ])
-            .args(["--features", features])
+            .args(["--features", "full"])
             .stderr(std::process::Stdio::inherit())
             .output()?;
         ensure!(built.status.success(), "cannot build the server");
@@ -91,7 +98,11 @@ impl Binary {
         let directory = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let index = self.images.path().join(format!("search-{directory}"));
         let images = self.images.path().join(directory);
-        Process::new(&self.path)
+        let process = match self.wrapper.split_first() {
+            Some((tool, options)) => Process::new(tool).args(options).arg(&self.path),
+            None => Process::new(&self.path),
+        };
+        process
             .args(arguments)
             .env("STANCHION_DATABASE__URL", database)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
@@ -219,7 +230,7 @@ pub(crate) async fn wait_until_up(address: &str, path: &str) -> anyhow::Result<(
     let up = async {
         loop {
             if let Ok(response) = get(address, path).await
-                && response.starts_with("HTTP/1.0 200")
+                && response.split(' ').nth(1) == Some("200")
             {
                 return;
             }
@@ -266,6 +277,7 @@ mod tests {
     async fn each_database_has_its_own_temporary_directory_for_images() {
         let binary = Binary {
             path: "printenv".into(),
+            wrapper: Vec::new(),
             images: Arc::new(TempDir::new().unwrap()),
         };
         let mut stores = Vec::new();

@@ -57,7 +57,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     );
     let _installed_already = rustls::crypto::ring::default_provider().install_default();
     let bench = Bench {
-        binary: Binary::build_with("amqp,kafka")?,
+        binary: Binary::build()?,
         postgres: Postgres::start_durable().await,
         directory: TempDir::new()?,
         clock: Clock::system(),

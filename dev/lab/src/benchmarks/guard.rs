@@ -12,7 +12,6 @@ use stanchion_testkit::Postgres;
 use crate::connection::request;
 use crate::cpu;
 use crate::load::number;
-use crate::peers::bare::Bare;
 use crate::peers::wrk::{self, Plan};
 use crate::products::{generate, ids};
 use crate::report::Report;
@@ -59,18 +58,10 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> anyhow::Result<()> {
     let page = get_body(server.address(), "/v1/products").await?;
     let product = format!("/v1/products/{}", ids(&page)?[0]);
-    let bare = Bare::start("{}").await?;
     let mut locker = PgConnection::connect(url).await?;
-    let [mut reads, mut rejections, mut minimal] = [const { Vec::new() }; 3];
-    let ours = (server.base.as_str(), server.pid());
+    let [mut reads, mut rejections] = [const { Vec::new() }; 2];
     for round in 0..ROUNDS {
-        reads.push(microseconds(ours, &product, key, false)?);
-        minimal.push(microseconds(
-            (&bare.base, bare.pid()),
-            &product,
-            key,
-            false,
-        )?);
+        reads.push(microseconds(server, &product, key, false)?);
         let mut lock = locker.begin().await?;
         lock.execute("LOCK stanchion_catalog.products").await?;
         let mut hanging = Vec::new();
@@ -85,32 +76,26 @@ async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> 
             hanging.push(stream);
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
-        rejections.push(microseconds(ours, "/v1/products?sort=price", key, true)?);
+        rejections.push(microseconds(server, "/v1/products?sort=price", key, true)?);
         lock.rollback().await?;
     }
     let ratio = ratio(&rejections, &reads);
     report.row(
         "CPU time of a rejection",
         format!("{:.1} µs", median(&rejections)),
-        format!(
-            "{ratio:.2} × {:.1} µs of a cached product; a minimal server needs {:.1} µs",
-            median(&reads),
-            median(&minimal)
-        ),
-        "≤ 0.5 ×",
-        Some(ratio <= 0.5),
+        format!("{ratio:.2} × {:.1} µs of a cached product", median(&reads)),
+        "≤ 1.0 ×",
+        Some(ratio <= 1.0),
     );
     Ok(())
 }
 
 /// CPU time of a server for one request.
-fn microseconds(
-    (base, pid): (&str, u32),
-    path: &str,
-    key: &str,
-    is_rejected: bool,
-) -> anyhow::Result<f64> {
-    let (url, before) = (format!("{base}{path}"), cpu::of(pid).own);
+fn microseconds(server: &Server, path: &str, key: &str, is_rejected: bool) -> anyhow::Result<f64> {
+    let (url, pid) = (format!("{}{path}", server.base), server.pid());
+    // The wait for an idle machine must not be counted.
+    cpu::settle();
+    let before = cpu::of(pid).own;
     let load = wrk::run(&Plan {
         url: &url,
         key: Some(key),

@@ -18,6 +18,7 @@ pub(crate) fn run(url: &str, script: &str, clients: u32, seconds: u32) -> anyhow
         "--time",
         &seconds.to_string(),
     ]);
+    crate::cpu::settle();
     let text = tool::text(command.arg("--file").arg(file).arg(url), "postgresql")?;
     parse(&text).with_context(|| format!("unexpected output of pgbench: {text}"))
 }

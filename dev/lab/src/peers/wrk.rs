@@ -41,6 +41,7 @@ pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
     wrk.args(["--threads", "1", "--timeout", "10s", "--latency"])
         .args(["--connections", &plan.connections.to_string()])
         .args(["--duration", &format!("{}s", plan.seconds)]);
+    crate::cpu::settle();
     let text = tool::text(wrk.arg("--script").arg(script).arg(plan.url), "wrk")?;
     let line = text.lines().find_map(|line| line.strip_prefix("lab "));
     let line = line.with_context(|| format!("unexpected output of wrk: {text}"))?;

@@ -1,10 +1,10 @@
-//! Cached reads of the released binary, beside a minimal server.
+//! Cached reads of the released binary, beside nginx.
 
 use stanchion_testkit::{Postgres, PostgresOptions};
 
 use super::Options;
 use crate::database::Database;
-use crate::peers::bare::Bare;
+use crate::peers::nginx::Nginx;
 use crate::peers::wrk::{self, Plan};
 use crate::products::{generate, ids};
 use crate::report::Report;
@@ -28,12 +28,12 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         binary.import(&empty.url, &products).await?;
         let server = binary.serve(&empty.url, &[]).await?;
         let key = binary.create_key(&empty.url, "catalog:read").await?;
-        let (cached, minimal) = read_by_id(&server, &key, options.seconds).await?;
-        let (ratio, minimal) = (ratio(&cached, &minimal), Summary::of(&minimal).rate());
+        let (cached, theirs) = read_by_id(&server, &key, options.seconds).await?;
+        let (ratio, theirs) = (ratio(&cached, &theirs), Summary::of(&theirs).rate());
         report.row(
             &format!("product from the cache, {}", database.title()),
             Summary::of(&cached).rate(),
-            format!("{ratio:.2} × {minimal} of a minimal server"),
+            format!("{ratio:.2} × {theirs} of nginx"),
             &format!("≥ {TARGET_RATIO} ×"),
             Some(ratio >= TARGET_RATIO),
         );
@@ -41,7 +41,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
     Ok(())
 }
 
-/// Reads 200 products by their ids. Returns the rates of `server` and of the minimal server in each round.
+/// Reads 200 products by their ids. Returns the rates of `server` and of nginx in each round.
 async fn read_by_id(
     server: &Server,
     key: &str,
@@ -49,12 +49,12 @@ async fn read_by_id(
 ) -> anyhow::Result<(Vec<f64>, Vec<f64>)> {
     let ids = ids(&get_body(server.address(), "/v1/products?limit=200").await?)?;
     let one = format!("/v1/products/{}", ids[0]);
-    let bare = Bare::start(&get_body(server.address(), &one).await?).await?;
+    let nginx = Nginx::start(&get_body(server.address(), &one).await?).await?;
     let quoted: String = ids.iter().map(|id| format!("\"{id}\",")).collect();
     let script = BY_ID.replace("IDS", &quoted);
-    let (mut cached, mut minimal) = (Vec::new(), Vec::new());
+    let (mut cached, mut theirs) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        for (rates, base) in [(&mut cached, &server.base), (&mut minimal, &bare.base)] {
+        for (rates, base) in [(&mut cached, &server.base), (&mut theirs, &nginx.base)] {
             let load = wrk::run_without_errors(&Plan {
                 url: &format!("{base}/v1/products/"),
                 key: Some(key),
@@ -65,5 +65,5 @@ async fn read_by_id(
             rates.push(load.requests_per_second);
         }
     }
-    Ok((cached, minimal))
+    Ok((cached, theirs))
 }

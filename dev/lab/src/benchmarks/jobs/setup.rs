@@ -38,6 +38,7 @@ impl Setup {
         let empty = database.empty(&bench.postgres, bench.directory.path());
         let Empty { url, database } = empty.await?;
         let store = migrated(&url, stanchion_jobs::MIGRATIONS).await?;
+        cpu::settle();
         let ids = Ids::new(Clock::system(), Entropy::system());
         let jobs = Jobs::new(stanchion_jobs::open(&store), ids);
         Ok(Self {

@@ -10,7 +10,7 @@ use crate::benchmarks::jobs::Bench as Jobs;
 use crate::benchmarks::jobs::setup::{BULK, Settings};
 use crate::benchmarks::jobs::throughput::{FEW, rate};
 use crate::peers::install::{GoBinary, Source, npm};
-use crate::tool;
+use crate::{cpu, tool};
 
 const RIVER: GoBinary<'_> = GoBinary {
     name: "river",
@@ -62,6 +62,7 @@ async fn run(jobs: &Jobs, command: &[PathBuf]) -> anyhow::Result<f64> {
     let numbers = [jobs.seconds.into(), FEW, BULK].map(|number: u64| number.to_string());
     let mut command = Command::new(binary);
     command.args(arguments).arg(database.url()).args(numbers);
+    cpu::settle();
     let rate = tool::text(&mut command, "nodejs")?;
     rate.trim()
         .parse()

@@ -8,6 +8,7 @@ use tonic::Status;
 
 use super::envoy::{KEYS, Service};
 use super::{Bench, Comparison, ROUNDS};
+use crate::cpu;
 use crate::load::{self, Loaded, Window};
 use crate::peers::grpc::Client;
 use crate::peers::install::{GoBinary, Source};
@@ -120,9 +121,11 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     let mut comparison = Comparison::new("checks of limits over gRPC", "gubernator 2.13");
     for _ in 0..ROUNDS {
         let window = Window::of(bench.seconds);
+        cpu::settle();
         comparison
             .theirs
             .push(theirs.load(window).await?.per_second());
+        cpu::settle();
         let loaded = ours.load(OUTSTANDING, window).await?;
         comparison.ours.push(loaded.per_second());
     }
