@@ -36,7 +36,7 @@ pub(crate) struct Options {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Cached reads over HTTP beside a minimal server
+    /// Cached reads over HTTP beside nginx
     Rates,
     /// Loads and stale reads beside the usual implementations, in simulated time
     Rule,

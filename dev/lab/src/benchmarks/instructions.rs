@@ -12,7 +12,9 @@ use crate::server::{Binary, Server, get_body};
 use crate::tool;
 
 const WARM_UP: usize = 50;
-const MEASURED: usize = 500;
+/// Numbers of measured requests. Reads are so cheap that fewer would disappear in the work of an idle server.
+const READS: usize = 5_000;
+const WRITES: usize = 500;
 const METHOD: &str = include_str!("instructions/method.md");
 
 /// Options of the benchmark.
@@ -80,7 +82,8 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
     let mut report = Report::new("Instructions per request");
     let mut connection = Connection::open(server.address()).await?;
     for (dump, (title, method, path, body)) in (1..).zip(requests) {
-        for n in 0..WARM_UP + MEASURED {
+        let count = if method == "GET" { READS } else { WRITES };
+        for n in 0..WARM_UP + count {
             if n == WARM_UP {
                 control(server, "--zero")?;
             }
@@ -88,8 +91,8 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
             connection.send(&request(method, path, key, &body)).await?;
         }
         control(server, "--dump")?;
-        let thousands = total(&dumps.with_extension(dump.to_string()))? / MEASURED / 1_000;
-        report.note(title, format!("{thousands},000"), String::new());
+        let thousands = total(&dumps.with_extension(dump.to_string()))? / count / 1_000;
+        report.note(title, format!("{thousands} thousand"), String::new());
     }
     report.section("What is measured", METHOD);
     Ok(report)

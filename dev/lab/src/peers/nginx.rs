@@ -41,6 +41,6 @@ impl Drop for Nginx {
     fn drop(&mut self) {
         // SIGKILL would leave the worker processes running.
         self.running.terminate();
-        self.running.wait_blocking(Duration::from_secs(10));
+        tokio::task::block_in_place(|| self.running.wait_blocking(Duration::from_secs(10)));
     }
 }
