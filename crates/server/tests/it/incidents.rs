@@ -259,19 +259,12 @@ async fn a_server_forwards_its_requests_to_another() {
 async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let receiver = Receiver::start(&[
-        ("STANCHION_DATABASE__URL", database.url()),
-        ("STANCHION_DATABASE__AUTO_MIGRATE", "true"),
-    ])
-    .await;
-    let key = new_key(
-        receiver
-            .site
-            .command(&[])
-            .env("STANCHION_DATABASE__URL", database.url()),
-        "telemetry:write",
-    )
-    .await;
+    let variables = [("STANCHION_DATABASE__URL", database.url())];
+    // Like the key of the receiver, this one must be older than the server to stay in its cache.
+    let site = Site::new();
+    succeed(site.command(&["migrate"]).envs(variables)).await;
+    let key = new_key(site.command(&[]).envs(variables), "telemetry:write").await;
+    let receiver = Receiver::start(&variables).await;
     let alert = |status, name, job| json!({"status": status, "labels": {"alertname": name, "job": job}, "startsAt": Clock::system().now()});
     let alerts = json!({"alerts": [alert("firing", "A", "web"), alert("resolved", "A", "a"), alert("firing", "IncidentOpen", "b")]});
     let notify = async || {

@@ -151,7 +151,12 @@ async fn no_call_fails_after_redis_has_closed_its_connections() {
     let limit = new_limit(&redis).await;
     let close = async || {
         server.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
+        // The client must notice the end of its connection. Commands run on another thread and may never let this runtime poll its
+        // sockets, so it gets a few turns for that and for the woken tasks.
         server.command(&["PING"]).await;
+        for _ in 0..4 {
+            tokio::task::yield_now().await;
+        }
     };
     for _ in 0..2 {
         close().await;
