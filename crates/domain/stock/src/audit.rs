@@ -19,16 +19,20 @@ pub struct Finding {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Breach {
-    /// `on_hand` is the sum of its movements.
+    /// `on_hand` of each location is the sum of its opening balance and its movements.
     OnHand,
-    /// `reserved` is the sum of its movements.
+    /// The same holds for `reserved`.
     Reserved,
-    /// The versions of a SKU's movements run from 1 to the version of its row, without a gap.
+    /// The versions of a SKU's movements run from its opening balance to the version of its row, without a gap.
     Versions,
-    /// `0 <= reserved <= on_hand`.
+    /// `0 <= reserved <= on_hand` at each location, except for the backorders that the limit has allowed.
     Bounds,
     /// `reserved` is the sum of the lines of held reservations.
     Held,
+    /// Units are at a location that exists.
+    Location,
+    /// Each component counts the bundles that contain it. The owner of the catalog also compares the components with those of the product.
+    Bundle,
     /// A reservation has exactly the movements that belong to its state and lines.
     Reservation,
     /// The units of a held reservation are counted as reserved. Otherwise it cannot be ended.
@@ -53,6 +57,8 @@ impl Breach {
             Self::Versions => "versions",
             Self::Bounds => "bounds",
             Self::Held => "held",
+            Self::Location => "location",
+            Self::Bundle => "bundle",
             Self::Reservation => "reservation",
             Self::BlockedReservation => "blocked_reservation",
             Self::OverdueReservation => "overdue_reservation",
@@ -69,6 +75,8 @@ impl Breach {
             Self::Versions,
             Self::Bounds,
             Self::Held,
+            Self::Location,
+            Self::Bundle,
             Self::Reservation,
             Self::BlockedReservation,
             Self::OverdueReservation,

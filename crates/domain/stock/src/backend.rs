@@ -5,7 +5,7 @@ pub(crate) mod plans;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 mod sticky_connection;
-mod stored;
+pub(crate) mod stored;
 
 use std::fmt;
 
@@ -40,7 +40,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(self.view(batch).await?.known)
     }
 
-    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version.
+    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version, or if
+    /// a [restocked](Plan::restocked) location does not exist.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 
     /// Locks the rows and reservations of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
@@ -60,8 +61,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         self.decide(None, batch).await
     }
 
-    /// Reserves the single line of a batch with one conditional statement, if it is counted and the available units stay above the
-    /// low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
+    /// Reserves the single line of a batch with one conditional statement, if it is counted, has units only at the default location, and
+    /// stays above the low-stock threshold. `None` means that nothing was changed, and that [`StockStore::decide`] has to decide the batch.
     async fn take(
         &self,
         _connection: &mut StickyConnection,
@@ -138,6 +139,15 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         _sku: &str,
     ) -> Result<Option<Timestamp>, StoreError> {
         Ok(None)
+    }
+
+    /// Lists the SKUs of the bundles that contain a SKU, in order. The default is an error.
+    async fn bundles_of(
+        &self,
+        _tx: &mut dyn Transaction,
+        _sku: &str,
+    ) -> Result<Vec<String>, StoreError> {
+        Err(cannot_list())
     }
 
     /// Deletes expired outcomes of keyed requests. Returns their number.

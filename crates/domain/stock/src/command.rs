@@ -1,14 +1,13 @@
 //! The commands of the ledger.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_kernel::Uuid;
 use stanchion_store::idempotency::IdempotencyKey;
 
-use crate::model::{Lines, Reservation, State};
-use crate::request::Count;
+use crate::model::{DEFAULT_LOCATION, Line, Lines, Reservation, State, StockRow};
+use crate::request::{Adjust, Configure, Count, Transfer};
 
 /// Route of the keys that [`Stock::implicit_key`](crate::Stock::implicit_key) creates.
 pub(crate) const IMPLICIT_ROUTE: &str = "implicit";
@@ -20,9 +19,12 @@ pub struct Command {
     pub action: Action,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
+    /// The components of the bundles that the action names, as far as the caller knows them. Their rows are locked too. If one is
+    /// missing, the outcome is [`Outcome::Unexpanded`](crate::Outcome::Unexpanded).
+    pub components: Vec<String>,
 }
 
-/// The kinds of changes.
+/// The kinds of changes. An idempotency key inside of a request is ignored, because the command has the key.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// Reserves all lines or none.
@@ -31,6 +33,8 @@ pub enum Action {
         id: Uuid,
         /// The quantities.
         lines: Lines,
+        /// The locations to use, in order; empty for all.
+        locations: Vec<String>,
         /// Lifetime of the reservation.
         ttl: Duration,
         /// The caller's name for the reservation.
@@ -60,16 +64,9 @@ pub enum Action {
         if_version: Option<i64>,
     },
     /// Changes the quantity on hand.
-    Adjust {
-        /// The SKU. Its first receipt creates the row.
-        sku: String,
-        /// Units to add, or to remove if negative.
-        delta: i64,
-        /// The reason for people.
-        reason: Option<String>,
-        /// The required version of the row.
-        if_version: Option<i64>,
-    },
+    Adjust(Adjust),
+    /// Moves units to another location.
+    Transfer(Transfer),
     /// Sets the quantity on hand.
     Count {
         /// The SKU and its units.
@@ -77,14 +74,23 @@ pub enum Action {
         /// The reason for people.
         reason: Option<String>,
     },
-    /// Sets the low-stock threshold.
-    SetLowStock {
+    /// Changes the settings of a SKU.
+    Configure(Configure),
+    /// Makes a SKU a bundle, changes its contents, or makes it a single product again.
+    SetComponents {
         /// The SKU.
         sku: String,
-        /// Largest number of available units that counts as low.
-        threshold: i64,
-        /// The required version of the row.
-        if_version: Option<i64>,
+        /// The contents of one unit, sorted by SKU; empty for a single product.
+        components: Vec<Line>,
+    },
+    /// Moves the units and the settings of a SKU to another one, or writes them off.
+    Rename {
+        /// The old SKU.
+        from: String,
+        /// The new SKU; `None` to write the units off.
+        to: Option<String>,
+        /// The bundles that contain the old SKU. If there are others by now, the outcome is [`Outcome::Stale`](crate::Outcome::Stale).
+        bundles: Vec<String>,
     },
 }
 
@@ -111,20 +117,55 @@ impl End {
     }
 }
 
+impl Action {
+    /// The SKUs that the action names, possibly more than once.
+    pub(crate) fn skus(&self) -> Vec<&str> {
+        match self {
+            Self::Reserve { lines, .. } => lines.skus().collect(),
+            Self::Settle { seen, .. } => seen.parts().map(|part| &*part.sku).collect(),
+            Self::Amend { seen, lines, .. } => {
+                let old = seen.parts().map(|part| &*part.sku);
+                old.chain(lines.iter().flat_map(Lines::skus)).collect()
+            }
+            Self::Count {
+                count: Count { sku, .. },
+                ..
+            }
+            | Self::Adjust(Adjust { sku, .. })
+            | Self::Transfer(Transfer { sku, .. })
+            | Self::Configure(Configure { sku, .. }) => vec![sku],
+            Self::SetComponents { sku, components } => {
+                let components = components.iter().map(|component| &*component.sku);
+                components.chain([&**sku]).collect()
+            }
+            Self::Rename { from, to, bundles } => [from]
+                .into_iter()
+                .chain(to)
+                .chain(bundles)
+                .map(String::as_str)
+                .collect(),
+        }
+    }
+}
+
 impl Command {
+    /// Creates a command that expects no bundles.
+    #[must_use]
+    pub fn new(action: Action, key: Option<IdempotencyKey>) -> Self {
+        Self {
+            action,
+            key,
+            components: Vec::new(),
+        }
+    }
+
     /// The SKUs whose rows the command needs, in order.
     pub(crate) fn skus(&self) -> Vec<&str> {
-        match &self.action {
-            Action::Reserve { lines, .. } => lines.skus().collect(),
-            Action::Settle { seen, .. } => seen.lines.iter().map(|line| &*line.sku).collect(),
-            Action::Amend { seen, lines, .. } => {
-                let old = seen.lines.iter().map(|line| &*line.sku);
-                let all: BTreeSet<&str> = old.chain(lines.iter().flat_map(Lines::skus)).collect();
-                all.into_iter().collect()
-            }
-            Action::Count { count, .. } => vec![&count.sku],
-            Action::Adjust { sku, .. } | Action::SetLowStock { sku, .. } => vec![sku],
-        }
+        let mut skus = self.action.skus();
+        skus.extend(self.components.iter().map(String::as_str));
+        skus.sort_unstable();
+        skus.dedup();
+        skus
     }
 
     /// Whether the command has a key under which a refusal is stored too.
@@ -164,6 +205,25 @@ impl Batch {
         actions.any(|action| matches!(action, Action::Reserve { .. } | Action::Amend { .. }))
     }
 
+    /// Whether the locations have to be read, given the rows of the batch. They do not in a shop with one warehouse.
+    #[must_use]
+    pub fn needs_locations(&self, rows: &[StockRow]) -> bool {
+        let is_other =
+            |code: &Option<String>| code.as_ref().is_some_and(|it| it != DEFAULT_LOCATION);
+        let is_located = rows.iter().any(|row| !row.elsewhere.is_empty());
+        self.commands.iter().any(|command| match &command.action {
+            Action::Reserve { locations, .. } => is_located || !locations.is_empty(),
+            Action::Amend { .. } => is_located,
+            Action::Adjust(Adjust { location, .. })
+            | Action::Count {
+                count: Count { location, .. },
+                ..
+            } => is_located || is_other(location),
+            Action::Transfer(_) => true,
+            _ => false,
+        })
+    }
+
     /// The ids of the reservations to read, in the order in which they are locked: those to change and, on a retry, those that an
     /// earlier attempt may have made.
     #[must_use]
@@ -174,7 +234,7 @@ impl Batch {
             .filter_map(|command| match &command.action {
                 Action::Settle { seen, .. } | Action::Amend { seen, .. } => Some(seen.id),
                 Action::Reserve { id, .. } => self.is_retry.then_some(*id),
-                Action::Adjust { .. } | Action::Count { .. } | Action::SetLowStock { .. } => None,
+                _ => None,
             });
         let mut ids: Vec<Uuid> = ids.collect();
         ids.sort_unstable();

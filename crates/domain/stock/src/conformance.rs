@@ -1,10 +1,13 @@
 //! The conformance suite: named cases that every strategy passes on every database. A case panics if it fails.
 
+mod backorders;
+mod bundles;
 mod carts;
 mod faulty;
 mod feed;
 mod keys;
 mod ledger;
+mod locations;
 mod reservations;
 mod settlements;
 mod transactions;
@@ -20,7 +23,10 @@ use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::backend::StockStore;
 use crate::model::{Line, Lines, Refusal, Reservation, StockRow};
-use crate::{Adjust, Amend, Reserve, Stock, StockConfig, StockError, Strategy, UncountedSkus};
+use crate::{
+    Adjust, Amend, Configure, Count, Counted, Location, Locations, Reserve, Stock, StockConfig,
+    StockError, Strategy, Transfer, UncountedSkus,
+};
 
 pub use faulty::{Fault, Faulty, Gate};
 
@@ -73,6 +79,27 @@ macro_rules! conformance_cases {
             carts::an_amendment_moves_only_the_difference_or_nothing,
             carts::only_one_of_the_changes_that_require_a_version_succeeds,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,
+            locations::a_cart_prefers_one_location_and_is_split_otherwise,
+            locations::a_reservation_ends_at_its_recorded_locations,
+            locations::a_changed_cart_keeps_its_allocations_and_its_list,
+            locations::a_transfer_moves_only_available_units,
+            locations::a_count_needs_its_location_once_there_are_several,
+            locations::locations_are_bounded_and_deleted_only_without_units,
+            locations::only_one_of_a_delivery_and_the_deletion_of_its_location_succeeds,
+            backorders::backorders_are_counted_up_to_their_limit,
+            backorders::concurrent_backorders_on_two_servers_stay_within_the_limit,
+            backorders::units_that_are_owed_are_not_sold_again_elsewhere,
+            backorders::backordered_units_are_given_up_first,
+            backorders::a_lower_limit_stops_only_new_backorders,
+            backorders::owed_units_survive_counts_and_a_new_sku,
+            bundles::lines_that_share_a_component_are_checked_together,
+            bundles::the_last_units_are_sold_once_alone_or_in_bundles,
+            bundles::a_reservation_keeps_the_components_that_it_was_made_with,
+            bundles::each_component_follows_its_own_settings,
+            bundles::bundles_are_not_nested_and_have_no_stock,
+            bundles::only_one_of_two_edits_that_would_nest_bundles_succeeds,
+            bundles::a_new_sku_reaches_its_bundles,
+            bundles::the_expansion_of_a_cart_is_bounded,
             keys::a_retried_key_gets_the_first_result_and_changes_nothing,
             keys::a_key_with_another_request_is_refused,
             keys::concurrent_calls_with_one_key_have_one_effect,
@@ -144,6 +171,70 @@ impl Subject {
 
     async fn adjust(&self, adjust: Adjust) -> StockRow {
         self.stock.adjust(adjust, None).await.expect("adjusted")
+    }
+
+    async fn receive_at(&self, sku: &str, location: &str, units: i64) {
+        let location = Some(location.to_owned());
+        self.adjust(Adjust {
+            location,
+            ..adjust(sku, units)
+        })
+        .await;
+    }
+
+    /// Creates locations, or reorders them. They follow the default one.
+    async fn open(&self, codes: &[&str]) {
+        for (code, priority) in codes.iter().zip(1..) {
+            let (code, name) = ((*code).to_owned(), code.to_uppercase());
+            let location = Location {
+                code,
+                name,
+                priority,
+            };
+            Locations::new(&self.store)
+                .put(&location)
+                .await
+                .expect("stored");
+        }
+    }
+
+    async fn allow_backorders(&self, sku: &str, limit: i64) {
+        let configure = Configure {
+            sku: sku.to_owned(),
+            backorder_limit: Some(limit),
+            ..Configure::default()
+        };
+        self.stock.configure(configure, None).await.expect("set");
+    }
+
+    async fn count(&self, count: Count) -> Counted {
+        self.stock
+            .count(&[count], None, None)
+            .await
+            .expect("counted")
+            .remove(0)
+    }
+
+    async fn bundle(&self, sku: &str, components: &[(&str, i64)]) -> Result<StockRow, StockError> {
+        self.stock
+            .set_components(sku, components.iter().map(line).collect(), None)
+            .await
+    }
+
+    async fn rename(&self, from: &str, to: Option<&str>) -> Result<(), StockError> {
+        let mut tx = self.store.begin().await?;
+        let renamed = self.stock.rename(from, to, &mut tx).await;
+        tx.commit().await?;
+        renamed
+    }
+
+    /// The units on hand and the reserved units by location, as in `default 3/1, berlin 2/0`.
+    async fn levels(&self, sku: &str) -> String {
+        let row = self.row(sku).await;
+        let levels = row
+            .locations()
+            .map(|(code, it)| format!("{code} {}/{}", it.on_hand, it.reserved));
+        Vec::from_iter(levels).join(", ")
     }
 
     async fn hold(&self, lines: &[(&str, i64)]) -> Reservation {
@@ -234,6 +325,24 @@ fn reserve_for(lines: &[(&str, i64)], ttl: Duration) -> Reserve {
     }
 }
 
+fn reserve_from(locations: &[&str], lines: &[(&str, i64)]) -> Reserve {
+    Reserve {
+        locations: locations.iter().map(|code| (*code).to_owned()).collect(),
+        ..reserve(lines)
+    }
+}
+
+fn transfer(sku: &str, from: &str, to: &str, quantity: i64) -> Transfer {
+    let [sku, from, to] = [sku, from, to].map(str::to_owned);
+    Transfer {
+        sku,
+        from,
+        to,
+        quantity,
+        ..Transfer::default()
+    }
+}
+
 fn reserve_with(key: Option<IdempotencyKey>, lines: &[(&str, i64)]) -> Reserve {
     Reserve {
         key,
@@ -250,11 +359,14 @@ fn amend(to: &[(&str, i64)]) -> Amend {
 }
 
 fn lines(lines: &[(&str, i64)]) -> Lines {
-    let lines = lines.iter().map(|(sku, quantity)| Line {
+    Lines::new(lines.iter().map(line).collect()).expect("lines")
+}
+
+fn line((sku, quantity): &(&str, i64)) -> Line {
+    Line {
         sku: (*sku).to_owned(),
         quantity: *quantity,
-    });
-    Lines::new(lines.collect()).expect("lines")
+    }
 }
 
 fn key(name: &str, body: u8) -> Option<IdempotencyKey> {

@@ -3,7 +3,11 @@
 //! Commands are decided in their order. Each sees the changes of the commands before it. A command that needs too many
 //! units is refused, and a smaller one after it may still succeed.
 
+mod allocate;
 mod hold;
+mod identity;
+mod levels;
+mod lot;
 mod settle;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -14,10 +18,12 @@ use stanchion_store::feed::{Change, Kind};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::command::{Action, Batch, Command};
-use crate::model::{MAX_ON_HAND, Movement, MovementKind, Outcome, Refusal, Reservation, StockRow};
-use crate::request::Count;
+use crate::model::{
+    DEFAULT_LOCATION, Level, Movement, MovementKind, Outcome, Refusal, Reservation, StockRow,
+};
+use hold::Cart;
 
-/// The topic of stock changes on the change feed: adjustments, and changes between enough, low and sold-out stock.
+/// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`](crate::Level).
 pub const TOPIC: &str = "stock";
 /// The topic of reservations on the change feed. Only expired ones are announced, because clients end the others.
 pub const RESERVATION_TOPIC: &str = "reservation";
@@ -32,6 +38,8 @@ pub struct View {
     /// The SKUs that are sold without counting, if [`Batch::reserves`]. They are read without a lock, because a concurrent change
     /// of the switch can be ordered after the batch.
     pub uncounted: BTreeSet<String>,
+    /// The codes of all locations by priority, if [`Batch::needs_locations`]. An empty list stands for the default location alone.
+    pub locations: Vec<String>,
     /// The reservations of [`Batch::reservations`].
     pub reservations: Vec<Reservation>,
     /// The stored outcomes of [`Batch::keys`].
@@ -54,6 +62,11 @@ pub struct Plan {
     pub now: Timestamp,
     /// Changed rows, each with the expected stored version; 0 for a new row.
     pub rows: Vec<(i64, StockRow)>,
+    /// Whether the plan involves more than the totals at the default location. A backend can leave out the other columns if not.
+    pub is_detailed: bool,
+    /// The locations, other than the default one, that receive units. The write must keep them from being deleted until its commit, and
+    /// fail with a conflict if one is gone.
+    pub restocked: BTreeSet<String>,
     /// New movements.
     pub movements: Vec<Movement>,
     /// New reservations.
@@ -82,7 +95,7 @@ impl Plan {
 /// Decides a batch. Returns an outcome for each command, and the changes to write.
 #[must_use]
 pub fn decide(view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
-    let mut decider = Decider::new(view);
+    let mut decider = Decider::new(view, batch);
     let outcomes = batch
         .commands
         .iter()
@@ -92,46 +105,104 @@ pub fn decide(view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
 }
 
 /// A stored row and its present state.
-struct Entry {
+#[derive(Default)]
+struct Slot {
     before: Option<StockRow>,
     now: Option<StockRow>,
-    adjusted: bool,
+    /// Whether the feed reports the row even if its level stays the same.
+    is_announced: bool,
+}
+
+/// A movement before it has its version.
+#[derive(Clone, Copy)]
+struct Entry<'a> {
+    kind: MovementKind,
+    location: &'a str,
+    /// The changes of `on_hand` and `reserved`.
+    deltas: (i64, i64),
+    reservation: Option<Uuid>,
+    reason: Option<&'a str>,
+}
+
+impl<'a> Entry<'a> {
+    fn of_reservation(id: Uuid, kind: MovementKind, location: &'a str, deltas: (i64, i64)) -> Self {
+        Self {
+            kind,
+            location,
+            deltas,
+            reservation: Some(id),
+            reason: None,
+        }
+    }
+
+    fn adjustment(location: &'a str, delta: i64, reason: Option<&'a str>) -> Self {
+        let kind = if delta > 0 {
+            MovementKind::Received
+        } else {
+            MovementKind::Adjusted
+        };
+        Self {
+            kind,
+            location,
+            deltas: (delta, 0),
+            reservation: None,
+            reason,
+        }
+    }
+
+    fn setting(reason: &'a str) -> Self {
+        Self {
+            kind: MovementKind::Configured,
+            ..Self::adjustment(DEFAULT_LOCATION, 0, Some(reason))
+        }
+    }
 }
 
 struct Decider {
     now: Timestamp,
-    rows: BTreeMap<String, Entry>,
+    /// A slot for each SKU of the batch, whether it has a row or not.
+    rows: BTreeMap<String, Slot>,
     uncounted: BTreeSet<String>,
+    locations: Vec<String>,
     reservations: HashMap<Uuid, Reservation>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
     plan: Plan,
 }
 
 impl Decider {
-    fn new(view: View) -> Self {
+    fn new(view: View, batch: &Batch) -> Self {
         let View {
             now,
             rows,
             uncounted,
+            mut locations,
             reservations,
             known,
         } = view;
-        let entry = |row: StockRow| Entry {
+        if locations.is_empty() {
+            locations.push(DEFAULT_LOCATION.to_owned());
+        }
+        let entry = |row: StockRow| Slot {
             before: Some(row.clone()),
             now: Some(row),
-            adjusted: false,
+            is_announced: false,
         };
         let known = known.into_iter().map(|Known { key, outcome }| {
             let fingerprint = key.fingerprint;
             (scope(&key), (fingerprint, outcome))
         });
+        let mut rows =
+            BTreeMap::from_iter(rows.into_iter().map(|row| (row.sku.clone(), entry(row))));
+        for sku in batch.commands.iter().flat_map(Command::skus) {
+            if !rows.contains_key(sku) {
+                rows.insert(sku.to_owned(), Slot::default());
+            }
+        }
         Self {
             now,
-            rows: rows
-                .into_iter()
-                .map(|row| (row.sku.clone(), entry(row)))
-                .collect(),
+            rows,
             uncounted,
+            locations,
             reservations: reservations.into_iter().map(|r| (r.id, r)).collect(),
             known: known.collect(),
             plan: Plan::default(),
@@ -150,7 +221,9 @@ impl Decider {
             None => {
                 let outcome = self.decide(&command.action);
                 let is_refused = matches!(outcome, Outcome::Refused(_));
-                if outcome == Outcome::Stale || (is_refused && !command.stores_refusal()) {
+                if matches!(outcome, Outcome::Stale | Outcome::Unexpanded(_))
+                    || (is_refused && !command.stores_refusal())
+                {
                     return outcome;
                 }
                 self.known.insert(scope, (key.fingerprint, outcome.clone()));
@@ -168,11 +241,21 @@ impl Decider {
             Action::Reserve {
                 id,
                 lines,
+                locations,
                 ttl,
                 reference,
-            } => self
-                .reserve(*id, lines, *ttl, reference.clone())
-                .map(Outcome::Reserved),
+            } => {
+                let reference = reference.as_deref();
+                self.reserve(
+                    *id,
+                    Cart {
+                        lines,
+                        locations,
+                        reference,
+                    },
+                    *ttl,
+                )
+            }
             Action::Amend { seen, .. } | Action::Settle { seen, .. } if self.is_stale(seen) => {
                 Ok(Outcome::Stale)
             }
@@ -189,144 +272,85 @@ impl Decider {
                 if_version,
             } => self.settle(seen.id, end, *if_version).map(Outcome::Settled),
             Action::Count { count, reason } => self.count(count, reason.as_deref()),
-            Action::Adjust {
-                sku,
-                delta,
-                reason,
-                if_version,
-            } => self
-                .adjust(sku, *delta, reason.as_deref(), *if_version)
-                .map(Outcome::Changed),
-            Action::SetLowStock {
-                sku,
-                threshold,
-                if_version,
-            } => self
-                .set_low_stock(sku, *threshold, *if_version)
-                .map(Outcome::Changed),
+            Action::Adjust(adjust) => self.adjust(adjust),
+            Action::Transfer(transfer) => self.transfer(transfer),
+            Action::Configure(configure) => self.configure(configure),
+            Action::SetComponents { sku, components } => self.set_components(sku, components),
+            Action::Rename { from, to, bundles } => self.rename(from, to.as_deref(), bundles),
         };
         decided.unwrap_or_else(Outcome::Refused)
     }
 
-    fn count(&mut self, count: &Count, reason: Option<&str>) -> Result<Outcome, Refusal> {
-        let sku = &count.sku;
-        let current = self.row(sku).cloned().unwrap_or_else(|| self.new_row(sku));
-        if count
-            .expected
-            .is_some_and(|expected| expected != current.on_hand)
-        {
-            return Err(Refusal::CountConflict { current });
-        }
-        match count.on_hand.saturating_sub(current.on_hand) {
-            0 => Ok(Outcome::Unchanged(current)),
-            delta => self.adjust(sku, delta, reason, None).map(Outcome::Changed),
-        }
+    /// Returns [`Outcome::Unexpanded`] if the batch has not asked for all components of the bundles among `skus`.
+    fn unexpanded<'a>(&self, skus: impl IntoIterator<Item = &'a str>) -> Option<Outcome> {
+        let rows = skus.into_iter().filter_map(|sku| self.row(sku));
+        let bundles = Vec::from_iter(rows.filter(|row| !row.components.is_empty()));
+        let mut components = bundles.iter().flat_map(|row| &row.components);
+        let is_incomplete = components.any(|it| !self.rows.contains_key(&it.sku));
+        is_incomplete.then(|| Outcome::Unexpanded(bundles.into_iter().cloned().collect()))
     }
 
-    fn adjust(
-        &mut self,
-        sku: &str,
-        delta: i64,
-        reason: Option<&str>,
-        if_version: Option<i64>,
-    ) -> Result<StockRow, Refusal> {
-        let row = self.row(sku).cloned().unwrap_or_else(|| self.new_row(sku));
-        if if_version.is_some_and(|version| version != row.version) {
-            return Err(Refusal::VersionConflict { current: row });
+    fn check_locations<'a>(&self, codes: impl IntoIterator<Item = &'a str>) -> Result<(), Refusal> {
+        let is_unknown = |code: &&str| !self.locations.iter().any(|known| known == code);
+        let codes = Vec::from_iter(codes.into_iter().filter(is_unknown).map(str::to_owned));
+        match codes.is_empty() {
+            true => Ok(()),
+            false => Err(Refusal::UnknownLocations { codes }),
         }
-        let on_hand = row.on_hand.checked_add(delta);
-        if on_hand.is_none_or(|on_hand| on_hand < row.reserved || on_hand > MAX_ON_HAND) {
-            return Err(Refusal::OutOfBounds { current: row });
-        }
-        let kind = if delta > 0 {
-            MovementKind::Received
-        } else {
-            MovementKind::Adjusted
-        };
-        let changed = self.change(sku, kind, (delta, 0), None, reason);
-        self.entry(sku).adjusted = true;
-        Ok(changed)
-    }
-
-    fn set_low_stock(
-        &mut self,
-        sku: &str,
-        threshold: i64,
-        if_version: Option<i64>,
-    ) -> Result<StockRow, Refusal> {
-        let unknown = || Refusal::UnknownSkus {
-            skus: vec![sku.to_owned()],
-        };
-        let row = self.row(sku).ok_or_else(unknown)?;
-        // A retry finds its own change, which has raised the version by one.
-        if row.low_stock == threshold && is_repeatable(row.version, if_version) {
-            return Ok(row.clone());
-        }
-        if if_version.is_some_and(|version| version != row.version) {
-            return Err(Refusal::VersionConflict {
-                current: row.clone(),
-            });
-        }
-        let mut changed = self.change(sku, MovementKind::LowStockSet, (0, 0), None, None);
-        changed.low_stock = threshold;
-        self.entry(sku).now = Some(changed.clone());
-        Ok(changed)
     }
 
     /// Adds a movement and changes the row. The caller has checked the bounds.
-    fn change(
-        &mut self,
-        sku: &str,
-        kind: MovementKind,
-        (on_hand_delta, reserved_delta): (i64, i64),
-        reservation: Option<Uuid>,
-        reason: Option<&str>,
-    ) -> StockRow {
-        let mut row = self.row(sku).cloned().unwrap_or_else(|| self.new_row(sku));
+    fn change(&mut self, sku: &str, entry: Entry<'_>) -> &mut StockRow {
+        let (location, (on_hand_delta, reserved_delta)) = (entry.location, entry.deltas);
+        let slot = self.rows.entry(sku.to_owned()).or_default();
+        let row = slot.now.get_or_insert_with(|| new_row(sku, self.now));
         row.on_hand += on_hand_delta;
         row.reserved += reserved_delta;
         row.version += 1;
         row.updated_at = self.now;
+        if location == DEFAULT_LOCATION {
+            row.default_stocked |= on_hand_delta != 0 && entry.reservation.is_none();
+        } else {
+            let units = row.elsewhere.entry(location.to_owned()).or_default();
+            units.on_hand += on_hand_delta;
+            units.reserved += reserved_delta;
+            self.plan.is_detailed = true;
+            self.plan
+                .restocked
+                .extend((on_hand_delta > 0).then(|| location.to_owned()));
+        }
         self.plan.movements.push(Movement {
             sku: sku.to_owned(),
             version: row.version,
-            kind,
+            kind: entry.kind,
+            location: location.to_owned(),
             on_hand_delta,
             reserved_delta,
-            reservation,
-            reason: reason.map(str::to_owned),
+            reservation: entry.reservation,
+            reason: entry.reason.map(str::to_owned),
         });
-        self.entry(sku).now = Some(row.clone());
         row
+    }
+
+    /// Reports a changed row on the feed, even if its level stays the same.
+    fn announce(&mut self, sku: &str) {
+        self.rows.entry(sku.to_owned()).or_default().is_announced = true;
     }
 
     fn row(&self, sku: &str) -> Option<&StockRow> {
         self.rows.get(sku)?.now.as_ref()
     }
 
-    fn entry(&mut self, sku: &str) -> &mut Entry {
-        self.rows.entry(sku.to_owned()).or_insert(Entry {
-            before: None,
-            now: None,
-            adjusted: false,
-        })
-    }
-
-    /// The initial row of a SKU.
-    fn new_row(&self, sku: &str) -> StockRow {
-        StockRow {
-            sku: sku.to_owned(),
-            on_hand: 0,
-            reserved: 0,
-            version: 0,
-            low_stock: 0,
-            updated_at: self.now,
-        }
+    fn row_or_new(&self, sku: &str) -> StockRow {
+        self.row(sku)
+            .cloned()
+            .unwrap_or_else(|| new_row(sku, self.now))
     }
 
     fn into_plan(self, keep: Duration) -> Plan {
         let (now, keep_until) = (self.now, self.now.saturating_add(keep));
         let mut plan = self.plan;
+        plan.is_detailed |= plan.made.iter().any(|made| !made.locations.is_empty());
         for entry in self.rows.into_values() {
             let (Some(row), before) = (entry.now, entry.before) else {
                 continue;
@@ -336,7 +360,8 @@ impl Decider {
                 continue;
             }
             let level = before.as_ref().map(StockRow::level);
-            if entry.adjusted || level != Some(row.level()) {
+            plan.is_detailed |= before.as_ref().is_some_and(|it| !it.has_details_of(&row));
+            if entry.is_announced || level.unwrap_or(Level::SoldOut) != row.level() {
                 plan.changes.push(announcement(&row, before.is_none()));
             }
             plan.rows.push((expected, row));
@@ -352,6 +377,15 @@ impl Decider {
 /// Whether a command whose result is there already meets its precondition: it names that result, or the version just before it.
 fn is_repeatable(current: i64, if_version: Option<i64>) -> bool {
     if_version.is_none_or(|version| version == current || version == current - 1)
+}
+
+/// The row of a SKU before its first movement.
+fn new_row(sku: &str, now: Timestamp) -> StockRow {
+    StockRow {
+        sku: sku.to_owned(),
+        updated_at: now,
+        ..StockRow::default()
+    }
 }
 
 fn announcement(row: &StockRow, is_new: bool) -> Change {

@@ -7,6 +7,7 @@ use stanchion_kernel::{Backoff, Clock, Entropy, Ids, Jitter};
 use stanchion_store::StoreError;
 
 use crate::backend::{RowLock, StockStore};
+use crate::bundle_hints::BundleHints;
 use crate::command::{Batch, Command};
 use crate::config::StockConfig;
 use crate::error::StockError;
@@ -24,6 +25,7 @@ pub(crate) struct Engine {
     pub(crate) clock: Clock,
     pub(crate) config: StockConfig,
     pub(crate) locked: LockedRows,
+    pub(crate) bundles: BundleHints,
     sweep: Mutex<Sweep>,
     entropy: Entropy,
     backoff: Backoff,
@@ -45,6 +47,7 @@ impl Engine {
         Self {
             // Half of the queue, so that the commands of a released row leave room for other SKUs.
             locked: LockedRows::new((config.max_waiting / 2).max(1)),
+            bundles: BundleHints::default(),
             sweep: Mutex::default(),
             backend,
             ids,

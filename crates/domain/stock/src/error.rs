@@ -29,6 +29,15 @@ pub enum StockError {
         /// The time at which the last reservation expires.
         until: Option<Timestamp>,
     },
+    /// The location cannot be deleted, because it is the default one, or because units are on hand there.
+    #[error("{}", .sku.as_ref().map_or("the default location cannot be deleted".to_owned(), |sku| format!("the location has units of {sku}: transfer or write off all its units first")))]
+    LocationInUse {
+        /// One of the SKUs with units at the location; `None` for the default location.
+        sku: Option<String>,
+    },
+    /// There are [`MAX_LOCATIONS`](crate::MAX_LOCATIONS) locations already.
+    #[error("there can be at most 32 locations: delete an unused one first")]
+    TooManyLocations,
     /// The command was not decided before its deadline, or its queue is full. Nothing has changed.
     #[error("too many changes are waiting, or another client has locked the stock: try again")]
     Busy {
@@ -61,6 +70,29 @@ pub enum Invalid {
     /// The SKU is empty or too long, or contains a NUL.
     #[error("a SKU has 1 to 64 characters")]
     Sku,
+    /// The code of a location is invalid, so that no such location can exist.
+    #[error(
+        "the code of a location has 1 to 32 lowercase letters, digits, `-` and `_`, and begins with a letter or a digit"
+    )]
+    Location,
+    /// The locations of a reservation are too many, or one of them is repeated.
+    #[error("a reservation can list up to 32 locations, each of them once")]
+    Locations,
+    /// The name of a location is empty or too long, or contains a NUL.
+    #[error("the name of a location has 1 to 200 characters")]
+    LocationName,
+    /// A transfer has the same source and destination.
+    #[error("a transfer needs two different locations")]
+    SameLocation,
+    /// The quantity of a transfer is not positive, or too large.
+    #[error("a transfer moves 1 to 1000000000000 units")]
+    Quantity,
+    /// The backorder limit is negative or too large.
+    #[error("a backorder limit is 0 to 1000000000 units")]
+    BackorderLimit,
+    /// A bundle has too many components, or contains itself.
+    #[error("a bundle has at most 16 components, and cannot contain itself")]
+    Components,
     /// The change of an adjustment is 0 or too large.
     #[error("an adjustment must add or remove 1 to 1000000000000 units")]
     Delta,
@@ -76,6 +108,9 @@ pub enum Invalid {
     /// The threshold is negative or too large.
     #[error("a threshold is 0 to 1000000000000 units")]
     Threshold,
+    /// The retention is shorter than [`MIN_RETENTION`](crate::MIN_RETENTION).
+    #[error("the ledger must be kept for at least 45 days")]
+    Retention,
     /// The idempotency key is empty or too long, or contains a NUL.
     #[error("an idempotency key has 1 to 255 characters")]
     Key,

@@ -4,6 +4,7 @@ mod audit;
 pub mod backend;
 pub mod batch_queue;
 mod builder;
+mod bundle_hints;
 pub mod command;
 mod config;
 #[cfg(feature = "conformance")]
@@ -11,10 +12,12 @@ pub mod conformance;
 pub mod decide;
 mod engine;
 mod error;
+mod locations;
 mod locked_rows;
 mod model;
 mod observe;
 mod request;
+mod retention;
 mod stock;
 mod strategy;
 mod sweep;
@@ -24,11 +27,15 @@ pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use decide::{RESERVATION_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
+pub use locations::{Locations, MAX_LOCATION_NAME};
 pub use model::{
-    HeldLine, LedgerEntry, Level, Line, Lines, LinesError, MAX_LINES, MAX_ON_HAND, MAX_QUANTITY,
-    MAX_SKU, Movement, MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
+    Allocation, DEFAULT_LOCATION, HeldLine, LedgerEntry, Level, Line, Lines, LinesError, Location,
+    MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE, MAX_LOCATIONS,
+    MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind, Outcome, Refusal, Reservation,
+    Short, State, StockRow, Units,
 };
-pub use request::{Adjust, Amend, Count, MAX_REASON, MAX_REFERENCE, Reserve, SetLowStock};
+pub use request::{Adjust, Amend, Configure, Count, MAX_REASON, MAX_REFERENCE, Reserve, Transfer};
+pub use retention::{MIN_RETENTION, OpeningBalance, Removed, Retention};
 pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;
 pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};

@@ -131,13 +131,7 @@ mod tests {
     const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
     fn command(sku: &str) -> Command {
-        let (sku, threshold) = (sku.to_owned(), 1);
-        let action = Action::SetLowStock {
-            sku,
-            threshold,
-            if_version: None,
-        };
-        Command { action, key: None }
+        Command::new(Action::Adjust(crate::Adjust::new(sku, 1)), None)
     }
 
     fn locks(count: usize) -> Vec<RowLock> {

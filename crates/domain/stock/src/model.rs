@@ -1,14 +1,22 @@
 //! The data types of the ledger.
 
+mod held_line;
 mod lines;
+mod location;
 mod movement;
 mod outcome;
 mod reservation;
 mod row;
 
+pub(crate) use held_line::StoredLine;
+pub use held_line::{Allocation, HeldLine};
 pub(crate) use lines::is_sku;
-pub use lines::{Line, Lines, LinesError, MAX_LINES, MAX_QUANTITY, MAX_SKU};
+pub use lines::{
+    Line, Lines, LinesError, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_QUANTITY,
+    MAX_SKU,
+};
+pub use location::{DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS};
 pub use movement::{LedgerEntry, Movement, MovementKind};
 pub use outcome::{Outcome, Refusal, Short};
-pub use reservation::{HeldLine, Reservation, State};
-pub use row::{Level, MAX_ON_HAND, StockRow};
+pub use reservation::{Reservation, State};
+pub use row::{Level, MAX_ON_HAND, StockRow, Units};

@@ -6,7 +6,7 @@ use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::config::StockConfig;
 use crate::error::Invalid;
-use crate::model::{Lines, MAX_ON_HAND, is_sku};
+use crate::model::{Lines, Location, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, is_sku};
 
 /// Longest reason of an adjustment, in characters.
 pub const MAX_REASON: usize = 200;
@@ -19,6 +19,9 @@ const MAX_KEY: usize = 255;
 pub struct Reserve {
     /// The quantities. All lines are reserved or none.
     pub lines: Lines,
+    /// The locations from which units may be reserved, in order; empty for all of them by priority. One location that has the whole
+    /// cart is preferred. Backorders need the default location.
+    pub locations: Vec<String>,
     /// Lifetime of the reservation; `None` for [`StockConfig::default_ttl`].
     pub ttl: Option<Duration>,
     /// A name by which the reservation can be found, with 1 to [`MAX_REFERENCE`] characters. It need not be unique.
@@ -45,10 +48,18 @@ pub struct Amend {
 pub struct Count {
     /// The SKU.
     pub sku: String,
-    /// Units in the warehouse, including reserved ones; 0 to [`MAX_ON_HAND`].
+    /// Code of the location. `None` is the default one, and is refused if the SKU has units elsewhere.
+    pub location: Option<String>,
+    /// Units at the location, including reserved ones; 0 to [`MAX_ON_HAND`].
     pub on_hand: i64,
-    /// The required quantity on hand before the count. A SKU without a row has 0.
+    /// The required quantity on hand at the location before the count. A SKU without a row has 0. It must be given while that
+    /// quantity is negative.
     pub expected: Option<i64>,
+    /// Whether to refuse the count if the location has ever had units of the SKU, so that an old file cannot undo sales.
+    pub only_first: bool,
+    /// Whether the count takes over the backorders of another system. At the default location, it may then be negative or below the
+    /// reserved units, as far as the backorder limit allows.
+    pub may_owe: bool,
 }
 
 /// A change of the quantity on hand.
@@ -56,6 +67,8 @@ pub struct Count {
 pub struct Adjust {
     /// The SKU. Its first receipt creates the row.
     pub sku: String,
+    /// Code of the location; `None` for the default one.
+    pub location: Option<String>,
     /// Units to add, or to remove if negative; not 0.
     pub delta: i64,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
@@ -66,13 +79,35 @@ pub struct Adjust {
     pub key: Option<IdempotencyKey>,
 }
 
-/// A new low-stock threshold.
+/// A move of available units from one location to another.
 #[derive(Clone, Debug, Default)]
-pub struct SetLowStock {
+pub struct Transfer {
     /// The SKU.
     pub sku: String,
+    /// Code of the location that loses the units.
+    pub from: String,
+    /// Code of the location that receives them.
+    pub to: String,
+    /// Number of units, 1 to [`MAX_ON_HAND`].
+    pub quantity: i64,
+    /// The reason for people, with 1 to [`MAX_REASON`] characters.
+    pub reason: Option<String>,
+    /// The required version of the row.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// New settings of a SKU. `None` keeps a setting.
+#[derive(Clone, Debug, Default)]
+pub struct Configure {
+    /// The SKU. It need not have received units yet.
+    pub sku: String,
     /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
-    pub threshold: i64,
+    pub low_stock: Option<i64>,
+    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the present shortfall stops new
+    /// backorders, and the existing ones can still be committed.
+    pub backorder_limit: Option<i64>,
     /// The required version of the row.
     pub if_version: Option<i64>,
     /// The caller's idempotency key.
@@ -85,6 +120,7 @@ impl Reserve {
     pub fn new(lines: Lines) -> Self {
         Self {
             lines,
+            locations: Vec::new(),
             ttl: None,
             reference: None,
             key: None,
@@ -95,7 +131,9 @@ impl Reserve {
 impl Count {
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
-        let is_right = (0..=MAX_ON_HAND).contains(&self.on_hand);
+        check_location(self.location.as_deref())?;
+        let lowest = if self.may_owe { -MAX_ON_HAND } else { 0 };
+        let is_right = (lowest..=MAX_ON_HAND).contains(&self.on_hand);
         is_right.then_some(()).ok_or(Invalid::Count)
     }
 }
@@ -113,6 +151,7 @@ impl Adjust {
 
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
+        check_location(self.location.as_deref())?;
         if self.delta == 0 || self.delta.unsigned_abs() > MAX_ON_HAND.unsigned_abs() {
             return Err(Invalid::Delta);
         }
@@ -120,14 +159,30 @@ impl Adjust {
     }
 }
 
-impl SetLowStock {
+impl Transfer {
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
-        if (0..=MAX_ON_HAND).contains(&self.threshold) {
-            Ok(())
-        } else {
-            Err(Invalid::Threshold)
+        check_location(Some(&self.from))?;
+        check_location(Some(&self.to))?;
+        if self.from == self.to {
+            return Err(Invalid::SameLocation);
         }
+        if !(1..=MAX_ON_HAND).contains(&self.quantity) {
+            return Err(Invalid::Quantity);
+        }
+        check_reason(self.reason.as_deref())
+    }
+}
+
+impl Configure {
+    pub(crate) fn check(&self) -> Result<(), Invalid> {
+        check_sku(&self.sku)?;
+        let is_within = |value: Option<i64>, max| value.is_none_or(|it| (0..=max).contains(&it));
+        if !is_within(self.low_stock, MAX_ON_HAND) {
+            return Err(Invalid::Threshold);
+        }
+        let is_right = is_within(self.backorder_limit, MAX_QUANTITY);
+        is_right.then_some(()).ok_or(Invalid::BackorderLimit)
     }
 }
 
@@ -161,7 +216,20 @@ pub(crate) fn check_reference(reference: Option<&str>) -> Result<(), Invalid> {
     is_right.then_some(()).ok_or(Invalid::Reference)
 }
 
-fn check_sku(sku: &str) -> Result<(), Invalid> {
+pub(crate) fn check_locations(codes: &[String]) -> Result<(), Invalid> {
+    if codes.len() > MAX_LOCATIONS || (1..codes.len()).any(|at| codes[..at].contains(&codes[at])) {
+        return Err(Invalid::Locations);
+    }
+    codes.iter().try_for_each(|code| check_location(Some(code)))
+}
+
+pub(crate) fn check_location(code: Option<&str>) -> Result<(), Invalid> {
+    code.is_none_or(Location::is_code)
+        .then_some(())
+        .ok_or(Invalid::Location)
+}
+
+pub(crate) fn check_sku(sku: &str) -> Result<(), Invalid> {
     if is_sku(sku) {
         Ok(())
     } else {
@@ -169,6 +237,6 @@ fn check_sku(sku: &str) -> Result<(), Invalid> {
     }
 }
 
-fn is_text(text: &str, longest: usize) -> bool {
+pub(crate) fn is_text(text: &str, longest: usize) -> bool {
     (1..=longest).contains(&text.chars().count()) && !text.contains('\0')
 }

@@ -6,9 +6,9 @@ use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction};
 
 mod counts;
+mod identity;
 mod lists;
 mod replay;
-mod transfer;
 mod upkeep;
 
 use crate::backend::postgres::PostgresLedger;
@@ -16,11 +16,15 @@ use crate::backend::sqlite::SqliteLedger;
 use crate::backend::{StickyConnection, StockStore, corrupt};
 use crate::command::{Action, Command, End, IMPLICIT_ROUTE};
 use crate::config::StockConfig;
+use crate::decide::decide;
 use crate::engine::{Engine, only};
 use crate::error::StockError;
-use crate::model::{Lines, Outcome, Refusal, Reservation, StockRow};
+use crate::model::{Lines, Outcome, Refusal, Reservation, Short, StockRow};
 use crate::observe;
-use crate::request::{Adjust, Amend, Reserve, SetLowStock, check_key, check_reference, check_ttl};
+use crate::request::{
+    Adjust, Amend, Configure, Reserve, Transfer, check_key, check_locations, check_reference,
+    check_ttl,
+};
 use crate::strategy::batched::{self, Queue};
 use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
@@ -124,8 +128,8 @@ impl Stock {
     /// Reserves units, all lines or none, until the reservation is committed, released or expired.
     ///
     /// # Errors
-    /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`] or [`Refusal::KeyReused`];
-    /// [`StockError::Contended`], [`StockError::Busy`] or [`StockError::Store`].
+    /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`], [`Refusal::UnknownLocations`],
+    /// [`Refusal::TooManyUnits`], [`Refusal::TooManySkus`] or [`Refusal::KeyReused`]; [`StockError::Contended`], [`StockError::Busy`] or [`StockError::Store`].
     pub async fn reserve(
         &self,
         reserve: Reserve,
@@ -134,13 +138,58 @@ impl Stock {
         let ttl = reserve.ttl.unwrap_or(self.config().default_ttl);
         check_ttl(Some(ttl), self.config())?;
         check_reference(reserve.reference.as_deref())?;
+        check_locations(&reserve.locations)?;
         let action = Action::Reserve {
             id: self.engine.ids.next(),
             lines: reserve.lines,
+            locations: reserve.locations,
             ttl,
             reference: reserve.reference,
         };
         reservation(self.decide(action, reserve.key, tx).await?)
+    }
+
+    /// Returns the lines that a reservation from these `locations`, or an amendment of the `held` one, would lack now. It takes no
+    /// locks and changes nothing, so it is only good for a message to the customer.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn shortages(
+        &self,
+        lines: Lines,
+        locations: Vec<String>,
+        held: Option<Reservation>,
+    ) -> Result<Vec<Short>, StockError> {
+        let (ttl, longest) = (self.config().default_ttl, self.config().longest_ttl);
+        let action = match held {
+            Some(seen) => Action::Amend {
+                seen,
+                lines: Some(lines),
+                ttl: None,
+                longest,
+                if_version: None,
+            },
+            None => Action::Reserve {
+                id: Uuid::nil(),
+                lines,
+                locations,
+                ttl,
+                reference: None,
+            },
+        };
+        let mut command = Command::new(action, None);
+        for _ in 0..2 {
+            let batch = self.engine.batch([command.clone()]);
+            let (outcomes, _unused_plan) = decide(self.engine.backend.view(&batch).await?, &batch);
+            match only(outcomes)? {
+                Outcome::Unexpanded(bundles) => {
+                    command.components = self.engine.bundles.learn(bundles);
+                }
+                Outcome::Refused(Refusal::Insufficient { lines }) => return Ok(lines),
+                _ => break,
+            }
+        }
+        Ok(Vec::new())
     }
 
     /// Changes the lines or the lifetime of a held reservation. Only the difference is reserved or released, and a refusal leaves the
@@ -227,46 +276,45 @@ impl Stock {
     /// Changes the quantity on hand: a receipt, a loss or a correction.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`] or [`Refusal::KeyReused`];
-    /// otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`], [`Refusal::UnknownLocations`],
+    /// [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
     pub async fn adjust(
         &self,
-        adjust: Adjust,
+        mut adjust: Adjust,
         tx: Option<&mut dyn Transaction>,
     ) -> Result<StockRow, StockError> {
         adjust.check()?;
-        let action = Action::Adjust {
-            sku: adjust.sku,
-            delta: adjust.delta,
-            reason: adjust.reason,
-            if_version: adjust.if_version,
-        };
-        row(self.decide(action, adjust.key, tx).await?)
+        let key = adjust.key.take();
+        row(self.decide(Action::Adjust(adjust), key, tx).await?)
     }
 
-    /// Sets the low-stock threshold of a SKU.
+    /// Moves available units from one location to another, as two movements.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::UnknownSkus`], [`Refusal::VersionConflict`] or [`Refusal::KeyReused`]; otherwise as for
-    /// [`Stock::reserve`].
-    pub async fn set_low_stock(
+    /// As for [`Stock::adjust`].
+    pub async fn transfer(
         &self,
-        set: SetLowStock,
+        mut transfer: Transfer,
         tx: Option<&mut dyn Transaction>,
     ) -> Result<StockRow, StockError> {
-        set.check()?;
-        let SetLowStock {
-            sku,
-            threshold,
-            if_version,
-            key,
-        } = set;
-        let action = Action::SetLowStock {
-            sku,
-            threshold,
-            if_version,
-        };
-        row(self.decide(action, key, tx).await?)
+        transfer.check()?;
+        let key = transfer.key.take();
+        row(self.decide(Action::Transfer(transfer), key, tx).await?)
+    }
+
+    /// Sets the low-stock threshold and the backorder limit of a SKU. Values that it has already cause no movement.
+    ///
+    /// # Errors
+    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for
+    /// [`Stock::reserve`].
+    pub async fn configure(
+        &self,
+        mut configure: Configure,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<StockRow, StockError> {
+        configure.check()?;
+        let key = configure.key.take();
+        row(self.decide(Action::Configure(configure), key, tx).await?)
     }
 
     /// Reads the stock of a SKU; `None` if it never had any.
@@ -360,24 +408,54 @@ impl Stock {
         Err(self.engine.busy())
     }
 
+    /// Decides an action. Starts again with more rows if it names a bundle whose components were not known.
     async fn decide(
         &self,
         action: Action,
         mut key: Option<IdempotencyKey>,
-        tx: Option<&mut dyn Transaction>,
+        mut tx: Option<&mut dyn Transaction>,
     ) -> Result<Outcome, StockError> {
         check_key(key.as_ref())?;
-        if let Some(tx) = tx {
-            let mut batch = self.engine.batch([Command { action, key }]);
-            // This is the only attempt, so it must look for a known key.
-            batch.is_retry = true;
-            return only(self.engine.backend.decide(Some(tx), batch).await?);
-        }
         // A retry finds an effect without an id by its key.
-        if matches!(action, Action::Adjust { .. } | Action::SetLowStock { .. }) {
+        let has_id = matches!(
+            action,
+            Action::Reserve { .. } | Action::Amend { .. } | Action::Settle { .. }
+        );
+        if tx.is_none() && !has_id {
             key.get_or_insert_with(|| self.new_key());
         }
-        let command = Command { action, key };
+        let hints = &self.engine.bundles;
+        let mut components = hints.components(&action);
+        for _ in 0..self.config().attempts.max(2) {
+            let expects_bundles = !components.is_empty();
+            let command = Command {
+                action: action.clone(),
+                key: key.clone(),
+                components,
+            };
+            match self.decide_once(command, reborrow(&mut tx)).await? {
+                Outcome::Unexpanded(bundles) => components = hints.learn(bundles),
+                Outcome::Reserved(made) if expects_bundles => {
+                    hints.verify(&made.lines);
+                    return Ok(Outcome::Reserved(made));
+                }
+                outcome => return Ok(outcome),
+            }
+        }
+        Err(self.engine.busy())
+    }
+
+    async fn decide_once(
+        &self,
+        command: Command,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<Outcome, StockError> {
+        if tx.is_some() {
+            let mut batch = self.engine.batch([command]);
+            // This is the only attempt, so it must look for a known key.
+            batch.is_retry = true;
+            return only(self.engine.backend.decide(tx, batch).await?);
+        }
         let _wait = calls::begin(CallKind::Queue, "stock decision");
         self.run_strategy(command).await
     }

@@ -3,7 +3,19 @@
 use stanchion_store::{Backend, Sqlite, Store};
 use tempfile::TempDir;
 
-use crate::MIGRATIONS;
+use crate::{MIGRATIONS, locations, retention};
+
+/// The statements that both databases share, each with the index that it has to use on PostgreSQL.
+pub(crate) const SHARED: [(&str, &str); 8] = [
+    (locations::IN_USE, "stock_pkey"),
+    (retention::FIRST_MOVEMENTS, "stock_movements_pkey"),
+    (retention::OLDEST, "stock_movements_pkey"),
+    (retention::DELETE_MOVEMENTS, "stock_movements_pkey"),
+    (retention::BALANCES, "opening_balances_pkey"),
+    (retention::OUTCOMES, "requests_pkey"),
+    (retention::RESERVATIONS, "reservations_pkey"),
+    (retention::DELETE_RESERVATIONS, "reservations_pkey"),
+];
 
 /// Number of rows in each table: enough for the planner to prefer an index.
 pub(crate) const ROWS: usize = 50_000;

@@ -150,6 +150,13 @@ async fn decide_within(
         let mut savepoint = connection.begin().await?;
         let decided = decide_on(&mut savepoint, batch, uncounted).await;
         match (decided, attempts.next()) {
+            // The next attempt needs more rows. It must not have these yet, so that it can lock all of them in order.
+            (Ok((outcomes, _)), _)
+                if matches!(outcomes[..], [Outcome::Stale | Outcome::Unexpanded(_)]) =>
+            {
+                savepoint.rollback().await?;
+                return Ok(outcomes);
+            }
             (Ok((outcomes, _)), _) => {
                 // The lock timeout of the batch would outlast the savepoint.
                 if let Some(timeout) = timeout {
@@ -319,6 +326,15 @@ impl StockStore for PostgresLedger {
         sku: &str,
     ) -> Result<Option<Timestamp>, StoreError> {
         read::held_until(tx.postgres()?, sku).await
+    }
+
+    async fn bundles_of(
+        &self,
+        tx: &mut dyn Transaction,
+        sku: &str,
+    ) -> Result<Vec<String>, StoreError> {
+        let bundles = sqlx::query_scalar(read::BUNDLES_OF).bind(sku);
+        Ok(bundles.fetch_all(tx.postgres()?).await?)
     }
 
     async fn prune_requests(&self) -> Result<u64, StoreError> {

@@ -201,6 +201,17 @@ impl StockStore for SqliteLedger {
             .await
     }
 
+    async fn bundles_of(
+        &self,
+        tx: &mut dyn Transaction,
+        sku: &str,
+    ) -> Result<Vec<String>, StoreError> {
+        let (tx, _) = tx.sqlite()?;
+        let sku = sku.to_owned();
+        tx.run(move |connection: &Connection| read::bundles_of(connection, &sku))
+            .await
+    }
+
     async fn prune_requests(&self) -> Result<u64, StoreError> {
         self.write("stock_prune", |connection, now| {
             let pruned = connection

@@ -1,22 +1,25 @@
-//! The stored form of outcomes.
+//! The stored form of outcomes, and of the columns that contain lists.
 
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 use stanchion_store::StoreError;
 
 use super::corrupt;
-use crate::model::{HeldLine, Outcome, Refusal, Reservation, StockRow};
+use crate::model::{
+    DEFAULT_LOCATION, HeldLine, Outcome, Refusal, Reservation, StockRow, StoredLine,
+};
 
 /// An outcome in the table of keyed requests. Of a new reservation only what an amendment can change is stored, because its own row
 /// has the rest.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Stored {
+pub(crate) enum Stored {
     Reserved {
         id: Uuid,
-        lines: Vec<HeldLine>,
+        lines: Vec<StoredLine>,
         ttl_us: u64,
     },
     Amended(Reservation),
@@ -34,7 +37,7 @@ impl Stored {
                     .expires_at
                     .as_micros()
                     .abs_diff(made.created_at.as_micros()),
-                lines: made.lines,
+                lines: made.lines.iter().map(StoredLine::from).collect(),
             },
             Outcome::Amended(reservation) => Self::Amended(reservation),
             Outcome::Settled(reservation) => Self::Settled(reservation),
@@ -49,7 +52,7 @@ impl Stored {
         serde_json::to_string(&stored).map_err(corrupt)
     }
 
-    pub(super) fn parse(text: &str) -> Result<Self, StoreError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, StoreError> {
         serde_json::from_str(text).map_err(corrupt)
     }
 
@@ -61,6 +64,18 @@ impl Stored {
         }
     }
 
+    /// The id of the reservation that the outcome is about.
+    pub(crate) fn reservation_id(&self) -> Option<Uuid> {
+        match self {
+            Self::Amended(reservation)
+            | Self::Settled(reservation)
+            | Self::Refused(
+                Refusal::Settled { reservation } | Refusal::ReservationChanged { reservation },
+            ) => Some(reservation.id),
+            _ => self.made(),
+        }
+    }
+
     /// The first outcome. `reservations` contains the one that [`Stored::made`] names.
     pub(super) fn outcome(self, reservations: &[Reservation]) -> Result<Outcome, StoreError> {
         Ok(match self {
@@ -68,13 +83,11 @@ impl Stored {
                 let found = reservations.iter().find(|reservation| reservation.id == id);
                 let found = found.ok_or_else(|| corrupt("an outcome without its reservation"))?;
                 let (reference, ttl) = (found.reference.clone(), Duration::from_micros(ttl_us));
-                Outcome::Reserved(Reservation::held(
-                    id,
-                    lines,
-                    reference,
-                    found.created_at,
-                    ttl,
-                ))
+                let lines = lines.into_iter().map(HeldLine::from).collect();
+                Outcome::Reserved(Reservation {
+                    locations: found.locations.clone(),
+                    ..Reservation::held(id, lines, reference, found.created_at, ttl)
+                })
             }
             Self::Amended(reservation) => Outcome::Amended(reservation),
             Self::Settled(reservation) => Outcome::Settled(reservation),
@@ -82,4 +95,46 @@ impl Stored {
             Self::Refused(refusal) => Outcome::Refused(refusal),
         })
     }
+}
+
+/// The column `lines` of a reservation.
+pub(super) fn lines(reservation: &Reservation) -> Result<String, StoreError> {
+    let lines = Vec::from_iter(reservation.lines.iter().map(StoredLine::from));
+    serde_json::to_string(&lines).map_err(corrupt)
+}
+
+/// The column `locations` of a reservation: codes with spaces between them.
+pub(super) fn locations(reservation: &Reservation) -> Option<String> {
+    (!reservation.locations.is_empty()).then(|| reservation.locations.join(" "))
+}
+
+pub(super) fn parse_locations(text: Option<&str>) -> Vec<String> {
+    text.unwrap_or_default()
+        .split_whitespace()
+        .map(str::to_owned)
+        .collect()
+}
+
+/// The column `location` of a movement, which is NULL for the default one.
+pub(super) fn location(code: &str) -> Option<&str> {
+    (code != DEFAULT_LOCATION).then_some(code)
+}
+
+pub(super) fn parse_location(code: Option<String>) -> String {
+    code.unwrap_or_else(|| DEFAULT_LOCATION.to_owned())
+}
+
+/// The column `elsewhere` or `components` of a stock row, which is NULL if it is empty.
+pub(super) fn json<T: Serialize + Default + PartialEq>(value: &T) -> Option<String> {
+    let text = || serde_json::to_string(value).expect("strings and integers can always be written");
+    (*value != T::default()).then(text)
+}
+
+pub(super) fn parse_json<T: DeserializeOwned + Default>(
+    text: Option<&str>,
+) -> Result<T, StoreError> {
+    text.map_or_else(
+        || Ok(T::default()),
+        |text| serde_json::from_str(text).map_err(corrupt),
+    )
 }

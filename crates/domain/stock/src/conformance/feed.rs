@@ -3,7 +3,7 @@ use std::time::Duration;
 use stanchion_store::feed::{Change, Kind, Start, Tail};
 
 use super::{Subject, reserve, reserve_for};
-use crate::{RESERVATION_TOPIC, SetLowStock, TOPIC};
+use crate::{Configure, RESERVATION_TOPIC, TOPIC};
 
 /// The announced changes of a topic.
 async fn changes(tail: &mut Tail, topic: &str) -> Vec<Change> {
@@ -31,13 +31,12 @@ async fn tail(subject: &Subject) -> Tail {
 pub(super) async fn adjustments_and_levels_are_announced_once(subject: Subject) {
     let mut tail = tail(&subject).await;
     subject.receive("A", 10).await;
-    let low = SetLowStock {
+    let low = Configure {
         sku: "A".to_owned(),
-        threshold: 4,
-        if_version: None,
-        key: None,
+        low_stock: Some(4),
+        ..Configure::default()
     };
-    subject.stock.set_low_stock(low, None).await.expect("set");
+    subject.stock.configure(low, None).await.expect("set");
     assert_eq!(announced(&mut tail, "A").await, [(1, Kind::Created)]);
     // Available units: 10, 8 and 5 are enough, 4 and 3 are low, 0 is sold out.
     subject.hold(&[("A", 2)]).await;

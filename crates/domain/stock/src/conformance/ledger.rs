@@ -2,7 +2,7 @@ use futures_util::future::join_all;
 
 use super::{Subject, adjust, refusal};
 use crate::model::{MAX_ON_HAND, Refusal};
-use crate::{Adjust, Count, Counted, Invalid, SetLowStock, StockError};
+use crate::{Adjust, Configure, Count, Counted, Invalid, StockError};
 
 fn adjust_at(version: i64, sku: &str, delta: i64) -> Adjust {
     Adjust {
@@ -20,16 +20,15 @@ pub(super) async fn every_change_bumps_the_version(subject: Subject) {
     let reserved = subject.hold(&[("A", 2)]).await;
     subject.release(reserved.id).await;
     assert_eq!(subject.row("A").await.version, 5);
-    let low = SetLowStock {
+    let low = Configure {
         sku: "A".to_owned(),
-        threshold: 3,
-        if_version: None,
-        key: None,
+        low_stock: Some(3),
+        ..Configure::default()
     };
-    let row = subject.stock.set_low_stock(low.clone(), None).await;
+    let row = subject.stock.configure(low.clone(), None).await;
     let row = row.expect("set");
     assert_eq!((row.version, row.low_stock), (6, 3));
-    let same = subject.other.set_low_stock(low, None).await.expect("set");
+    let same = subject.other.configure(low, None).await.expect("set");
     assert_eq!(same.version, 6);
     let row = subject.adjust(adjust("A", -1)).await;
     assert_eq!((row.version, row.on_hand), (7, 7));
@@ -70,7 +69,13 @@ pub(super) async fn stock_stays_within_its_bounds(subject: Subject) {
     for delta in [-3, -MAX_ON_HAND, MAX_ON_HAND] {
         let refused = refusal(subject.stock.adjust(adjust("A", delta), None).await);
         let current = current.clone();
-        assert_eq!(refused, Refusal::OutOfBounds { current });
+        assert_eq!(
+            refused,
+            Refusal::OutOfBounds {
+                current,
+                location: "default".to_owned()
+            }
+        );
     }
     for delta in [0, i64::MIN, i64::MAX] {
         let invalid = subject.stock.adjust(adjust("A", delta), None).await;
@@ -114,6 +119,7 @@ pub(super) async fn each_count_has_its_own_result(subject: Subject) {
         sku: sku.to_owned(),
         on_hand,
         expected,
+        ..Count::default()
     });
     let before = subject.row("A").await;
     let mut tx = subject.store.begin().await.expect("begun");
@@ -135,7 +141,7 @@ pub(super) async fn each_count_has_its_own_result(subject: Subject) {
         Counted::Changed(subject.row("B").await),
     ];
     assert_eq!(results.expect("counted"), expected);
-    let holds = subject.stock.holds(&after).await.expect("holds");
+    let holds = subject.stock.holds(&after, "default").await.expect("holds");
     assert_eq!(
         (holds.len(), holds[0].reservation_id, holds[0].quantity),
         (1, id, 3)

@@ -21,6 +21,7 @@ pub(super) async fn reserved_units_are_not_available(subject: Subject) {
         sku: "A".to_owned(),
         requested: 3,
         available: 2,
+        component: None,
     };
     assert_eq!(refused, Refusal::Insufficient { lines: vec![line] });
     assert_eq!(subject.counts("A").await, (5, 3));

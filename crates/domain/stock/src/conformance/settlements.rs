@@ -47,6 +47,7 @@ pub(super) async fn a_commit_cannot_exceed_the_reservation(subject: Subject) {
         sku: sku.to_owned(),
         requested,
         available,
+        component: None,
     };
     let lines = vec![short("A", 6, 5), short("B", 1, 0)];
     assert_eq!(refusal(refused), Refusal::MoreThanReserved { lines });

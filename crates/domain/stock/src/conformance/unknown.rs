@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicU32;
 use stanchion_store::StoreError;
 
 use super::{Fault, Faulty, Subject, adjust, config, key, over, reserve, reserve_with};
-use crate::{Adjust, SetLowStock, Stock, StockConfig, StockError};
+use crate::{Adjust, Configure, Stock, StockConfig, StockError};
 
 /// Makes each kind of change once, each behind a new fault. The resulting figures show whether each happened once.
 async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
@@ -18,13 +18,12 @@ async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     };
     assert_eq!(faulty().receive("A", 20).await.on_hand, 20);
     faulty().receive("B", 20).await;
-    let low = SetLowStock {
+    let low = Configure {
         sku: "A".to_owned(),
-        threshold: 1,
-        if_version: None,
-        key: None,
+        low_stock: Some(1),
+        ..Configure::default()
     };
-    let set = faulty().stock.set_low_stock(low, None).await;
+    let set = faulty().stock.configure(low, None).await;
     set.expect("set");
     let one = faulty().hold(&[("A", 2)]).await;
     let request = reserve_with(key("order", 1), &[("A", 3)]);

@@ -1,40 +1,65 @@
 //! New and amended reservations.
+//!
+//! A cart with a camping kit and a tent needs two tents, although each line alone would pass with one. So the lines are expanded into
+//! their parts first, and all parts of a SKU draw on the same units.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use stanchion_kernel::Uuid;
 
-use super::Decider;
+use super::lot::Lot;
+use super::{Decider, Entry};
 use crate::model::{
-    HeldLine, Line, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State, StockRow,
+    HeldLine, Line, Lines, MAX_CART_SKUS, MAX_QUANTITY, MovementKind, Outcome, Refusal,
+    Reservation, Short, State,
 };
+
+/// The content of a new reservation.
+#[derive(Clone, Copy)]
+pub(super) struct Cart<'a> {
+    pub(super) lines: &'a Lines,
+    pub(super) locations: &'a [String],
+    pub(super) reference: Option<&'a str>,
+}
 
 impl Decider {
     pub(super) fn reserve(
         &mut self,
         id: Uuid,
-        lines: &Lines,
+        cart: Cart<'_>,
         ttl: Duration,
-        reference: Option<String>,
-    ) -> Result<Reservation, Refusal> {
-        // An earlier attempt made it. The caller gets its first state, even if it is settled by now.
+    ) -> Result<Outcome, Refusal> {
+        let held = |lines, now| Reservation {
+            locations: cart.locations.to_vec(),
+            ..Reservation::held(id, lines, cart.reference.map(str::to_owned), now, ttl)
+        };
+        // An earlier attempt made it. The caller gets its first state, even if it is settled by now. Only the first allocations of an
+        // amended reservation are not known any more.
         if let Some(made) = self.reservations.get(&id) {
-            let first = |line| HeldLine::new(line, HeldLine::units(&made.lines, &line.sku) > 0);
-            let lines = lines.iter().map(first).collect();
-            return Ok(Reservation::held(
-                id,
-                lines,
-                reference,
-                made.created_at,
-                ttl,
-            ));
+            let mut first = held(made.lines.clone(), made.created_at);
+            first
+                .lines
+                .iter_mut()
+                .for_each(|line| super::settle::set_sold(line, None));
+            let requested = cart.lines.iter().map(|line| (&line.sku, line.quantity));
+            let is_same = requested.eq(made.lines.iter().map(|line| (&line.sku, line.quantity)));
+            return Ok(Outcome::Reserved(if is_same {
+                first
+            } else {
+                made.clone()
+            }));
         }
-        let lines = self.hold(id, &[], lines)?;
-        let made = Reservation::held(id, lines, reference, self.now, ttl);
+        self.check_locations(cart.locations.iter().map(String::as_str))?;
+        let mut lines = self.expand(&[], cart.lines)?;
+        if let Some(unexpanded) = self.unexpanded(cart.lines.skus()) {
+            return Ok(unexpanded);
+        }
+        self.hold(id, &[], &mut lines, cart.locations)?;
+        let made = held(lines, self.now);
         self.reservations.insert(id, made.clone());
         self.plan.made.push(made.clone());
-        Ok(made)
+        Ok(Outcome::Reserved(made))
     }
 
     pub(super) fn amend(
@@ -52,12 +77,19 @@ impl Decider {
         if if_version.is_some_and(|version| version != reservation.version) {
             return Err(Refusal::ReservationChanged { reservation });
         }
-        if let Some(lines) = lines {
-            reservation.lines = match self.hold(seen.id, &reservation.lines, lines) {
+        if let Some(wanted) = lines {
+            let old = &reservation.lines;
+            let mut lines = self.expand(old, wanted)?;
+            let grown = wanted.iter().filter(|line| kept(old, line).is_none());
+            if let Some(unexpanded) = self.unexpanded(grown.map(|line| &*line.sku)) {
+                return Ok(unexpanded);
+            }
+            match self.hold(seen.id, old, &mut lines, &reservation.locations) {
                 // Without locks, the rows may have been read before the other amendment, and the lines after it.
                 Err(_) if reservation.version != seen.version => return Ok(Outcome::Stale),
                 held => held?,
-            };
+            }
+            reservation.lines = lines;
         }
         if let Some(ttl) = ttl {
             let created_at = reservation.created_at;
@@ -71,50 +103,220 @@ impl Decider {
 
     /// Whether a reservation holds units of a SKU whose row the command has not asked for, or that may have had no row then.
     pub(super) fn is_stale(&self, seen: &Reservation) -> bool {
-        let is_new = |line: &HeldLine| line.counted && HeldLine::units(&seen.lines, &line.sku) == 0;
-        let found = self.reservations.get(&seen.id);
-        found.is_some_and(|found| found.state == State::Held && found.lines.iter().any(is_new))
+        let is_new = |part: &HeldLine| part.counted && HeldLine::units(&seen.lines, &part.sku) == 0;
+        self.reservations.get(&seen.id).is_some_and(|found| {
+            found.state == State::Held && found.version != seen.version && found.parts().any(is_new)
+        })
     }
 
-    /// Reserves and releases the difference between the `old` and the `wanted` lines, or refuses and changes nothing.
+    /// Returns the `wanted` lines with their components, but without allocations.
+    ///
+    /// A line that does not grow keeps its record, so that it is never refused. Any other follows the present components and switches as
+    /// a whole.
+    fn expand(&self, old: &[HeldLine], wanted: &Lines) -> Result<Vec<HeldLine>, Refusal> {
+        let mut lines = Vec::with_capacity(wanted.iter().len());
+        for wanted @ Line { sku, quantity } in wanted.iter() {
+            let line = match kept(old, wanted) {
+                Some(old) => {
+                    let scaled = |it: &HeldLine| {
+                        unallocated(&it.sku, it.quantity / old.quantity * quantity, it.counted)
+                    };
+                    bundle(scaled(old), old.components.iter().map(scaled).collect())
+                }
+                None => {
+                    let part = |sku: &str, quantity| {
+                        unallocated(sku, quantity, !self.uncounted.contains(sku))
+                    };
+                    let components = self.row(sku).into_iter().flat_map(|row| &row.components);
+                    let components =
+                        components.map(|it| part(&it.sku, it.quantity.saturating_mul(*quantity)));
+                    bundle(part(sku, *quantity), components.collect())
+                }
+            };
+            if line.components.iter().any(|it| it.quantity > MAX_QUANTITY) {
+                return Err(Refusal::TooManyUnits { sku: line.sku });
+            }
+            lines.push(line);
+        }
+        let parts = || lines.iter().flat_map(HeldLine::parts).map(|part| &part.sku);
+        if parts().count() > MAX_CART_SKUS && BTreeSet::from_iter(parts()).len() > MAX_CART_SKUS {
+            return Err(Refusal::TooManySkus);
+        }
+        Ok(lines)
+    }
+
+    /// Allocates the `new` lines, and reserves and releases the difference to the `old` ones. A refusal changes no stock.
     fn hold(
         &mut self,
         id: Uuid,
         old: &[HeldLine],
-        wanted: &Lines,
-    ) -> Result<Vec<HeldLine>, Refusal> {
-        // A line that does not grow keeps its record, so that it is never refused. Any other follows the present switch as a whole.
-        let line = |line: &Line| {
-            let kept = old
+        new: &mut [HeldLine],
+        listed: &[String],
+    ) -> Result<(), Refusal> {
+        // Each part keeps its own units. Those that it no longer needs are spare, so that a customer who replaces the kit with its tent
+        // keeps that tent.
+        let mut spare: BTreeMap<String, Lot> = BTreeMap::new();
+        for line in old {
+            let mut successor = new.iter_mut().find(|new| new.sku == line.sku);
+            for part in line.parts() {
+                let mut lot = Lot::of(part);
+                let mut heirs = successor.iter_mut().flat_map(|line| line.parts_mut());
+                if let Some(heir) = heirs.find(|heir| heir.counted && heir.sku == part.sku) {
+                    lot.take(heir.quantity).record(heir);
+                }
+                spare.entry(part.sku.clone()).or_default().merge(lot);
+            }
+        }
+        let locations = self.candidates(listed, new);
+        let demand = self.demand(new, &spare, &locations)?;
+        for (sku, lot) in self.allocate(&demand, &locations) {
+            spare.entry(sku.to_owned()).or_default().merge(lot);
+        }
+        for line in new.iter_mut() {
+            for part in line.parts_mut() {
+                if let Some(spare) = spare.get_mut(&part.sku).filter(|_| part.counted) {
+                    let mut lot = Lot::of(part);
+                    lot.merge(spare.take(missing(part)));
+                    lot.record(part);
+                }
+            }
+            let lacking = |it: &HeldLine| {
+                it.backordered
+                    .unsigned_abs()
+                    .div_ceil((it.quantity / line.quantity).unsigned_abs())
+            };
+            line.backordered = line
+                .parts()
                 .iter()
-                .find(|old| old.sku == line.sku && old.quantity >= line.quantity);
-            let counted = kept.map_or(!self.uncounted.contains(&line.sku), |kept| kept.counted);
-            HeldLine::new(line, counted)
+                .map(lacking)
+                .max()
+                .unwrap_or_default()
+                .cast_signed();
+        }
+        self.move_holds(id, old, new);
+        Ok(())
+    }
+
+    /// Returns the locations that a reservation may use, in order. Those that it uses already come first, to avoid another parcel.
+    fn candidates<'a>(&'a self, listed: &'a [String], lines: &[HeldLine]) -> Vec<&'a str> {
+        let mut locations = match listed {
+            [] => self.locations.iter().map(String::as_str).collect(),
+            _ => Vec::from_iter(listed.iter().map(String::as_str)),
         };
-        let new: Vec<HeldLine> = wanted.iter().map(line).collect();
-        let short = new.iter().filter(|line| line.counted).filter_map(|line| {
-            let free = self.row(&line.sku).map_or(0, StockRow::available);
-            let available = free + HeldLine::units(old, &line.sku);
-            (available < line.quantity).then(|| Short {
+        let used = || {
+            lines
+                .iter()
+                .flat_map(HeldLine::parts)
+                .flat_map(|part| &part.allocations)
+        };
+        locations.sort_by_key(|code| !used().any(|it| it.location == *code));
+        locations
+    }
+
+    /// Returns the number of units of each SKU that the lines need beyond their own and the `spare` ones, or names all short lines.
+    ///
+    /// Single products get their units before bundles. A cart with the `available` quantity of each short line would succeed.
+    fn demand<'a>(
+        &self,
+        lines: &'a [HeldLine],
+        spare: &BTreeMap<String, Lot>,
+        locations: &[&str],
+    ) -> Result<BTreeMap<&'a str, i64>, Refusal> {
+        let (mut demand, mut short) = (BTreeMap::<&str, i64>::new(), Vec::new());
+        let spare = |sku: &str| spare.get(sku).map_or(0, Lot::quantity);
+        let of_kind = |is_single| {
+            lines
+                .iter()
+                .filter(move |line| line.components.is_empty() == is_single)
+        };
+        for line in of_kind(true).chain(of_kind(false)) {
+            let parts = || line.parts().iter().filter(|part| missing(part) > 0);
+            let (own, each) = (
+                |part: &HeldLine| part.quantity - missing(part),
+                |part: &HeldLine| part.quantity / line.quantity,
+            );
+            let possible = parts().map(|part| {
+                let sku = &*part.sku;
+                let free =
+                    spare(sku) + self.obtainable(sku, locations) - demand.get(sku).unwrap_or(&0);
+                ((own(part) + free) / each(part), sku)
+            });
+            let scarcest = possible
+                .min()
+                .filter(|(available, _)| *available < line.quantity);
+            let served = scarcest.map_or(line.quantity, |(available, _)| available);
+            for part in parts() {
+                *demand.entry(&part.sku).or_default() += (served * each(part) - own(part)).max(0);
+            }
+            short.extend(scarcest.map(|(available, sku)| Short {
                 sku: line.sku.clone(),
                 requested: line.quantity,
                 available,
-            })
-        });
-        let short: Vec<Short> = short.collect();
+                component: (!line.components.is_empty()).then(|| sku.to_owned()),
+            }));
+        }
         if !short.is_empty() {
+            short.sort_by(|a, b| a.sku.cmp(&b.sku));
             return Err(Refusal::Insufficient { lines: short });
         }
-        let skus: BTreeSet<&str> = old.iter().chain(&new).map(|line| &*line.sku).collect();
-        for sku in skus {
-            let (before, after) = (HeldLine::units(old, sku), HeldLine::units(&new, sku));
-            let kind = match before {
-                _ if before == after => continue,
+        demand.retain(|sku, quantity| {
+            *quantity -= spare(sku);
+            *quantity > 0
+        });
+        Ok(demand)
+    }
+
+    /// Adds a movement for each SKU and location at which the `new` lines hold other units than the `old` ones.
+    fn move_holds(&mut self, id: Uuid, old: &[HeldLine], new: &[HeldLine]) {
+        let mut deltas: BTreeMap<(&str, &str), i64> = BTreeMap::new();
+        for (lines, sign) in [(old, -1), (new, 1)] {
+            for part in lines.iter().flat_map(HeldLine::parts) {
+                for it in &part.allocations {
+                    *deltas.entry((&part.sku, &it.location)).or_default() += sign * it.quantity;
+                }
+            }
+        }
+        for ((sku, location), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
+            let kind = match HeldLine::units(old, sku) {
                 0 => MovementKind::Reserved,
                 _ => MovementKind::Amended,
             };
-            self.change(sku, kind, (0, after - before), Some(id), None);
+            self.change(sku, Entry::of_reservation(id, kind, location, (0, delta)));
         }
-        Ok(new)
+    }
+}
+
+/// Finds the old line that has at least the wanted quantity.
+fn kept<'a>(old: &'a [HeldLine], wanted: &Line) -> Option<&'a HeldLine> {
+    old.iter()
+        .find(|old| old.sku == wanted.sku && old.quantity >= wanted.quantity)
+}
+
+fn unallocated(sku: &str, quantity: i64, counted: bool) -> HeldLine {
+    HeldLine {
+        sku: sku.to_owned(),
+        quantity,
+        counted,
+        backordered: 0,
+        allocations: Vec::new(),
+        components: Vec::new(),
+        committed: None,
+    }
+}
+
+/// Gives a line its components, if it has any.
+fn bundle(mut line: HeldLine, components: Vec<HeldLine>) -> HeldLine {
+    line.components = components;
+    line.counted = line.parts().iter().any(|part| part.counted);
+    line
+}
+
+/// Number of units that a part needs and has not been allocated.
+fn missing(part: &HeldLine) -> i64 {
+    let allocated: i64 = part.allocations.iter().map(|it| it.quantity).sum();
+    if part.counted {
+        part.quantity - allocated
+    } else {
+        0
     }
 }

@@ -1,9 +1,12 @@
 //! The end of reservations.
 
+use std::collections::BTreeMap;
+
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind};
 
-use super::{Decider, RESERVATION_TOPIC, is_repeatable};
+use super::lot::Lot;
+use super::{Decider, Entry, RESERVATION_TOPIC, is_repeatable};
 use crate::command::End;
 use crate::model::{HeldLine, Lines, MovementKind, Refusal, Reservation, Short, State};
 
@@ -32,16 +35,14 @@ impl Decider {
         match end {
             End::Commit(None) => {
                 take_all(&mut reservation.lines);
-                Ok(self.sell(reservation))
+                Ok(self.end(reservation, MovementKind::Committed, State::Committed))
             }
             End::Commit(Some(wanted)) => {
                 take(&mut reservation.lines, wanted)?;
-                Ok(self.sell(reservation))
+                Ok(self.end(reservation, MovementKind::Committed, State::Committed))
             }
-            End::Release => {
-                Ok(self.give_back(reservation, MovementKind::Released, State::Released))
-            }
-            End::Expire => Ok(self.give_back(reservation, MovementKind::Expired, State::Expired)),
+            End::Release => Ok(self.end(reservation, MovementKind::Released, State::Released)),
+            End::Expire => Ok(self.end(reservation, MovementKind::Expired, State::Expired)),
         }
     }
 
@@ -56,34 +57,32 @@ impl Decider {
         if found.state != State::Held || self.now < found.expires_at {
             return Ok(found);
         }
-        let reservation = self.give_back(found, MovementKind::Expired, State::Expired);
+        let reservation = self.end(found, MovementKind::Expired, State::Expired);
         Err(Refusal::Settled { reservation })
     }
 
-    fn sell(&mut self, reservation: Reservation) -> Reservation {
-        for line in reservation.lines.iter().filter(|line| line.counted) {
-            let sold = line.committed.unwrap_or_default();
-            let deltas = (-sold, -line.quantity);
-            let id = Some(reservation.id);
-            self.change(&line.sku, MovementKind::Committed, deltas, id, None);
-        }
-        self.end(reservation, State::Committed)
-    }
-
-    fn give_back(
+    /// Ends a reservation at its recorded locations, with one movement for each SKU and location.
+    fn end(
         &mut self,
-        reservation: Reservation,
+        mut reservation: Reservation,
         kind: MovementKind,
         state: State,
     ) -> Reservation {
-        for line in reservation.lines.iter().filter(|line| line.counted) {
-            let id = Some(reservation.id);
-            self.change(&line.sku, kind, (0, -line.quantity), id, None);
+        let mut moved: BTreeMap<(&str, &str), (i64, i64)> = BTreeMap::new();
+        for part in reservation.parts() {
+            for allocation in &part.allocations {
+                let (on_hand, reserved) =
+                    moved.entry((&part.sku, &allocation.location)).or_default();
+                *on_hand -= allocation.committed.unwrap_or_default();
+                *reserved -= allocation.quantity;
+            }
         }
-        self.end(reservation, state)
-    }
-
-    fn end(&mut self, mut reservation: Reservation, state: State) -> Reservation {
+        for ((sku, location), deltas) in moved {
+            self.change(
+                sku,
+                Entry::of_reservation(reservation.id, kind, location, deltas),
+            );
+        }
         reservation.state = state;
         reservation.settled_at = Some(self.now);
         let reservation = self.update(reservation);
@@ -141,9 +140,22 @@ fn as_before(
     }
 }
 
+/// Records the sold quantity in a line, its components and their allocations. Units in stock are sold before backordered ones.
+pub(super) fn set_sold(line: &mut HeldLine, sold: Option<i64>) {
+    let quantity = line.quantity;
+    line.committed = sold;
+    for part in line.parts_mut() {
+        part.committed = sold.map(|sold| part.quantity / quantity * sold);
+        let lot = part.committed.map(|sold| Lot::of(part).take(sold));
+        for allocation in &mut part.allocations {
+            allocation.committed = lot.as_ref().map(|lot| lot.at(&allocation.location));
+        }
+    }
+}
+
 fn take_all(lines: &mut [HeldLine]) {
     for line in lines {
-        line.committed = Some(line.quantity);
+        set_sold(line, Some(line.quantity));
     }
 }
 
@@ -159,13 +171,14 @@ fn take(lines: &mut [HeldLine], wanted: &Lines) -> Result<(), Refusal> {
             sku: line.sku.clone(),
             requested: line.quantity,
             available: held(&line.sku),
+            component: None,
         })
         .collect();
     if !too_many.is_empty() {
         return Err(Refusal::MoreThanReserved { lines: too_many });
     }
     for line in lines {
-        line.committed = Some(wanted.quantity_of(&line.sku));
+        set_sold(line, Some(wanted.quantity_of(&line.sku)));
     }
     Ok(())
 }

@@ -5,6 +5,12 @@ use utoipa::ToSchema;
 pub const MAX_LINES: usize = 100;
 /// Largest quantity of a line.
 pub const MAX_QUANTITY: i64 = 1_000_000_000;
+/// Largest number of components of a bundle.
+pub const MAX_COMPONENTS: usize = 16;
+/// Largest number of bundles that contain the same SKU. A new name for it changes all of them in one transaction.
+pub const MAX_BUNDLES: i64 = 2_048;
+/// Largest number of different SKUs in a reservation after its bundles are expanded. Each is a row to lock.
+pub const MAX_CART_SKUS: usize = 400;
 /// Longest SKU, in characters.
 pub const MAX_SKU: usize = 64;
 

@@ -10,8 +10,10 @@ pub enum MovementKind {
     Received,
     /// Units were removed: a correction, a loss or a return to the supplier.
     Adjusted,
-    /// The low-stock threshold was set.
-    LowStockSet,
+    /// Units left a location, or arrived at another one. A transfer has one movement of each sign.
+    Transferred,
+    /// No units moved, but the threshold, the backorder limit, a bundle or the name of the SKU changed.
+    Configured,
     /// Units were reserved.
     Reserved,
     /// A line of a reservation was changed or removed.
@@ -31,7 +33,8 @@ impl MovementKind {
         match self {
             Self::Received => "received",
             Self::Adjusted => "adjusted",
-            Self::LowStockSet => "low_stock_set",
+            Self::Transferred => "transferred",
+            Self::Configured => "configured",
             Self::Reserved => "reserved",
             Self::Amended => "amended",
             Self::Committed => "committed",
@@ -50,13 +53,15 @@ pub struct Movement {
     pub version: i64,
     /// The kind of the movement.
     pub kind: MovementKind,
+    /// Code of the location whose units changed.
+    pub location: String,
     /// The change of `on_hand`.
     pub on_hand_delta: i64,
     /// The change of `reserved`.
     pub reserved_delta: i64,
     /// The reservation that caused the movement.
     pub reservation: Option<Uuid>,
-    /// The reason of a receipt or an adjustment, for people.
+    /// The reason for people, unless a reservation caused the movement.
     pub reason: Option<String>,
 }
 
@@ -67,13 +72,15 @@ pub struct LedgerEntry {
     pub version: i64,
     /// The kind of the movement.
     pub kind: MovementKind,
+    /// Code of the location whose units changed.
+    pub location: String,
     /// The change of `on_hand`.
     pub on_hand_delta: i64,
     /// The change of `reserved`.
     pub reserved_delta: i64,
     /// The reservation that caused the movement.
     pub reservation_id: Option<Uuid>,
-    /// The reason of a receipt or an adjustment, for people.
+    /// The reason for people, unless a reservation caused the movement.
     pub reason: Option<String>,
     /// Time of the movement, by the database's clock.
     #[schema(value_type = String, format = DateTime)]

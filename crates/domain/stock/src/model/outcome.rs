@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
-use super::{Reservation, StockRow};
+use super::{MAX_BUNDLES, MAX_CART_SKUS, MAX_QUANTITY, Reservation, StockRow};
 
 /// The result of a command. It is stored with the idempotency key, so that a retry gets the same result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,8 +20,10 @@ pub enum Outcome {
     Unchanged(StockRow),
     /// Nothing changed.
     Refused(Refusal),
-    /// The command was not decided, because its reservation was amended after the caller had read it. This is never stored.
+    /// The command was not decided, because its reservation or its bundles changed after the caller had read them. This is never stored.
     Stale,
+    /// The command was not decided, because it needs the rows of the components of these bundles. This is never stored.
+    Unexpanded(Vec<StockRow>),
     /// This attempt changed nothing, but an earlier one with an unknown commit still may. This is never stored.
     InDoubt,
 }
@@ -33,8 +35,12 @@ pub struct Short {
     pub sku: String,
     /// Number of requested units.
     pub requested: i64,
-    /// Number of available units, including those that the reservation holds already.
+    /// Number of units that the line can get, including backorders and those that it holds already. Units that another line of the cart
+    /// needs are not included.
     pub available: i64,
+    /// The scarcest component, if the line is a bundle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub component: Option<String>,
 }
 
 /// The reason why a command changed nothing. Its figures were read under the locks of the rows.
@@ -48,12 +54,21 @@ pub enum Refusal {
         /// All lines with too few units. A SKU without a stock row has none.
         lines: Vec<Short>,
     },
-    /// These SKUs have no stock row.
-    #[error("unknown SKUs: {}", .skus.join(", "))]
-    UnknownSkus {
-        /// The SKUs.
-        skus: Vec<String>,
+    /// These locations do not exist.
+    #[error("unknown locations: {}", .codes.join(", "))]
+    UnknownLocations {
+        /// Their codes.
+        codes: Vec<String>,
     },
+    /// The bundles of a line contain more than [`MAX_QUANTITY`] units of one component.
+    #[error("the line {sku} needs more than {MAX_QUANTITY} units of a component")]
+    TooManyUnits {
+        /// The SKU of the bundle.
+        sku: String,
+    },
+    /// The lines and their components have more than [`MAX_CART_SKUS`] different SKUs.
+    #[error("the lines and their components have more than {MAX_CART_SKUS} different SKUs")]
+    TooManySkus,
     /// The reservation does not exist.
     #[error("there is no reservation {id}")]
     NoReservation {
@@ -84,17 +99,73 @@ pub enum Refusal {
         /// The current row.
         current: StockRow,
     },
-    /// The quantity on hand is not the one that a count expects.
-    #[error("{} units of {} are on hand", .current.on_hand, .current.sku)]
+    /// The quantity on hand at the location is not the one that a count expects.
+    #[error("the count of {} expects another quantity", .current.sku)]
     CountConflict {
         /// The current row.
         current: StockRow,
     },
-    /// The change would leave fewer units than are reserved, or more than [`MAX_ON_HAND`](crate::MAX_ON_HAND).
-    #[error("the change is out of bounds: {} units are on hand, {} of them reserved", .current.on_hand, .current.reserved)]
+    /// A count names no location, although there are units at other locations than the default one.
+    #[error("{} has stock outside of the default location: name the location of the count", .current.sku)]
+    AmbiguousCount {
+        /// The current row.
+        current: StockRow,
+    },
+    /// A count is only for the first units of a location, which has had some before.
+    #[error("the location has had units of {} before", .current.sku)]
+    AlreadyStocked {
+        /// The current row.
+        current: StockRow,
+    },
+    /// A count without `expected`, or the removal of the SKU, would erase units that were sold on backorder.
+    #[error("{} backordered units of {} are owed: record their delivery as an adjustment first", .current.shortfall(), .current.sku)]
+    Owed {
+        /// The current row.
+        current: StockRow,
+    },
+    /// The change would leave a location with fewer units than are reserved, or the SKU with more than
+    /// [`MAX_ON_HAND`](crate::MAX_ON_HAND).
+    #[error(
+        "the change is out of bounds: {} units are on hand at {location}, {} of them reserved",
+        .current.at(.location).on_hand, .current.at(.location).reserved
+    )]
     OutOfBounds {
         /// The current row.
         current: StockRow,
+        /// Code of the location.
+        location: String,
+    },
+    /// A SKU with units or reservations cannot become a bundle.
+    #[error("{} cannot become a bundle while units of it are on hand, reserved or owed", .current.sku)]
+    HasUnits {
+        /// The current row.
+        current: StockRow,
+    },
+    /// A bundle has no stock of its own.
+    #[error("{sku} is a bundle and has no stock of its own: change that of its components")]
+    IsBundle {
+        /// The SKU of the bundle.
+        sku: String,
+    },
+    /// A component can neither be removed nor become a bundle.
+    #[error("{sku} is a component of {bundles} bundles: remove it from them first")]
+    IsComponent {
+        /// The SKU of the component.
+        sku: String,
+        /// Number of its bundles.
+        bundles: i64,
+    },
+    /// A bundle cannot contain another bundle.
+    #[error("{sku} is a bundle itself: list its components instead")]
+    NestedBundle {
+        /// The SKU of the inner bundle.
+        sku: String,
+    },
+    /// A component is in [`MAX_BUNDLES`] bundles already.
+    #[error("{sku} is a component of {MAX_BUNDLES} bundles already")]
+    TooManyBundles {
+        /// The SKU of the component.
+        sku: String,
     },
     /// The idempotency key belongs to another request.
     #[error("the idempotency key was used with another request")]
@@ -107,7 +178,17 @@ impl Refusal {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Insufficient { .. } => "insufficient",
-            Self::UnknownSkus { .. } => "unknown_skus",
+            Self::UnknownLocations { .. } => "unknown_locations",
+            Self::TooManyUnits { .. } => "too_many_units",
+            Self::TooManySkus => "too_many_skus",
+            Self::AmbiguousCount { .. } => "ambiguous_count",
+            Self::AlreadyStocked { .. } => "already_stocked",
+            Self::Owed { .. } => "owed",
+            Self::HasUnits { .. } => "has_units",
+            Self::IsBundle { .. } => "is_bundle",
+            Self::IsComponent { .. } => "is_component",
+            Self::NestedBundle { .. } => "nested_bundle",
+            Self::TooManyBundles { .. } => "too_many_bundles",
             Self::NoReservation { .. } => "no_reservation",
             Self::Settled { .. } => "settled",
             Self::ReservationChanged { .. } => "reservation_changed",
@@ -126,8 +207,13 @@ fn list(lines: &[Short]) -> String {
             sku,
             requested,
             available,
+            component,
         } = line;
-        format!("{sku}: {requested} requested, {available} available")
+        let cause = component.as_ref().map(|sku| format!(" because of {sku}"));
+        format!(
+            "{sku}: {requested} requested, {available} available{}",
+            cause.unwrap_or_default()
+        )
     });
     each.collect::<Vec<_>>().join("; ")
 }

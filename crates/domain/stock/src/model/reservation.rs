@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::{Line, Lines, LinesError};
+use super::{HeldLine, Line, Lines};
 
 /// The state of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
@@ -52,43 +52,6 @@ impl FromStr for State {
     }
 }
 
-/// A line of a reservation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct HeldLine {
-    /// The SKU.
-    pub sku: String,
-    /// Number of reserved units.
-    pub quantity: i64,
-    /// Whether the line holds units. It does not if the stock of its SKU was not tracked when the line was added or last increased.
-    #[serde(default = "counted")]
-    #[schema(required = true)]
-    pub counted: bool,
-    /// Number of sold units, if the reservation is committed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub committed: Option<i64>,
-}
-
-fn counted() -> bool {
-    true
-}
-
-impl HeldLine {
-    pub(crate) fn new(line: &Line, counted: bool) -> Self {
-        Self {
-            sku: line.sku.clone(),
-            quantity: line.quantity,
-            counted,
-            committed: None,
-        }
-    }
-
-    /// Returns the number of units of a SKU that lines hold.
-    pub(crate) fn units(lines: &[Self], sku: &str) -> i64 {
-        let line = lines.iter().find(|line| line.counted && line.sku == sku);
-        line.map_or(0, |line| line.quantity)
-    }
-}
-
 /// A reservation of units.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Reservation {
@@ -101,6 +64,9 @@ pub struct Reservation {
     /// The caller's name for the reservation, such as the id of a cart or an order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
+    /// The locations from which units may be reserved, in order. Without a list, all locations are tried by priority.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locations: Vec<String>,
     /// The lines, sorted by SKU.
     pub lines: Vec<HeldLine>,
     /// Time of the reservation, by the database's clock.
@@ -129,6 +95,7 @@ impl Reservation {
             state: State::Held,
             version: 1,
             reference,
+            locations: Vec::new(),
             lines,
             created_at: now,
             expires_at: now.saturating_add(ttl),
@@ -136,12 +103,21 @@ impl Reservation {
         }
     }
 
+    /// The lines, with the components in place of each bundle. A SKU can occur more than once.
+    pub fn parts(&self) -> impl Iterator<Item = &HeldLine> {
+        self.lines.iter().flat_map(HeldLine::parts)
+    }
+
     /// Checks the stored lines, before units are moved by them.
-    pub(crate) fn checked(self) -> Result<Self, LinesError> {
+    pub(crate) fn checked(self) -> Result<Self, String> {
         let lines = self.lines.iter().map(|line| Line {
             sku: line.sku.clone(),
             quantity: line.quantity,
         });
-        Lines::new(lines.collect()).map(|_| self)
+        Lines::new(lines.collect()).map_err(|error| error.to_string())?;
+        match self.lines.iter().find(|line| !line.adds_up()) {
+            Some(line) => Err(format!("the quantities of {} do not add up", line.sku)),
+            None => Ok(self),
+        }
     }
 }

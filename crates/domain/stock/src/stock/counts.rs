@@ -11,10 +11,11 @@ use utoipa::ToSchema;
 use super::{Stock, reborrow};
 use crate::backend::corrupt;
 use crate::command::{Action, Command};
+use crate::decide::decide;
 use crate::error::{Invalid, StockError};
 use crate::locked_rows::LOCK_WAIT;
-use crate::model::{HeldLine, Outcome, Refusal, State, StockRow};
-use crate::request::{Count, check_reason};
+use crate::model::{Outcome, Refusal, State, StockRow};
+use crate::request::{Configure, Count, check_reason};
 
 /// Number of counts in a transaction of [`Stock::count`]. Buyers of these SKUs wait for it.
 pub const COUNT_CHUNK: usize = 500;
@@ -32,17 +33,20 @@ pub enum Counted {
     Changed(StockRow),
     /// The row has the counted units already.
     Unchanged(StockRow),
-    /// The row does not have the expected units.
+    /// The location does not have the expected units.
     Conflict(StockRow),
-    /// The row has more reserved units than were counted. [`Stock::holds`] names their reservations.
+    /// The location has more reserved units than were counted. [`Stock::holds`] names their reservations.
     BelowReserved(StockRow),
+    /// The count is refused for another reason: [`Refusal::UnknownLocations`], [`Refusal::AmbiguousCount`], [`Refusal::AlreadyStocked`],
+    /// [`Refusal::Owed`] or [`Refusal::IsBundle`].
+    Refused(Refusal),
     /// Another client has locked the row.
     Locked,
-    /// The SKU or the quantity is invalid.
+    /// The SKU, the location or the quantity is invalid.
     Invalid(Invalid),
 }
 
-/// The units of one SKU in a held reservation.
+/// The units of one SKU at one location in a held reservation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Hold {
     /// The id of the reservation.
@@ -96,7 +100,7 @@ impl Stock {
             let command = |(_, count): &(usize, &Count)| {
                 let (count, reason) = ((*count).clone(), reason.map(str::to_owned));
                 let action = Action::Count { count, reason };
-                Command { action, key: None }
+                Command::new(action, None)
             };
             let mut batch = self
                 .engine
@@ -123,6 +127,50 @@ impl Stock {
             }
         }
         Ok(results)
+    }
+
+    /// Returns the results that [`Stock::count`] would have now, for up to [`COUNT_CHUNK`] counts. It takes no locks and changes nothing.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn preview_counts(&self, counts: &[Count]) -> Result<Vec<Counted>, StockError> {
+        let command = |count: &Count| {
+            Command::new(
+                Action::Count {
+                    count: count.clone(),
+                    reason: None,
+                },
+                None,
+            )
+        };
+        let valid = counts.iter().filter(|count| count.check().is_ok());
+        let batch = self.engine.batch(Vec::from_iter(valid.map(command)));
+        let (outcomes, _unused_plan) = decide(self.engine.backend.view(&batch).await?, &batch);
+        let mut results = outcomes.into_iter().map(counted);
+        let result = |count: &Count| {
+            count
+                .check()
+                .map_or_else(|it| Some(Ok(Counted::Invalid(it))), |()| results.next())
+        };
+        Ok(counts.iter().filter_map(result).collect::<Result<_, _>>()?)
+    }
+
+    /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs, with the statements of one. Returns a result for each of them.
+    ///
+    /// # Errors
+    /// [`StockError::Invalid`] or [`StockError::Store`].
+    pub async fn configure_all(
+        &self,
+        all: Vec<Configure>,
+        tx: &mut dyn Transaction,
+    ) -> Result<Vec<Result<StockRow, StockError>>, StockError> {
+        all.iter().try_for_each(Configure::check)?;
+        let commands = all
+            .into_iter()
+            .map(|it| Command::new(Action::Configure(it), None));
+        let batch = self.engine.batch(Vec::from_iter(commands));
+        let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
+        Ok(outcomes.into_iter().map(super::row).collect())
     }
 
     /// Returns the parts to try after a lock timeout, the last one first; none if the counts have to fail.
@@ -161,29 +209,40 @@ impl Stock {
         Ok(vec![part.split_off(part.len() / 2), part])
     }
 
-    /// Finds up to [`MAX_HOLDS`] reservations that hold the reserved units of a row, newest first, in its last 10,000 movements. It
+    /// Finds up to [`MAX_HOLDS`] reservations that hold the reserved units of a row at a location, newest first, in its last 10,000 movements. It
     /// takes no locks and uses a connection of its own, so call it after the transaction of a count.
     ///
     /// # Errors
     /// [`StockError::Store`].
-    pub async fn holds(&self, row: &StockRow) -> Result<Vec<Hold>, StockError> {
+    pub async fn holds(&self, row: &StockRow, location: &str) -> Result<Vec<Hold>, StockError> {
         let (mut holds, mut cursor) = (Vec::<Hold>::new(), None);
         for _ in 0..HOLD_PAGES {
             let page = self
                 .reservations_of(&row.sku, Some(State::Held), cursor, MAX_HOLDS)
                 .await?;
             for found in page.items {
-                if holds.iter().all(|hold| hold.reservation_id != found.id) {
+                let allocations = found
+                    .parts()
+                    .filter(|part| part.sku == row.sku)
+                    .flat_map(|part| &part.allocations);
+                let quantity = allocations
+                    .filter(|it| it.location == location)
+                    .map(|it| it.quantity)
+                    .sum();
+                if quantity > 0 && holds.iter().all(|hold| hold.reservation_id != found.id) {
                     holds.push(Hold {
                         reservation_id: found.id,
                         reference: found.reference,
-                        quantity: HeldLine::units(&found.lines, &row.sku),
+                        quantity,
                     });
                 }
             }
             cursor = page.next;
             let units: i64 = holds.iter().map(|hold| hold.quantity).sum();
-            if cursor.is_none() || units >= row.reserved || holds.len() >= MAX_HOLDS as usize {
+            if cursor.is_none()
+                || units >= row.at(location).reserved
+                || holds.len() >= MAX_HOLDS as usize
+            {
                 break;
             }
         }
@@ -197,7 +256,8 @@ fn counted(outcome: Outcome) -> Result<Counted, StoreError> {
         Outcome::Changed(row) => Counted::Changed(row),
         Outcome::Unchanged(row) => Counted::Unchanged(row),
         Outcome::Refused(Refusal::CountConflict { current }) => Counted::Conflict(current),
-        Outcome::Refused(Refusal::OutOfBounds { current }) => Counted::BelowReserved(current),
+        Outcome::Refused(Refusal::OutOfBounds { current, .. }) => Counted::BelowReserved(current),
+        Outcome::Refused(refusal) => Counted::Refused(refusal),
         other => return Err(corrupt(format!("an unexpected outcome: {other:?}"))),
     })
 }

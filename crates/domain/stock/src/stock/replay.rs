@@ -6,7 +6,7 @@ use super::Stock;
 use crate::command::{Action, Command, End};
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
-use crate::request::check_key;
+use crate::request::{Configure, check_key};
 
 impl Stock {
     /// Reads the stored outcome of each idempotency key, without locks. A key of another request has [`Refusal::KeyReused`].
@@ -19,14 +19,9 @@ impl Stock {
     ) -> Result<Vec<Option<Outcome>>, StockError> {
         keys.iter().try_for_each(|key| check_key(Some(key)))?;
         // The database reads outcomes for a batch. These commands are never decided.
-        let commands = keys.iter().map(|key| Command {
-            action: Action::SetLowStock {
-                sku: String::new(),
-                threshold: 0,
-                if_version: None,
-            },
-            key: Some(key.clone()),
-        });
+        let commands = keys
+            .iter()
+            .map(|key| Command::new(Action::Configure(Configure::default()), Some(key.clone())));
         let mut batch = self.engine.batch(commands.collect::<Vec<_>>());
         batch.is_retry = true;
         let known = self.engine.backend.outcomes(&batch).await?;
@@ -55,7 +50,7 @@ impl Stock {
             end: End::Expire,
             if_version: None,
         };
-        let batch = self.engine.batch([Command { action, key: None }]);
+        let batch = self.engine.batch([Command::new(action, None)]);
         let mut view = self.engine.backend.view(&batch).await?;
         let found = view
             .reservations

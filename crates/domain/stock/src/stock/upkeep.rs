@@ -156,11 +156,11 @@ fn expiry(due: &Reservation) -> Result<Command, StoreError> {
         end: End::Expire,
         if_version: None,
     };
-    Ok(Command { action, key: None })
+    Ok(Command::new(action, None))
 }
 
 fn skus(due: &[Reservation]) -> Vec<String> {
-    let lines = due.iter().flat_map(|one| &one.lines);
+    let lines = due.iter().flat_map(Reservation::parts);
     lines.map(|line| line.sku.clone()).collect()
 }
 

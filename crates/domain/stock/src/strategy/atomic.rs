@@ -27,6 +27,13 @@ pub(crate) async fn run(
     only(pessimistic::decide(engine, connection, batch, attempts).await?)
 }
 
+/// Whether a command reserves one line that is not known to be a bundle, from any location.
 fn is_single_line(command: &Command) -> bool {
-    matches!(&command.action, Action::Reserve { lines, .. } if lines.single().is_some())
+    let Action::Reserve {
+        lines, locations, ..
+    } = &command.action
+    else {
+        return false;
+    };
+    lines.single().is_some() && locations.is_empty() && command.components.is_empty()
 }

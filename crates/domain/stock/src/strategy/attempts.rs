@@ -56,7 +56,7 @@ impl<'a> Attempts<'a> {
                 (Action::Reserve { .. } | Action::Amend { .. }, Outcome::Refused(_)) => {
                     !command.stores_refusal()
                 }
-                (_, outcome) => matches!(outcome, Outcome::Stale),
+                (_, outcome) => matches!(outcome, Outcome::Stale | Outcome::Unexpanded(_)),
             };
             if is_open && self.unknown.is_some() {
                 *outcome = Outcome::InDoubt;

@@ -29,6 +29,28 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         &[Breach::Reserved, Breach::Bounds, Breach::Held],
     ),
     (
+        r#"UPDATE stock SET elsewhere = '{"rome": {"on_hand": 1, "reserved": 2}}' WHERE sku = 'A'"#,
+        "A",
+        &[
+            Breach::OnHand,
+            Breach::Reserved,
+            Breach::Bounds,
+            Breach::Held,
+            Breach::Location,
+            Breach::BlockedReservation,
+        ],
+    ),
+    (
+        "UPDATE moves SET location = 'rome' WHERE kind = 'committed'",
+        "A",
+        &[Breach::OnHand, Breach::Reserved, Breach::Reservation],
+    ),
+    (
+        "UPDATE stock SET bundle_count = 1 WHERE sku = 'B'",
+        "B",
+        &[Breach::Bundle],
+    ),
+    (
         "UPDATE moves SET version = 9 WHERE sku = 'A' AND version = 1",
         "A",
         &[Breach::Versions],
@@ -49,7 +71,7 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         &[Breach::Reservation],
     ),
     (
-        "UPDATE holds SET lines = replace(CAST(lines AS text), 'true', 'false')CAST WHERE state = 'held'",
+        "UPDATE holds SET lines = replace(CAST(lines AS text), '}', ', \"counted\": false}')CAST WHERE state = 'held'",
         "A",
         &[Breach::Held, Breach::Reservation],
     ),
@@ -97,7 +119,7 @@ async fn each_breach_is_named_on_sqlite() {
             .replace(")CAST", ")");
         let unguarded = format!(
             "PRAGMA ignore_check_constraints = true; DROP TRIGGER stanchion_stock_no_update; \
-             DROP TRIGGER stanchion_stock_no_delete; {own};"
+             DROP TRIGGER stanchion_stock_no_delete; DROP TRIGGER stanchion_stock_bounds_update; {own};"
         );
         connection.execute_batch(&unguarded).unwrap();
         assert_named(&subject.stock.audit(100).await.unwrap(), sku, breaches, sql);
@@ -116,7 +138,7 @@ async fn each_breach_is_named_on_postgres() {
             .replace(" stock ", " stanchion_stock.stock ")
             .replace(")CAST", ")::jsonb");
         let unguarded = format!(
-            "ALTER TABLE stanchion_stock.stock DROP CONSTRAINT stock_check; \
+            "ALTER TABLE stanchion_stock.stock DISABLE TRIGGER stock_bounds; \
              ALTER TABLE stanchion_stock.stock_movements DISABLE TRIGGER append_only; {own};"
         );
         database.psql(&unguarded).await;

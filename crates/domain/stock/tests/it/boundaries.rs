@@ -5,8 +5,8 @@ use std::time::Duration;
 use stanchion_stock::command::{Action, Batch, Command, End};
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{
-    Lines, MAX_ON_HAND, MovementKind, Outcome, Refusal, Reservation, State, StockRow, Timestamp,
-    Uuid,
+    Adjust, Configure, Lines, MAX_ON_HAND, MovementKind, Outcome, Refusal, Reservation, State,
+    StockRow, Timestamp, Uuid,
 };
 
 const TTL: Duration = Duration::from_mins(1);
@@ -19,7 +19,7 @@ fn view() -> View {
         reserved: 0,
         version: 4,
         low_stock: 2,
-        updated_at: Timestamp::default(),
+        ..StockRow::default()
     };
     let before = View {
         rows: vec![row],
@@ -35,7 +35,7 @@ fn view() -> View {
 
 fn run(view: &View, action: Action) -> (Outcome, Plan) {
     let batch = Batch {
-        commands: [Command { action, key: None }].into(),
+        commands: [Command::new(action, None)].into(),
         is_retry: false,
         keep: Duration::ZERO,
         lock_wait: None,
@@ -48,6 +48,7 @@ fn reserve() -> Action {
     Action::Reserve {
         id: Uuid::from_u128(1),
         lines: Lines::one("A", 3).unwrap(),
+        locations: Vec::new(),
         ttl: TTL,
         reference: None,
     }
@@ -64,22 +65,17 @@ fn settle(view: &View, end: End, if_version: Option<i64>) -> (Outcome, Plan) {
 }
 
 fn adjust(delta: i64) -> (Outcome, Plan) {
-    let action = Action::Adjust {
-        sku: "A".to_owned(),
-        delta,
-        reason: None,
-        if_version: None,
-    };
-    run(&view(), action)
+    run(&view(), Action::Adjust(Adjust::new("A", delta)))
 }
 
 fn set_low_stock(threshold: i64, version: i64) -> (Outcome, Plan) {
-    let action = Action::SetLowStock {
+    let configure = Configure {
         sku: "A".to_owned(),
-        threshold,
+        low_stock: Some(threshold),
         if_version: Some(version),
+        ..Configure::default()
     };
-    run(&view(), action)
+    run(&view(), Action::Configure(configure))
 }
 
 #[test]

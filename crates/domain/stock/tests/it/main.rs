@@ -9,6 +9,7 @@ mod boundaries;
 mod conformance;
 mod databases;
 mod expiries;
+mod guards;
 mod lost_messages;
 mod own_transaction;
 mod postgres_locks;

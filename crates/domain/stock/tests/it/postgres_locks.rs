@@ -171,7 +171,7 @@ async fn a_locked_row_fails_only_its_own_count() {
     let counts = Vec::from_iter((0..9).map(|n| Count {
         sku: format!("S-{n}"),
         on_hand: 5,
-        expected: None,
+        ..Count::default()
     }));
     let mut own = PgConnection::connect(database.url()).await.unwrap();
     let mut tx = own.begin().await.unwrap();
@@ -188,11 +188,11 @@ async fn a_locked_row_fails_only_its_own_count() {
 /// Otherwise the units would stay at the old SKU, where no product can sell them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn the_first_units_of_a_sku_wait_for_its_transfer() {
+async fn the_first_units_of_a_sku_wait_for_its_new_name() {
     let (subject, database) = databases::postgres(Strategy::Batched).await;
     let mut tx = subject.store.begin().await.unwrap();
-    let transfer = subject.stock.transfer("OLD", Some("NEW"), &mut tx);
-    transfer.await.unwrap();
+    let rename = subject.stock.rename("OLD", Some("NEW"), &mut tx);
+    rename.await.unwrap();
     let stock = subject.other.clone();
     let delivery = tokio::spawn(async move { receive(&stock, "OLD", 5).await });
     let waits = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
@@ -201,8 +201,8 @@ async fn the_first_units_of_a_sku_wait_for_its_transfer() {
     tx.commit().await.unwrap();
     delivery.await.unwrap();
     let mut tx = subject.store.begin().await.unwrap();
-    let transfer = subject.stock.transfer("OLD", Some("NEW"), &mut tx);
-    transfer.await.unwrap();
+    let rename = subject.stock.rename("OLD", Some("NEW"), &mut tx);
+    rename.await.unwrap();
     tx.commit().await.unwrap();
     let new = subject.stock.row("NEW").await.unwrap().unwrap();
     assert_eq!((new.on_hand, new.version), (5, 1));

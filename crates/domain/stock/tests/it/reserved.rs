@@ -8,7 +8,7 @@ use crate::databases::{self, receive, reserve};
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 10100)
 INSERT INTO stanchion_stock_reservations
-SELECT randomblob(16), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', 0, 4000000000000000 + n, NULL, 1, NULL FROM numbers";
+SELECT randomblob(16), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', 0, 4000000000000000 + n, NULL, 1, NULL, NULL FROM numbers";
 const FILL_POSTGRES: &str = "
 INSERT INTO stanchion_stock.reservations
 SELECT gen_random_uuid(), 'held', '[{\"sku\": \"NEW\", \"quantity\": 1}]', now(), now() + n * interval '1 day', NULL
@@ -24,7 +24,7 @@ async fn the_end_is_known_beside_many_later_reservations(subject: &Subject, fill
             fill().await;
         }
         let mut tx = subject.store.begin().await.unwrap();
-        let refused = subject.stock.transfer("OLD", None, &mut tx).await;
+        let refused = subject.stock.rename("OLD", None, &mut tx).await;
         tx.rollback().await.unwrap();
         let Err(StockError::Reserved { until, .. }) = refused else {
             panic!("{refused:?}");

@@ -1,8 +1,8 @@
 -- `clock_timestamp()` in the condition would prevent the use of the index, because it is volatile.
-SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference
+SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations
 FROM stanchion_stock.reservations
 WHERE state = 'held' AND expires_at <= statement_timestamp() AND (expires_at, id) > ($3, $4)
-    AND NOT EXISTS (SELECT FROM jsonb_array_elements(lines) AS line WHERE line ->> 'sku' = ANY ($2::text[]))
+    AND NOT jsonb_path_query_array(lines, 'strict $.**.sku', silent => true) ?| $2::text[]
 ORDER BY expires_at, id
 LIMIT $1
 FOR UPDATE SKIP LOCKED

@@ -9,8 +9,10 @@ SELECT coalesce(
             ORDER BY expires_at DESC
             LIMIT 10000
         ) AS held
-        WHERE held.lines @> jsonb_build_array(jsonb_build_object('sku', $1::text))
-            AND NOT held.lines @> jsonb_build_array(jsonb_build_object('sku', $1::text, 'counted', false))
+        WHERE EXISTS (
+            SELECT FROM jsonb_array_elements(held.lines) AS line, jsonb_array_elements(coalesce(line -> 'components', jsonb_build_array(line))) AS part
+            WHERE part ->> 'sku' = $1 AND part -> 'counted' IS DISTINCT FROM 'false'
+        )
         ORDER BY held.expires_at DESC
         LIMIT 1
     ),

@@ -2,28 +2,34 @@ use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError, StoredTime};
 
-use crate::backend::stored::Stored;
+use crate::backend::stored::{self, Stored};
 use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
 use crate::command::Batch;
 use crate::decide::{Known, View};
+use crate::locations;
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
 pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
-pub(super) const ROW: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at FROM stanchion_stock.stock WHERE sku = $1";
+pub(super) const ROW: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at,
+    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere::text, components::text FROM stanchion_stock.stock WHERE sku = $1";
 pub(super) static RESERVATIONS: Statement =
     Statement::new("stock_reservations", include_str!("reservations.sql"));
-pub(super) const REFERENCED: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference
+pub(super) const REFERENCED: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations
     FROM stanchion_stock.reservations
     WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2";
-pub(super) const ROWS_AFTER: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at FROM stanchion_stock.stock
+pub(super) const ROWS_AFTER: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at,
+    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere::text, components::text FROM stanchion_stock.stock
     WHERE sku > $1 ORDER BY sku LIMIT $2";
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at FROM stanchion_stock.stock_movements
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location FROM stanchion_stock.stock_movements
     WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
-pub(super) const NEWEST: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference
+pub(super) const NEWEST: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations
     FROM stanchion_stock.reservations
     WHERE id < $1 ORDER BY id DESC LIMIT $2";
+pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock.stock
+    WHERE components IS NOT NULL AND components @> jsonb_build_array(jsonb_build_object('sku', $1::text)) ORDER BY sku";
 pub(super) const HELD: &str = include_str!("held.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
@@ -42,6 +48,15 @@ pub(super) async fn view(
         uncounted.filter(|_| batch.reserves()),
     );
     let mut view = rows(&mut *connection, &batch.skus(), lock, timeout, uncounted).await?;
+    if batch.needs_locations(&view.rows) {
+        let stored = sqlx::query(locations::LIST)
+            .fetch_all(&mut *connection)
+            .await?;
+        let stored = stored
+            .iter()
+            .map(|row| locations::location(&Row::Postgres(row)));
+        view.locations = locations::codes(stored.collect::<Result<_, _>>()?);
+    }
     let wanted = batch.reservations();
     if !wanted.is_empty() {
         let (later, found) = reservations(&mut *connection, wanted, lock).await?;
@@ -187,6 +202,7 @@ pub(super) async fn movements(
         Ok(LedgerEntry {
             version: row.try_get(0)?,
             kind: movement_kind(row.try_get(1)?)?,
+            location: stored::parse_location(row.try_get(7)?),
             on_hand_delta: row.try_get(2)?,
             reserved_delta: row.try_get(3)?,
             reservation_id: row.try_get(4)?,
@@ -279,6 +295,12 @@ fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
         version: row.try_get(4)?,
         low_stock: row.try_get(5)?,
         updated_at: StoredTime::get(row.try_get(6)?),
+        backorder_limit: row.try_get(7)?,
+        accepted_shortfall: row.try_get(8)?,
+        default_stocked: row.try_get(9)?,
+        bundle_count: row.try_get(10)?,
+        elsewhere: stored::parse_json(row.try_get(11)?)?,
+        components: stored::parse_json(row.try_get(12)?)?,
     }))
 }
 
@@ -301,6 +323,7 @@ fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreErr
         state: state.parse().map_err(|()| corrupt(state))?,
         version: row.try_get(7)?,
         reference: row.try_get(8)?,
+        locations: stored::parse_locations(row.try_get(9)?),
         lines,
         created_at: StoredTime::get(row.try_get(4)?),
         expires_at: StoredTime::get(row.try_get(5)?),

@@ -6,7 +6,7 @@ use stanchion_store::{Statement, StoreError};
 
 use super::read::{lock_timeout_ms, with_uncounted};
 use crate::backend::corrupt;
-use crate::backend::stored::Stored;
+use crate::backend::stored::{self, Stored};
 use crate::command::{Action, Batch, Command};
 use crate::model::{HeldLine, Outcome, Reservation};
 
@@ -18,7 +18,7 @@ pub(super) async fn take(
     batch: &Batch,
     uncounted: Option<&str>,
 ) -> Result<Option<Reservation>, StoreError> {
-    let [Command { action, key }] = &*batch.commands else {
+    let [Command { action, key, .. }] = &*batch.commands else {
         return Ok(None);
     };
     let Action::Reserve {
@@ -26,6 +26,7 @@ pub(super) async fn take(
         lines,
         ttl,
         reference,
+        ..
     } = action
     else {
         return Ok(None);
@@ -36,7 +37,7 @@ pub(super) async fn take(
     // The times are set below. The stored outcome contains only their difference.
     let lines = vec![HeldLine::new(line, true)];
     let mut made = Reservation::held(*id, lines, reference.clone(), Timestamp::default(), *ttl);
-    let held = serde_json::to_string(&made.lines).map_err(corrupt)?;
+    let held = stored::lines(&made)?;
     let lock_timeout = lock_timeout_ms(batch);
     let features = [
         ("keyed", key.is_some()),

@@ -1,13 +1,14 @@
+use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
 use super::PRUNE;
 use super::read::{
-    DUE, HELD, HELD_UNTIL, LOCKED, MOVEMENTS, NEWEST, REFERENCED, REQUESTS, RESERVATIONS, ROW,
-    ROWS as STOCK_ROWS, ROWS_AFTER, with_uncounted,
+    BUNDLES_OF, DUE, HELD, HELD_UNTIL, LOCKED, MOVEMENTS, NEWEST, REFERENCED, REQUESTS,
+    RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER, with_uncounted,
 };
 use super::take::TAKE;
 use super::write::WRITE;
-use crate::backend::plans::{ROWS, migrated};
+use crate::backend::plans::{ROWS, SHARED, migrated};
 
 const FILL: &str = "
 INSERT INTO stanchion_stock.stock SELECT 'S-' || n, 100, 1, 2, 0, now() FROM generate_series(1, :rows) AS n;
@@ -17,6 +18,7 @@ SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, CASE WHEN n
     1, 'cart-' || n
 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.stock_movements SELECT 'S-' || n, 1, 'received', 100, 0, NULL, NULL, now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.opening_balances SELECT 'B-' || n, 'default', 1, 0, 1, now() FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.requests
 SELECT 'c', 'r', 'k' || n, decode(repeat('00', 32), 'hex'), '', now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
 ";
@@ -34,7 +36,9 @@ const ALL: [&str; 7] = [
 
 /// The statements, each with the index that it has to use.
 fn statements() -> Vec<(&'static str, &'static str)> {
-    let all = ["rows", "new", "made", "changed", "moved", "kept"];
+    let all = [
+        "rows", "new", "made", "changed", "moved", "kept", "detailed",
+    ];
     let uncounted = "SELECT reference AS sku FROM stanchion_stock.reservations";
     let switched = |sql| &*with_uncounted(sql, Some(uncounted)).0.leak();
     vec![
@@ -54,6 +58,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (STOCK_ROWS.postgres(&[]).sql, "stock_pkey"),
         (LOCKED, "stock_pkey"),
         (ROW, "stock_pkey"),
+        (BUNDLES_OF, "stock_bundles"),
         (ROWS_AFTER, "stock_pkey"),
         (RESERVATIONS.postgres(&[]).sql, "reservations_pkey"),
         (RESERVATIONS.postgres(&["locked"]).sql, "reservations_pkey"),
@@ -82,6 +87,14 @@ async fn every_statement_uses_an_index() {
         .await;
     database.psql("VACUUM ANALYZE").await;
     database.assert_indexed(&statements(), &ALL).await;
+    let shared = SHARED.map(|(sql, index)| (&*for_postgres(sql).leak(), index));
+    // These read an index from a cursor on, up to a limit.
+    database
+        .assert_indexed(
+            &shared,
+            &["stock", "reservations", "stock_movements", "requests"],
+        )
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,17 +4,27 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::feed::append_postgres;
 use stanchion_store::{Rendered, Statement, StoreError};
 
-use crate::backend::stored::Stored;
-use crate::backend::{conflict, corrupt, known_key};
+use crate::backend::stored::{self, Stored};
+use crate::backend::{conflict, known_key};
 use crate::decide::{Known, Plan};
 use crate::model::{Movement, Reservation, StockRow};
 
 pub(super) static WRITE: Statement = Statement::new("stock_write", include_str!("write.sql"));
 
+/// Keeps locations from being deleted until the commit.
+const LOCK_LOCATIONS: &str =
+    "SELECT FROM stanchion_stock.locations WHERE code = ANY ($1::text[]) FOR KEY SHARE";
+
 type Query = sqlx::query::Query<'static, sqlx::Postgres, PgArguments>;
 
 /// Writes a plan in the open transaction of a connection.
 pub(super) async fn write(connection: &mut PgConnection, plan: &Plan) -> Result<(), StoreError> {
+    if !plan.restocked.is_empty() {
+        let lock = sqlx::query(LOCK_LOCATIONS).bind(Vec::from_iter(plan.restocked.iter().cloned()));
+        if lock.fetch_all(&mut *connection).await?.len() != plan.restocked.len() {
+            return Err(conflict());
+        }
+    }
     let columns = Columns::of(plan)?;
     let query = columns.query(WRITE.postgres(&features(plan)))?;
     let done = query.fetch_one(&mut *connection).await?;
@@ -40,6 +50,7 @@ fn features(plan: &Plan) -> Vec<&'static str> {
         ("made", !plan.made.is_empty()),
         ("changed", !plan.updated.is_empty()),
         ("moved", !plan.movements.is_empty()),
+        ("detailed", plan.is_detailed),
         ("kept", !plan.outcomes.is_empty()),
     ];
     let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
@@ -122,6 +133,12 @@ fn row_column(query: Query, rows: &[&(i64, StockRow)], column: &str) -> Result<Q
         "reserved" => query.bind(all(rows, |(_, row)| row.reserved)),
         "version" => query.bind(all(rows, |(_, row)| row.version)),
         "low_stock" => query.bind(all(rows, |(_, row)| row.low_stock)),
+        "backorder_limit" => query.bind(all(rows, |(_, row)| row.backorder_limit)),
+        "accepted_shortfall" => query.bind(all(rows, |(_, row)| row.accepted_shortfall)),
+        "default_stocked" => query.bind(all(rows, |(_, row)| row.default_stocked)),
+        "bundle_count" => query.bind(all(rows, |(_, row)| row.bundle_count)),
+        "elsewhere" => query.bind(all(rows, |(_, row)| stored::json(&row.elsewhere))),
+        "components" => query.bind(all(rows, |(_, row)| stored::json(&row.components))),
         _ => return Err(unbound(column)),
     })
 }
@@ -134,7 +151,13 @@ fn reservation_column(
     Ok(match column {
         "id" => query.bind(all(rows, |r| r.id)),
         "state" => query.bind(all(rows, |r| r.state.as_str())),
-        "lines" => query.bind(lines(rows)?),
+        "lines" => query.bind(
+            rows.iter()
+                .copied()
+                .map(stored::lines)
+                .collect::<Result<Vec<_>, _>>()?,
+        ),
+        "locations" => query.bind(all(rows, |r| stored::locations(r))),
         "created_at" => query.bind(all(rows, |r| r.created_at.to_datetime())),
         "expires_at" => query.bind(all(rows, |r| r.expires_at.to_datetime())),
         "settled_at" => query.bind(all(rows, |r| r.settled_at.map(Timestamp::to_datetime))),
@@ -149,6 +172,9 @@ fn moved(query: Query, movements: &[Movement], column: &str) -> Result<Query, St
         "sku" => query.bind(all(movements, |m| m.sku.clone())),
         "version" => query.bind(all(movements, |m| m.version)),
         "kind" => query.bind(all(movements, |m| m.kind.as_str())),
+        "location" => query.bind(all(movements, |m| {
+            stored::location(&m.location).map(str::to_owned)
+        })),
         "on_hand" => query.bind(all(movements, |m| m.on_hand_delta)),
         "reserved" => query.bind(all(movements, |m| m.reserved_delta)),
         "reservation" => query.bind(all(movements, |m| m.reservation)),
@@ -159,12 +185,6 @@ fn moved(query: Query, movements: &[Movement], column: &str) -> Result<Query, St
 
 fn all<T, C>(rows: &[T], of: impl Fn(&T) -> C) -> Vec<C> {
     rows.iter().map(of).collect()
-}
-
-fn lines(reservations: &[&Reservation]) -> Result<Vec<String>, StoreError> {
-    let text = |reservation: &&Reservation| serde_json::to_string(&reservation.lines);
-    let texts: Result<Vec<String>, _> = reservations.iter().map(text).collect();
-    texts.map_err(corrupt)
 }
 
 fn unbound(parameter: &str) -> StoreError {

@@ -2,38 +2,58 @@
 -- match the plan. If a stock row does not have the expected version, the other parts write nothing. The caller then gets
 -- a conflict instead of a duplicate movement. An expired key may be used again. Held reservations are found by
 -- `settled_at`, because the planner might read the index of all held reservations for a condition on `state`. `ANY` allows only a
--- lookup for each row: with `=`, a plan from the time when the table was small could read all of it.
+-- lookup for each row: with `=`, a plan from the time when the table was small could read all of it. The columns for
+-- locations, backorders and bundles are left out unless the plan is `detailed`, so that a shop without them does not pay for their arrays.
 WITH updated AS (
     SELECT 0 AS rows WHERE false --? !rows
     UPDATE stanchion_stock.stock AS s --? rows
     SET on_hand = c.on_hand, reserved = c.reserved, version = c.version, low_stock = c.low_stock, --? rows
+        backorder_limit = c.backorder_limit, accepted_shortfall = c.accepted_shortfall, default_stocked = c.default_stocked, --? rows detailed
+        bundle_count = c.bundle_count, elsewhere = c.elsewhere::jsonb, components = c.components::jsonb, --? rows detailed
         updated_at = :now --? rows
     FROM unnest( --? rows
         (SELECT :row_sku::text[]), :row_expected::bigint[], :row_on_hand::bigint[], :row_reserved::bigint[], --? rows
+        :row_backorder_limit::bigint[], :row_accepted_shortfall::bigint[], :row_default_stocked::boolean[], --? rows detailed
+        :row_bundle_count::bigint[], :row_elsewhere::text[], :row_components::text[], --? rows detailed
         :row_version::bigint[], :row_low_stock::bigint[] --? rows
-    ) AS c (sku, expected, on_hand, reserved, version, low_stock) --? rows
+    ) AS c ( --? rows
+        sku, expected, on_hand, reserved, --? rows
+        backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components, --? rows detailed
+        version, low_stock) --? rows
     WHERE s.sku = ANY (ARRAY[c.sku]) AND s.version = c.expected --? rows
     RETURNING 1 --? rows
 ), added AS (
     SELECT 0 WHERE false --? !new
-    INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, low_stock, updated_at) --? new
-    SELECT c.sku, c.on_hand, c.reserved, c.version, c.low_stock, :now --? new
+    INSERT INTO stanchion_stock.stock ( --? new
+        sku, on_hand, reserved, version, low_stock, backorder_limit, accepted_shortfall, default_stocked, bundle_count, --? new
+        elsewhere, components, updated_at) --? new
+    SELECT c.sku, c.on_hand, c.reserved, c.version, c.low_stock, c.backorder_limit, c.accepted_shortfall, c.default_stocked, c.bundle_count, --? new
+        c.elsewhere::jsonb, c.components::jsonb, :now --? new
     FROM unnest( --? new
         :new_sku::text[], :new_on_hand::bigint[], :new_reserved::bigint[], --? new
-        :new_version::bigint[], :new_low_stock::bigint[] --? new
-    ) AS c (sku, on_hand, reserved, version, low_stock) --? new
+        :new_version::bigint[], :new_low_stock::bigint[], :new_backorder_limit::bigint[], :new_accepted_shortfall::bigint[], --? new
+        :new_default_stocked::boolean[], :new_bundle_count::bigint[], :new_elsewhere::text[], :new_components::text[] --? new
+    ) AS c ( --? new
+        sku, on_hand, reserved, version, low_stock, backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components) --? new
     ON CONFLICT (sku) DO NOTHING --? new
     RETURNING 1 --? new
 ), expected AS (
     SELECT (SELECT count(*) FROM updated) + (SELECT count(*) FROM added) = :rows AS met
 ), made AS (
     SELECT 0 WHERE false --? !made
-    INSERT INTO stanchion_stock.reservations (id, state, lines, created_at, expires_at, settled_at, version, reference) --? made
-    SELECT c.id, c.state, c.lines::jsonb, c.created_at, c.expires_at, c.settled_at, c.version, c.reference --? made
+    INSERT INTO stanchion_stock.reservations ( --? made
+        locations, --? made detailed
+        id, state, lines, created_at, expires_at, settled_at, version, reference) --? made
+    SELECT --? made
+        c.locations, --? made detailed
+        c.id, c.state, c.lines::jsonb, c.created_at, c.expires_at, c.settled_at, c.version, c.reference --? made
     FROM unnest( --? made
+        :made_locations::text[], --? made detailed
         :made_id::uuid[], :made_state::text[], :made_lines::text[], :made_created_at::timestamptz[], --? made
         :made_expires_at::timestamptz[], :made_settled_at::timestamptz[], :made_version::bigint[], :made_reference::text[] --? made
-    ) AS c (id, state, lines, created_at, expires_at, settled_at, version, reference) --? made
+    ) AS c ( --? made
+        locations, --? made detailed
+        id, state, lines, created_at, expires_at, settled_at, version, reference) --? made
     WHERE (SELECT met FROM expected) --? made
     RETURNING 1 --? made
 ), changed AS (
@@ -49,12 +69,14 @@ WITH updated AS (
 ), moved AS (
     SELECT 0 WHERE false --? !moved
     INSERT INTO stanchion_stock.stock_movements ( --? moved
+        location, --? moved detailed
         sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at) --? moved
-    SELECT c.sku, c.version, c.kind, c.on_hand_delta, c.reserved_delta, c.reservation_id, c.reason, :now --? moved
+    SELECT c.*, :now --? moved
     FROM unnest( --? moved
+        :moved_location::text[], --? moved detailed
         :moved_sku::text[], :moved_version::bigint[], :moved_kind::text[], :moved_on_hand::bigint[], --? moved
         :moved_reserved::bigint[], :moved_reservation::uuid[], :moved_reason::text[] --? moved
-    ) AS c (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason) --? moved
+    ) AS c --? moved
     WHERE (SELECT met FROM expected) --? moved
     RETURNING 1 --? moved
 ), kept AS (

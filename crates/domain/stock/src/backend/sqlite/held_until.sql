@@ -10,7 +10,8 @@ SELECT coalesce(
             LIMIT 10000
         ) AS held
         WHERE EXISTS (
-            SELECT 1 FROM json_each(held.lines) AS line WHERE line.value ->> '$.sku' = ?1 AND line.value ->> '$.counted' IS NOT 0
+            SELECT 1 FROM json_each(held.lines) AS line, json_each(coalesce(line.value -> '$.components', json_array(line.value))) AS part
+            WHERE part.value ->> '$.sku' = ?1 AND part.value ->> '$.counted' IS NOT 0
         )
         ORDER BY held.expires_at_us DESC
         LIMIT 1

@@ -4,30 +4,36 @@ use rusqlite::{Connection, OptionalExtension as _, Row, ToSql, params};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_store::query;
 
-use crate::backend::stored::Stored;
+use crate::backend::stored::{self, Stored};
 use crate::backend::{DueSearch, ReservationScan, corrupt, movement_kind};
 use crate::command::Batch;
 use crate::decide::{Known, View};
+use crate::locations;
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
 
-pub(super) const ROW: &str = "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us FROM stanchion_stock_stock WHERE sku = ?1";
-pub(super) const RESERVATION: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations WHERE id = ?1";
+pub(super) const ROW: &str = "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us,
+    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components FROM stanchion_stock_stock WHERE sku = ?1";
+pub(super) const RESERVATION: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations WHERE id = ?1";
 pub(super) const REQUEST: &str = "SELECT fingerprint, outcome
     FROM stanchion_stock_requests
     WHERE caller = ?1 AND route = ?2 AND key = ?3 AND expires_at_us > ?4";
 pub(super) const ROWS_AFTER: &str =
-    "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us FROM stanchion_stock_stock
+    "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us,
+    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components FROM stanchion_stock_stock
     WHERE sku > ?1 ORDER BY sku LIMIT ?2";
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us FROM stanchion_stock_stock_movements
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location FROM stanchion_stock_stock_movements
     WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
-pub(super) const NEWEST: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+pub(super) const NEWEST: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
     WHERE id < ?1 ORDER BY id DESC LIMIT ?2";
-pub(super) const HELD: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+pub(super) const HELD: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
     WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1)
     ORDER BY expires_at_us DESC, id DESC LIMIT ?2";
-pub(super) const REFERENCED: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference FROM stanchion_stock_reservations
+pub(super) const REFERENCED: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
     WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2";
+pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock_stock INDEXED BY stanchion_stock_bundles
+    WHERE components IS NOT NULL AND EXISTS (SELECT 1 FROM json_each(components) WHERE value ->> '$.sku' = ?1) ORDER BY sku";
 const UNCOUNTED: &str = "SELECT 1 FROM ({uncounted}) WHERE sku = ?1";
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
@@ -49,9 +55,17 @@ pub(super) fn view(
     let known = batch.keys().map(|key| known(connection, now, key));
     let reservations = batch.reservations().into_iter();
     let reservations = reservations.map(|id| reservation(connection, id));
+    let (rows, mut codes) = (rows(connection, &skus)?, Vec::new());
+    if batch.needs_locations(&rows) {
+        let mut statement = connection.prepare_cached(&query::for_sqlite(locations::LIST))?;
+        let stored =
+            statement.query_and_then([], |row| locations::location(&query::Row::Sqlite(row)))?;
+        codes = locations::codes(stored.collect::<Result<_, _>>()?);
+    }
     Ok(View {
         now,
-        rows: rows(connection, &skus)?,
+        rows,
+        locations: codes,
         uncounted,
         reservations: reservations
             .filter_map(Result::transpose)
@@ -69,7 +83,8 @@ pub(super) fn rows(connection: &Connection, skus: &[String]) -> Result<Vec<Stock
 
 pub(super) fn row(connection: &Connection, sku: &str) -> Result<Option<StockRow>, StoreError> {
     let mut statement = connection.prepare_cached(ROW)?;
-    Ok(statement.query_row([sku], stock_row).optional()?)
+    let mut rows = statement.query([sku])?;
+    rows.next()?.map(stock_row).transpose()
 }
 
 pub(super) fn rows_after(
@@ -78,11 +93,21 @@ pub(super) fn rows_after(
     limit: u32,
 ) -> Result<Vec<StockRow>, StoreError> {
     let mut statement = connection.prepare_cached(ROWS_AFTER)?;
-    let rows = statement.query_map((sku, limit), stock_row)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    statement.query_and_then((sku, limit), stock_row)?.collect()
 }
 
-fn stock_row(row: &Row<'_>) -> rusqlite::Result<StockRow> {
+pub(super) fn bundles_of(connection: &Connection, sku: &str) -> Result<Vec<String>, StoreError> {
+    let mut statement = connection.prepare_cached(BUNDLES_OF)?;
+    statement
+        .query_and_then([sku], |row| Ok(row.get(0)?))?
+        .collect()
+}
+
+fn text<'a>(row: &'a Row<'_>, column: usize) -> Result<Option<&'a str>, StoreError> {
+    row.get_ref(column)?.as_str_or_null().map_err(corrupt)
+}
+
+fn stock_row(row: &Row<'_>) -> Result<StockRow, StoreError> {
     Ok(StockRow {
         sku: row.get(0)?,
         on_hand: row.get(1)?,
@@ -90,6 +115,12 @@ fn stock_row(row: &Row<'_>) -> rusqlite::Result<StockRow> {
         version: row.get(3)?,
         low_stock: row.get(4)?,
         updated_at: Timestamp::from_micros(row.get(5)?),
+        backorder_limit: row.get(6)?,
+        accepted_shortfall: row.get(7)?,
+        default_stocked: row.get(8)?,
+        bundle_count: row.get(9)?,
+        elsewhere: stored::parse_json(text(row, 10)?)?,
+        components: stored::parse_json(text(row, 11)?)?,
     })
 }
 
@@ -142,6 +173,7 @@ pub(super) fn movements(
         Ok(LedgerEntry {
             version: row.get(0)?,
             kind: movement_kind(row.get(1)?)?,
+            location: stored::parse_location(row.get(7)?),
             on_hand_delta: row.get(2)?,
             reserved_delta: row.get(3)?,
             reservation_id: row.get::<_, Option<_>>(4)?.map(Uuid::from_bytes),
@@ -219,6 +251,7 @@ fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreE
         state: state.parse().map_err(|()| corrupt(state))?,
         version: row.get(6)?,
         reference: row.get(7)?,
+        locations: stored::parse_locations(text(row, 8)?),
         lines,
         created_at: Timestamp::from_micros(row.get(3)?),
         expires_at: Timestamp::from_micros(row.get(4)?),

@@ -1,17 +1,18 @@
+use stanchion_store::query::for_sqlite;
 use stanchion_testkit::SqliteFile;
 
 use super::read::{
     DUE, HELD, MOVEMENTS, NEWEST, REFERENCED, REQUEST, RESERVATION, ROW, ROWS_AFTER,
 };
-use super::write::{CHANGE, UPDATE};
+use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
-use crate::backend::plans::{ROWS, migrated};
+use crate::backend::plans::{ROWS, SHARED, migrated};
 
 const FILL: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < :rows)
 INSERT INTO stanchion_stock_requests SELECT 'c', 'r', 'k' || n, zeroblob(32), '', n FROM numbers;
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < :rows)
-INSERT INTO stanchion_stock_stock SELECT 'S-' || n, 100, 0, 1, 0, 0 FROM numbers;
+INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, version, low_stock, updated_at_us) SELECT 'S-' || n, 100, 0, 1, 0, 0 FROM numbers;
 ANALYZE;
 ";
 
@@ -32,6 +33,7 @@ async fn every_statement_uses_an_index() {
         MOVEMENTS,
         PRUNE,
         UPDATE,
+        UPDATE_DETAILED,
         CHANGE,
     ] {
         let plan = file.plan(sql);
@@ -40,6 +42,13 @@ async fn every_statement_uses_an_index() {
         assert!(is_served && !plan.contains("SCAN"), "{sql}\n{plan}");
         let sorts = plan.contains("FOR ORDER BY");
         assert!(!sorts, "{sql}\n{plan}");
+    }
+    for (sql, _) in SHARED {
+        let plan = file.plan(&for_sqlite(sql));
+        assert!(
+            !plan.replace("SCAN page", "").contains("SCAN") && !plan.contains("FOR ORDER BY"),
+            "{sql}\n{plan}"
+        );
     }
 }
 

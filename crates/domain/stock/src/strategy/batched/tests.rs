@@ -19,12 +19,7 @@ async fn engine() -> (Arc<Engine>, Arc<Queue>, tempfile::TempDir) {
 
 fn offer(queue: &Queue) -> (Offer<Pending>, oneshot::Receiver<Response>) {
     let (response, answered) = oneshot::channel();
-    let action = Action::SetLowStock {
-        sku: "A".to_owned(),
-        threshold: 1,
-        if_version: None,
-    };
-    let command = Command { action, key: None };
+    let command = Command::new(Action::Adjust(crate::Adjust::new("A", 1)), None);
     let pending = Pending { command, response };
     let offer = queue.lock().offer(pending, 1, Duration::MAX);
     (offer, answered)

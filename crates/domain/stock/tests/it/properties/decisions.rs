@@ -5,7 +5,9 @@ use proptest::prelude::*;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::command::{Action, Batch, Command, End};
 use stanchion_stock::decide::{Known, Plan, View, decide};
-use stanchion_stock::{Count, Line, Lines, Movement, Outcome, Reservation, State, StockRow, TOPIC};
+use stanchion_stock::{
+    Adjust, Configure, Count, Line, Lines, Movement, Outcome, Reservation, State, StockRow, TOPIC,
+};
 use stanchion_store::idempotency::IdempotencyKey;
 
 const SKUS: [&str; 3] = ["A", "B", "C"];
@@ -104,6 +106,7 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
             let action = Action::Reserve {
                 id,
                 lines,
+                locations: Vec::new(),
                 ttl,
                 reference: None,
             };
@@ -136,7 +139,7 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
             let count = Count {
                 sku: SKUS[*sku].to_owned(),
                 on_hand: *on_hand,
-                expected: None,
+                ..Count::default()
             };
             let action = Action::Count {
                 count,
@@ -146,29 +149,19 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
         }
         Step::Adjust(sku, delta, number) => {
             let key = number.map(|number| key(number, &(sku, delta)));
-            let sku = SKUS[*sku].to_owned();
-            let action = Action::Adjust {
-                sku,
-                delta: *delta,
-                reason: None,
-                if_version: None,
-            };
-            (action, key)
+            (Action::Adjust(Adjust::new(SKUS[*sku], *delta)), key)
         }
         Step::LowStock(sku, threshold) => {
-            let (sku, threshold) = (SKUS[*sku].to_owned(), *threshold);
-            (
-                Action::SetLowStock {
-                    sku,
-                    threshold,
-                    if_version: None,
-                },
-                None,
-            )
+            let configure = Configure {
+                sku: SKUS[*sku].to_owned(),
+                low_stock: Some(*threshold),
+                ..Configure::default()
+            };
+            (Action::Configure(configure), None)
         }
         Step::Cut(_) => return None,
     };
-    Some(Command { action, key })
+    Some(Command::new(action, key))
 }
 
 impl World {
@@ -191,6 +184,7 @@ impl World {
                 .filter_map(|id| self.reservations.get(&id))
                 .cloned()
                 .collect(),
+            locations: Vec::new(),
             known: known.cloned().collect(),
         }
     }

@@ -1,0 +1,242 @@
+use futures_util::future::join_all;
+
+use super::{Subject, adjust, amend, is_short, lines, refusal, reserve, reserve_from, transfer};
+use crate::{
+    Adjust, Count, Counted, Invalid, Location, Locations, MAX_LOCATIONS, MovementKind, Refusal,
+    Reservation, StockError,
+};
+
+/// The allocations of all lines, as in `A berlin 2, A paris 1`.
+pub(super) fn allocated(reservation: &Reservation) -> String {
+    let all = reservation.parts().flat_map(|part| {
+        let allocations = part.allocations.iter();
+        allocations.map(|it| format!("{} {} {}", part.sku, it.location, it.quantity))
+    });
+    Vec::from_iter(all).join(", ")
+}
+
+/// Other systems have checked the sum of all locations, and then reserved everything at the first one.
+pub(super) async fn a_cart_prefers_one_location_and_is_split_otherwise(subject: Subject) {
+    subject.open(&["berlin", "paris"]).await;
+    for (sku, location, units) in [("A", "berlin", 3), ("A", "paris", 2), ("B", "paris", 1)] {
+        subject.receive_at(sku, location, units).await;
+    }
+    let parcel = subject.hold(&[("A", 1), ("B", 1)]).await;
+    assert_eq!(allocated(&parcel), "A paris 1, B paris 1");
+    let first = subject.hold(&[("A", 1)]).await;
+    assert_eq!(allocated(&first), "A berlin 1");
+    assert!(is_short(
+        &subject
+            .stock
+            .reserve(reserve_from(&["berlin"], &[("A", 3)]), None)
+            .await
+    ));
+    let split = subject
+        .reserve(reserve_from(&["paris", "berlin"], &[("A", 3)]))
+        .await;
+    assert_eq!(allocated(&split), "A paris 1, A berlin 2");
+    assert_eq!(subject.reservation(split.id).await, Some(split));
+    assert_eq!(subject.levels("A").await, "berlin 3/3, paris 2/2");
+    assert!(is_short(
+        &subject.stock.reserve(reserve(&[("A", 1)]), None).await
+    ));
+}
+
+/// Other systems have taken the sold units from another location than the hold.
+pub(super) async fn a_reservation_ends_at_its_recorded_locations(subject: Subject) {
+    subject.open(&["berlin", "paris"]).await;
+    subject.receive_at("A", "berlin", 2).await;
+    subject.receive_at("A", "paris", 3).await;
+    let (split, other) = (
+        subject.hold(&[("A", 4)]).await,
+        subject.hold(&[("A", 1)]).await,
+    );
+    subject.receive("A", 9).await;
+    subject.open(&["paris", "berlin"]).await;
+    let sold = subject
+        .stock
+        .commit(split.id, Some(lines(&[("A", 3)])), None, None)
+        .await;
+    let sold = sold.expect("committed").lines.remove(0).allocations;
+    assert_eq!([sold[0].committed, sold[1].committed], [Some(2), Some(1)]);
+    assert_eq!(subject.levels("A").await, "default 9/0, paris 2/1");
+    subject.release(other.id).await;
+    assert_eq!(subject.levels("A").await, "default 9/0, paris 2/0");
+}
+
+/// Other systems have moved a hold to another location without a check.
+pub(super) async fn a_changed_cart_keeps_its_allocations_and_its_list(subject: Subject) {
+    subject.open(&["berlin", "paris"]).await;
+    subject.receive("A", 9).await;
+    subject.receive_at("A", "paris", 2).await;
+    let id = subject
+        .reserve(reserve_from(&["berlin", "paris"], &[("A", 1)]))
+        .await
+        .id;
+    subject.receive_at("A", "berlin", 2).await;
+    assert_eq!(
+        allocated(&subject.amend(id, &[("A", 2)]).await),
+        "A paris 2"
+    );
+    assert_eq!(
+        allocated(&subject.amend(id, &[("A", 4)]).await),
+        "A paris 2, A berlin 2"
+    );
+    assert!(is_short(
+        &subject.stock.amend(id, amend(&[("A", 5)]), None).await
+    ));
+    assert_eq!(
+        allocated(&subject.amend(id, &[("A", 3)]).await),
+        "A paris 2, A berlin 1"
+    );
+    assert_eq!(
+        subject.levels("A").await,
+        "default 9/0, berlin 2/1, paris 2/2"
+    );
+}
+
+pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
+    subject.open(&["berlin"]).await;
+    subject.receive("A", 5).await;
+    subject.hold(&[("A", 2)]).await;
+    let send = async |from, to, units| {
+        subject
+            .stock
+            .transfer(transfer("A", from, to, units), None)
+            .await
+    };
+    let before = subject.row("A").await;
+    assert!(matches!(
+        refusal(send("default", "berlin", 4).await),
+        Refusal::OutOfBounds { .. }
+    ));
+    let codes = vec!["rome".to_owned()];
+    assert_eq!(
+        refusal(send("default", "rome", 1).await),
+        Refusal::UnknownLocations { codes }
+    );
+    let same = send("berlin", "berlin", 1).await;
+    assert!(matches!(
+        same,
+        Err(StockError::Invalid(Invalid::SameLocation))
+    ));
+    assert_eq!(subject.row("A").await, before);
+    send("default", "berlin", 3).await.expect("transferred");
+    assert_eq!(subject.levels("A").await, "default 2/2, berlin 3/0");
+    let ledger = subject
+        .stock
+        .movements("A", None, 2)
+        .await
+        .expect("a page")
+        .items;
+    let ledger = Vec::from_iter(
+        ledger
+            .iter()
+            .map(|it| (it.kind, &*it.location, it.on_hand_delta)),
+    );
+    let kind = MovementKind::Transferred;
+    assert_eq!(ledger, [(kind, "berlin", 3), (kind, "default", -3)]);
+}
+
+pub(super) async fn a_count_needs_its_location_once_there_are_several(subject: Subject) {
+    subject.open(&["berlin"]).await;
+    let count = async |location: Option<&str>, on_hand, only_first| {
+        let (sku, location) = ("A".to_owned(), location.map(str::to_owned));
+        subject
+            .count(Count {
+                sku,
+                location,
+                on_hand,
+                only_first,
+                ..Count::default()
+            })
+            .await
+    };
+    assert!(matches!(
+        count(Some("berlin"), 4, true).await,
+        Counted::Changed(_)
+    ));
+    assert!(matches!(
+        count(None, 4, false).await,
+        Counted::Refused(Refusal::AmbiguousCount { .. })
+    ));
+    assert!(matches!(
+        count(Some("rome"), 4, false).await,
+        Counted::Refused(Refusal::UnknownLocations { .. })
+    ));
+    assert!(matches!(
+        count(Some("default"), 1, true).await,
+        Counted::Changed(_)
+    ));
+    // Both locations sell out, and an old file must not fill them again.
+    subject.commit(subject.hold(&[("A", 5)]).await.id).await;
+    for location in ["default", "berlin"] {
+        assert!(matches!(
+            count(Some(location), 4, true).await,
+            Counted::Refused(Refusal::AlreadyStocked { .. })
+        ));
+    }
+    assert!(matches!(count(None, 2, false).await, Counted::Changed(_)));
+    assert_eq!(subject.levels("A").await, "default 2/0");
+}
+
+pub(super) async fn locations_are_bounded_and_deleted_only_without_units(subject: Subject) {
+    let locations = Locations::new(&subject.store);
+    let put = async |n: usize| {
+        let (code, name) = (format!("store-{n}"), "Store".to_owned());
+        locations
+            .put(&Location {
+                code,
+                name,
+                priority: 0,
+            })
+            .await
+    };
+    let results = join_all((0..MAX_LOCATIONS + 2).map(put)).await;
+    let is_full = |result: &&Result<_, _>| matches!(result, Err(StockError::TooManyLocations));
+    assert_eq!(results.iter().filter(is_full).count(), 3, "{results:?}");
+    let all = locations.list().await.expect("a list");
+    assert_eq!((all.len(), &*all[0].code), (MAX_LOCATIONS, "default"));
+    let code = &all[1].code;
+    subject.receive_at("A", code, 1).await;
+    for (code, expected) in [(&**code, Some("A")), ("default", None)] {
+        let refused = locations.delete(code).await;
+        assert!(
+            matches!(refused, Err(StockError::LocationInUse { sku }) if sku.as_deref() == expected)
+        );
+    }
+    subject.commit(subject.hold(&[("A", 1)]).await.id).await;
+    assert!(locations.delete(code).await.expect("deleted"));
+    assert!(!locations.delete(code).await.expect("a result"));
+    let unknown = subject
+        .stock
+        .reserve(reserve_from(&[code], &[("A", 1)]), None)
+        .await;
+    assert!(matches!(refusal(unknown), Refusal::UnknownLocations { .. }));
+}
+
+pub(super) async fn only_one_of_a_delivery_and_the_deletion_of_its_location_succeeds(
+    subject: Subject,
+) {
+    let locations = Locations::new(&subject.store);
+    for round in 0..12 {
+        let code = format!("store-{round}");
+        subject.open(&[&code]).await;
+        let delivery = Adjust {
+            location: Some(code.clone()),
+            ..adjust("A", 1)
+        };
+        let deliver = async {
+            // Each round delivers a little later.
+            for _ in 0..round {
+                locations.list().await.expect("a list");
+            }
+            subject.other.adjust(delivery, None).await
+        };
+        match tokio::join!(deliver, locations.delete(&code)) {
+            (Ok(_), Err(StockError::LocationInUse { .. }))
+            | (Err(StockError::Refused(Refusal::UnknownLocations { .. })), Ok(true)) => {}
+            other => panic!("{other:?}"),
+        }
+    }
+}

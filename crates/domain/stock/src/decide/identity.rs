@@ -1,0 +1,193 @@
+//! Changes of what a SKU stands for: it becomes a bundle, gets another name, or is given up.
+//!
+//! The rules for bundles involve several SKUs. For example, `KIT` must not gain the component `TENT` while `TENT` itself becomes a
+//! bundle. Both commands write the row of `TENT`, because a component counts its bundles, so one of them sees the other.
+
+use super::levels::set_backorder_limit;
+use super::{Decider, Entry};
+use crate::model::{Line, MAX_BUNDLES, Outcome, Refusal, StockRow, Units};
+
+impl Decider {
+    pub(super) fn set_components(
+        &mut self,
+        sku: &str,
+        components: &[Line],
+    ) -> Result<Outcome, Refusal> {
+        let current = self.row_or_new(sku);
+        if current.components == components {
+            return Ok(Outcome::Changed(current));
+        }
+        if let Some(unexpanded) = self.unexpanded([sku]) {
+            return Ok(unexpanded);
+        }
+        check_no_component(&current)?;
+        if current.locations().next().is_some() {
+            return Err(Refusal::HasUnits { current });
+        }
+        for component in components {
+            let (sku, row) = (component.sku.clone(), self.row_or_new(&component.sku));
+            if !row.components.is_empty() {
+                return Err(Refusal::NestedBundle { sku });
+            }
+            if row.bundle_count >= MAX_BUNDLES && !contains(&current.components, &sku) {
+                return Err(Refusal::TooManyBundles { sku });
+            }
+        }
+        self.count_bundle(sku, &current.components, components);
+        let reason = match components {
+            [] => "the SKU is no longer a bundle",
+            _ => "the components were set",
+        };
+        self.announce(sku);
+        let row = self.change(sku, Entry::setting(reason));
+        *row = blank(row);
+        row.components = components.to_vec();
+        Ok(Outcome::Changed(row.clone()))
+    }
+
+    /// Moves everything from one SKU to another, or writes it off. `bundles` must be all bundles that contain `from`.
+    pub(super) fn rename(
+        &mut self,
+        from: &str,
+        to: Option<&str>,
+        bundles: &[String],
+    ) -> Result<Outcome, Refusal> {
+        let (moved, left) = (self.row_or_new(from), to.map(|to| self.row_or_new(to)));
+        if let Some(current) = [&moved]
+            .into_iter()
+            .chain(&left)
+            .find(|row| row.reserved > 0)
+        {
+            return Err(Refusal::HasUnits {
+                current: current.clone(),
+            });
+        }
+        if let Some(bundle) = left.as_ref().filter(|left| !left.components.is_empty()) {
+            return Err(Refusal::IsBundle {
+                sku: bundle.sku.clone(),
+            });
+        }
+        // The row that loses its content.
+        let ended = left.as_ref().unwrap_or(&moved);
+        check_no_component(ended)?;
+        if ended.shortfall() > 0 {
+            return Err(Refusal::Owed {
+                current: ended.clone(),
+            });
+        }
+        if let Some(unexpanded) = self.unexpanded([&*ended.sku]) {
+            return Ok(unexpanded);
+        }
+        let is_bundle = |sku: &&String| {
+            self.row(sku)
+                .is_some_and(|row| contains(&row.components, from))
+        };
+        let bundles = Vec::from_iter(bundles.iter().filter(is_bundle));
+        if i64::try_from(bundles.len()) != Ok(moved.bundle_count) {
+            return Ok(Outcome::Stale);
+        }
+        self.count_bundle(&ended.sku, &ended.components, &[]);
+        if let Some(left) = left.as_ref().filter(|left| !is_blank(left)) {
+            self.write_off(left, "left by an earlier product");
+        }
+        if moved.version == 0 {
+            return Ok(Outcome::Unchanged(moved));
+        }
+        let Some(to) = to else {
+            return Ok(Outcome::Changed(
+                self.write_off(&moved, "the product was deleted"),
+            ));
+        };
+        let emptied = self.write_off(&moved, &format!("the SKU is now {to}"));
+        self.inherit(to, &moved);
+        for bundle in bundles {
+            let row = self.change(
+                bundle,
+                Entry::setting(&format!("the component {from} is now {to}")),
+            );
+            let renamed = row.components.iter_mut().filter(|it| it.sku == from);
+            renamed.for_each(|it| to.clone_into(&mut it.sku));
+            row.components.sort_by(|a, b| a.sku.cmp(&b.sku));
+            self.announce(bundle);
+        }
+        Ok(Outcome::Changed(emptied))
+    }
+
+    /// Tells the components that a bundle gains or loses.
+    fn count_bundle(&mut self, bundle: &str, old: &[Line], new: &[Line]) {
+        for (lines, others, delta, verb) in
+            [(old, new, -1, "removed from"), (new, old, 1, "added to")]
+        {
+            for line in lines.iter().filter(|line| !contains(others, &line.sku)) {
+                let reason = format!("{verb} the bundle {bundle}");
+                self.change(&line.sku, Entry::setting(&reason)).bundle_count += delta;
+            }
+        }
+    }
+
+    /// Removes the units and the settings of a row, and returns it afterwards.
+    fn write_off(&mut self, old: &StockRow, reason: &str) -> StockRow {
+        let row = self.move_units(&old.sku, old, -1, reason);
+        *row = blank(row);
+        row.clone()
+    }
+
+    /// Gives an empty row the units and the settings of another one.
+    fn inherit(&mut self, sku: &str, old: &StockRow) {
+        let row = self.move_units(sku, old, 1, &format!("the SKU was {}", old.sku));
+        *row = StockRow {
+            sku: sku.to_owned(),
+            version: row.version,
+            updated_at: row.updated_at,
+            ..old.clone()
+        };
+        set_backorder_limit(row, old.backorder_limit);
+    }
+
+    /// Adds or subtracts the units that `source` has at each location. If it has none, a movement still shows the change in the ledger.
+    fn move_units(
+        &mut self,
+        sku: &str,
+        source: &StockRow,
+        sign: i64,
+        reason: &str,
+    ) -> &mut StockRow {
+        let entry = |(location, units): (_, Units)| {
+            Entry::adjustment(location, sign * units.on_hand, Some(reason))
+        };
+        let mut entries = Vec::from_iter(source.locations().map(entry));
+        let last = entries.pop().unwrap_or(Entry::setting(reason));
+        for entry in entries {
+            self.change(sku, entry);
+        }
+        self.announce(sku);
+        self.change(sku, last)
+    }
+}
+
+fn blank(row: &StockRow) -> StockRow {
+    StockRow {
+        sku: row.sku.clone(),
+        version: row.version,
+        updated_at: row.updated_at,
+        ..StockRow::default()
+    }
+}
+
+fn is_blank(row: &StockRow) -> bool {
+    *row == blank(row)
+}
+
+fn contains(components: &[Line], sku: &str) -> bool {
+    components.iter().any(|component| component.sku == sku)
+}
+
+fn check_no_component(row: &StockRow) -> Result<(), Refusal> {
+    match row.bundle_count {
+        0 => Ok(()),
+        bundles => Err(Refusal::IsComponent {
+            sku: row.sku.clone(),
+            bundles,
+        }),
+    }
+}

@@ -1,0 +1,134 @@
+//! The list of locations.
+//!
+//! Deleting a location races with a delivery to it: each could find the other's change missing. So a write that adds units locks the row
+//! of their location against deletion, and the deletion looks for units after it has that row.
+
+use stanchion_store::query::{Query, Row};
+use stanchion_store::{Store, StoreError, Tx};
+
+use crate::error::{Invalid, StockError};
+use crate::model::{DEFAULT_LOCATION, Location, MAX_LOCATIONS};
+use crate::request::{check_location, is_text};
+
+/// Longest name of a location, in characters.
+pub const MAX_LOCATION_NAME: usize = 200;
+
+pub(crate) const LIST: &str = "SELECT code, name, priority FROM stanchion_stock.locations";
+const LOCK: &str = "SELECT 1
+    FROM pg_advisory_xact_lock(hashtextextended('stanchion locations', 0)) --? postgres";
+const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority) VALUES ($1, $2, $3)
+    ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority";
+const DELETE: &str = "DELETE FROM stanchion_stock.locations WHERE code = $1 RETURNING code";
+pub(crate) const IN_USE: &str = include_str!("locations/in_use.sql");
+/// Number of stock rows that one statement searches for units.
+const PAGE: i64 = 20_000;
+
+/// The locations in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Locations(Store);
+
+impl Locations {
+    /// Opens the locations of a store.
+    #[must_use]
+    pub fn new(store: &Store) -> Self {
+        Self(store.clone())
+    }
+
+    /// Lists all locations by priority, including the default one.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn list(&self) -> Result<Vec<Location>, StockError> {
+        let stored = Query::new("stock_locations", LIST).read(&self.0, location);
+        Ok(Location::complete(stored.await?))
+    }
+
+    /// Creates a location, or replaces the name and the priority of the one with its code. Returns whether it is new.
+    ///
+    /// # Errors
+    /// [`StockError::Invalid`], [`StockError::TooManyLocations`] or [`StockError::Store`].
+    pub async fn put(&self, new: &Location) -> Result<bool, StockError> {
+        check_location(Some(&new.code))?;
+        if !is_text(&new.name, MAX_LOCATION_NAME) {
+            return Err(Invalid::LocationName.into());
+        }
+        let mut tx = self.0.begin().await?;
+        Query::new("stock_lock_locations", LOCK)
+            .run_in(&mut tx, |_| Ok(()))
+            .await?;
+        let stored = Query::new("stock_locations", LIST).run_in(&mut tx, location);
+        let all = Location::complete(stored.await?);
+        let is_new = all.iter().all(|known| known.code != new.code);
+        if is_new && all.len() >= MAX_LOCATIONS {
+            return Err(StockError::TooManyLocations);
+        }
+        let put = Query::new("stock_put_location", PUT)
+            .bind(new.code.clone())
+            .bind(new.name.clone())
+            .bind(new.priority);
+        put.run_in(&mut tx, |_| Ok(())).await?;
+        tx.commit().await?;
+        Ok(is_new)
+    }
+
+    /// Deletes a location without units. Returns whether it existed. Its movements remain.
+    ///
+    /// It reads the stock of all SKUs, because an index of their locations would slow every sale.
+    ///
+    /// # Errors
+    /// [`StockError::LocationInUse`] or [`StockError::Store`].
+    pub async fn delete(&self, code: &str) -> Result<bool, StockError> {
+        if code == DEFAULT_LOCATION {
+            return Err(StockError::LocationInUse { sku: None });
+        }
+        if !Location::is_code(code) {
+            return Ok(false);
+        }
+        // The first search takes no lock, so that a mistaken request does not hold up the deliveries to a busy location.
+        self.check_unused(code, None).await?;
+        let mut tx = self.0.begin().await?;
+        let delete = Query::new("stock_delete_location", DELETE).bind(code.to_owned());
+        if delete.run_in(&mut tx, |_| Ok(())).await?.is_empty() {
+            return Ok(false);
+        }
+        self.check_unused(code, Some(&mut tx)).await?;
+        tx.commit().await?;
+        Ok(true)
+    }
+
+    async fn check_unused(&self, code: &str, mut tx: Option<&mut Tx>) -> Result<(), StockError> {
+        let mut after = String::new();
+        loop {
+            let search = Query::new("stock_location_in_use", IN_USE)
+                .bind(code.to_owned())
+                .bind(after)
+                .bind(PAGE);
+            let convert = |row: &Row<'_>| Ok((row.get("last")?, row.get("found")?));
+            let mut page = match &mut tx {
+                Some(tx) => search.run_in(tx, convert).await?,
+                None => search.read(&self.0, convert).await?,
+            };
+            match page.pop().unwrap_or_default() {
+                (_, sku @ Some(_)) => return Err(StockError::LocationInUse { sku }),
+                (Some(last), None) => after = last,
+                (None, None) => return Ok(()),
+            }
+        }
+    }
+}
+
+pub(crate) fn location(row: &Row<'_>) -> Result<Location, StoreError> {
+    Ok(Location {
+        code: row.get("code")?,
+        name: row.lossy_text("name")?,
+        priority: row.get("priority")?,
+    })
+}
+
+/// The codes of the stored locations and the default one, by priority.
+pub(crate) fn codes(stored: Vec<Location>) -> Vec<String> {
+    Location::complete(stored)
+        .into_iter()
+        .map(|it| it.code)
+        .collect()
+}

@@ -1,0 +1,46 @@
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// Code of the location that always exists. Requests without a location mean this one, and backorders are promised here.
+pub const DEFAULT_LOCATION: &str = "default";
+/// Largest number of locations, including the default one.
+pub const MAX_LOCATIONS: usize = 32;
+/// Longest code of a location, in characters.
+pub const MAX_LOCATION_CODE: usize = 32;
+
+/// A place that keeps stock, such as a warehouse or a store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Location {
+    /// Code: 1 to 32 lowercase letters, digits, `-` and `_`, beginning with a letter or a digit.
+    #[schema(example = "berlin")]
+    pub code: String,
+    /// Name for people: 1 to 200 characters.
+    #[schema(example = "Berlin warehouse")]
+    pub name: String,
+    /// Reservations try locations with a lower number first. Among equal ones, `default` is the first, and the others follow by code.
+    pub priority: i32,
+}
+
+impl Location {
+    /// Whether a text is a valid code.
+    #[must_use]
+    pub fn is_code(text: &str) -> bool {
+        let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+        text.len() <= MAX_LOCATION_CODE
+            && text.starts_with(is_plain)
+            && text.chars().all(|c| is_plain(c) || c == '-' || c == '_')
+    }
+
+    /// Sorts the stored locations by priority, and adds the default one, which is only stored once it has been changed.
+    pub(crate) fn complete(mut stored: Vec<Self>) -> Vec<Self> {
+        if stored.iter().all(|it| it.code != DEFAULT_LOCATION) {
+            stored.push(Self {
+                code: DEFAULT_LOCATION.to_owned(),
+                name: "Default".to_owned(),
+                priority: 0,
+            });
+        }
+        stored.sort_by_cached_key(|it| (it.priority, it.code != DEFAULT_LOCATION, it.code.clone()));
+        stored
+    }
+}

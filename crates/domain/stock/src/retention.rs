@@ -1,0 +1,258 @@
+//! Removal of old movements and reservations.
+//!
+//! The audit adds up all movements of a SKU, so none can simply be deleted. Like an accountant who closes a year, we carry their sum forward
+//! as an *opening balance*. If versions 1 to 900 of a tent are old, the balance says that it had 12 units in Berlin after version 900, and
+//! the ledger continues with 901. The database lets a movement be deleted only once a balance covers it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::Serialize;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::query::{Query, Row};
+use stanchion_store::{Store, StoreError};
+use utoipa::ToSchema;
+
+use crate::backend::stored::Stored;
+use crate::error::{Invalid, StockError};
+
+/// Shortest retention. It is longer than the longest reservation and the longest life of its idempotency key together.
+pub const MIN_RETENTION: Duration = Duration::from_hours(45 * 24);
+/// Largest number of rows that one statement reads or deletes. On SQLite, sales wait for each deletion.
+const PAGE: i64 = 1_000;
+/// Largest number of ids that are collected from idempotency keys. Later ones all count as named, which rarely matters, because keys
+/// expire long before their reservations are old.
+const MAX_NAMED: usize = 100_000;
+
+const LOCK: &str = "SELECT 1
+    FROM pg_advisory_xact_lock(hashtextextended('stanchion retention', 0)) --? postgres";
+const CUTOFF: &str = "SELECT now() - $1 AS cutoff_at";
+pub(crate) const FIRST_MOVEMENTS: &str = include_str!("retention/first_movements.sql");
+pub(crate) const OLDEST: &str =
+    "SELECT version, coalesce(location, 'default') AS location, on_hand_delta, reserved_delta,
+    at AS moved_at --? postgres
+    at_us AS moved_at --? !postgres
+    FROM stanchion_stock.stock_movements WHERE sku = $1 ORDER BY version LIMIT $2";
+const CARRY_FORWARD: &str = include_str!("retention/carry_forward.sql");
+pub(crate) const DELETE_MOVEMENTS: &str =
+    "DELETE FROM stanchion_stock.stock_movements WHERE sku = $1 AND version <= $2";
+pub(crate) const BALANCES: &str =
+    "SELECT location, on_hand, reserved, version, moved_at FROM stanchion_stock.opening_balances
+    WHERE sku = $1 ORDER BY location";
+pub(crate) const OUTCOMES: &str = "SELECT caller, route, key, outcome FROM stanchion_stock.requests
+    WHERE (caller, route, key) > ($1, $2, $3) ORDER BY caller, route, key LIMIT $4";
+pub(crate) const RESERVATIONS: &str = "SELECT id, created_at, settled_at FROM stanchion_stock.reservations WHERE id > $1 ORDER BY id LIMIT $2";
+pub(crate) const DELETE_RESERVATIONS: &str = "DELETE FROM stanchion_stock.reservations WHERE id >= $1 AND id <= $2 AND settled_at IS NOT NULL RETURNING 1";
+
+/// The sum of the removed movements of a SKU at one location.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
+pub struct OpeningBalance {
+    /// Code of the location.
+    pub location: String,
+    /// Units on hand after these movements.
+    pub on_hand: i64,
+    /// Reserved units after these movements.
+    pub reserved: i64,
+    /// Version of the last of these movements.
+    pub version: i64,
+    /// Time of the last of these movements.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+}
+
+/// The numbers of rows that [`Retention::apply`] has removed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Removed {
+    /// Movements that are now part of opening balances.
+    pub movements: usize,
+    /// Reservations that were committed, released or expired.
+    pub reservations: usize,
+}
+
+/// The old part of the ledger in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Retention(Store);
+
+impl Retention {
+    /// Opens the ledger of a store.
+    #[must_use]
+    pub fn new(store: &Store) -> Self {
+        Self(store.clone())
+    }
+
+    /// Reads the opening balances of a SKU by location; none if all its movements still exist.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn opening_balances(&self, sku: &str) -> Result<Vec<OpeningBalance>, StockError> {
+        let balances = Query::new("stock_balances", BALANCES).bind(sku.to_owned());
+        let convert = |row: &Row<'_>| balance(row, "on_hand", "reserved");
+        Ok(balances.read(&self.0, convert).await?)
+    }
+
+    /// Folds the movements that are older than `keep` into opening balances, and deletes the reservations that ended before. A
+    /// reservation stays while the outcome of an idempotency key names it.
+    ///
+    /// It works in short transactions that lock no stock, so sales go on. It can be interrupted at any point, and several processes can
+    /// run it at the same time.
+    ///
+    /// # Errors
+    /// [`StockError::Invalid`] if `keep` is shorter than [`MIN_RETENTION`], or [`StockError::Store`].
+    pub async fn apply(&self, keep: Duration) -> Result<Removed, StockError> {
+        if keep < MIN_RETENTION {
+            return Err(Invalid::Retention.into());
+        }
+        let cutoff = Query::new("stock_cutoff", CUTOFF).bind_duration(keep);
+        let cutoff = cutoff
+            .read(&self.0, |row| row.time("cutoff_at"))
+            .await?
+            .pop()
+            .unwrap_or_default();
+        // Movements go first, so that the audit never finds one without its reservation.
+        Ok(Removed {
+            movements: self.fold_all(cutoff).await?,
+            reservations: self.delete_reservations(cutoff).await?,
+        })
+    }
+
+    async fn fold_all(&self, cutoff: Timestamp) -> Result<usize, StoreError> {
+        let (mut after, mut total) = (String::new(), 0);
+        loop {
+            let page = Query::new("stock_first_movements", FIRST_MOVEMENTS)
+                .bind(after)
+                .bind(PAGE);
+            let convert =
+                |row: &Row<'_>| Ok((row.get::<String>("sku")?, row.optional_time("first_at")?));
+            let mut page = page.read(&self.0, convert).await?;
+            for (sku, _) in page
+                .iter()
+                .filter(|(_, first)| first.is_some_and(|at| at < cutoff))
+            {
+                loop {
+                    let folded = self.fold(sku, cutoff).await?;
+                    total += folded;
+                    if i64::try_from(folded) != Ok(PAGE) {
+                        break;
+                    }
+                }
+            }
+            let Some((last, _)) = page.pop() else {
+                return Ok(total);
+            };
+            after = last;
+        }
+    }
+
+    /// Folds up to a page of the oldest movements of a SKU, and returns their number.
+    async fn fold(&self, sku: &str, cutoff: Timestamp) -> Result<usize, StoreError> {
+        let mut tx = self.0.begin().await?;
+        // Two processes that read the same movements would add them twice.
+        Query::new("stock_lock_retention", LOCK)
+            .run_in(&mut tx, |_| Ok(()))
+            .await?;
+        let oldest = Query::new("stock_oldest", OLDEST)
+            .bind(sku.to_owned())
+            .bind(PAGE);
+        let oldest = oldest
+            .run_in(&mut tx, |row| {
+                balance(row, "on_hand_delta", "reserved_delta")
+            })
+            .await?;
+        let old = Vec::from_iter(oldest.iter().take_while(|movement| movement.at < cutoff));
+        let mut sums: BTreeMap<&str, OpeningBalance> = BTreeMap::new();
+        for movement in &old {
+            let sum = sums.entry(&movement.location).or_default();
+            sum.on_hand += movement.on_hand;
+            sum.reserved += movement.reserved;
+            sum.version = movement.version;
+        }
+        for (location, sum) in sums {
+            let carry = Query::new("stock_carry_forward", CARRY_FORWARD)
+                .bind(sku.to_owned())
+                .bind(location.to_owned());
+            let carry = carry.bind(sum.on_hand).bind(sum.reserved).bind(sum.version);
+            carry.run_in(&mut tx, |_| Ok(())).await?;
+        }
+        let last = old.last().map_or(0, |movement| movement.version);
+        let delete = Query::new("stock_delete_movements", DELETE_MOVEMENTS)
+            .bind(sku.to_owned())
+            .bind(last);
+        delete.run_in(&mut tx, |_| Ok(())).await?;
+        tx.commit().await?;
+        Ok(old.len())
+    }
+
+    /// Ids are ordered by the time of their creation, so the old reservations are at the start of the primary key.
+    async fn delete_reservations(&self, cutoff: Timestamp) -> Result<usize, StoreError> {
+        let named = self.named_by_keys().await?;
+        let unchecked = named.last().filter(|_| named.len() == MAX_NAMED);
+        let is_named = |id: &Uuid| named.contains(id) || unchecked.is_some_and(|last| id > last);
+        let (mut after, mut total) = (Uuid::nil(), 0);
+        loop {
+            let page = Query::new("stock_oldest_reservations", RESERVATIONS)
+                .bind(after)
+                .bind(PAGE);
+            let convert = |row: &Row<'_>| {
+                Ok((
+                    row.get::<Uuid>("id")?,
+                    row.time("created_at")?,
+                    row.optional_time("settled_at")?,
+                ))
+            };
+            let page = page.read(&self.0, convert).await?;
+            let is_old = |(id, _, ended): &(Uuid, _, Option<Timestamp>)| {
+                ended.is_some_and(|at| at < cutoff) && !is_named(id)
+            };
+            for run in page.split(|it| !is_old(it)) {
+                if let (Some((first, ..)), Some((last, ..))) = (run.first(), run.last()) {
+                    let delete = Query::new("stock_delete_reservations", DELETE_RESERVATIONS)
+                        .bind(*first)
+                        .bind(*last);
+                    total += delete.write(&self.0, |_| Ok(())).await?.len();
+                }
+            }
+            match page.last() {
+                Some((last, ..)) if page.iter().any(|(_, created_at, _)| *created_at < cutoff) => {
+                    after = *last;
+                }
+                _ => return Ok(total),
+            }
+        }
+    }
+
+    /// Finds the oldest [`MAX_NAMED`] reservations that a stored outcome names.
+    async fn named_by_keys(&self) -> Result<BTreeSet<Uuid>, StoreError> {
+        let (mut named, mut after) = (BTreeSet::new(), <[String; 3]>::default());
+        loop {
+            let page = after
+                .into_iter()
+                .fold(Query::new("stock_outcomes", OUTCOMES), Query::bind);
+            let convert = |row: &Row<'_>| {
+                let id = Stored::parse(&row.get::<String>("outcome")?)
+                    .ok()
+                    .and_then(|it| it.reservation_id());
+                Ok(([row.get("caller")?, row.get("route")?, row.get("key")?], id))
+            };
+            let mut page = page.bind(PAGE).read(&self.0, convert).await?;
+            named.extend(page.iter().filter_map(|(_, id)| *id));
+            while named.len() > MAX_NAMED {
+                named.pop_last();
+            }
+            let Some((last, _)) = page.pop() else {
+                return Ok(named);
+            };
+            after = last;
+        }
+    }
+}
+
+/// Reads a balance, or a movement as the balance of itself.
+fn balance(row: &Row<'_>, on_hand: &str, reserved: &str) -> Result<OpeningBalance, StoreError> {
+    Ok(OpeningBalance {
+        location: row.get("location")?,
+        on_hand: row.get(on_hand)?,
+        reserved: row.get(reserved)?,
+        version: row.get("version")?,
+        at: row.time("moved_at")?,
+    })
+}

@@ -1,0 +1,91 @@
+//! Changes of what a SKU stands for. They run in the caller's transaction, which changes the product too.
+
+use stanchion_store::Transaction;
+
+use super::{Stock, failure, row};
+use crate::command::Action;
+use crate::error::{Invalid, StockError};
+use crate::model::{Line, Lines, MAX_COMPONENTS, Outcome, Refusal, StockRow};
+use crate::request::check_sku;
+
+impl Stock {
+    /// Makes a SKU a bundle with these contents of one unit, or a single product again if there are none. Existing reservations keep
+    /// the contents that they were made with.
+    ///
+    /// # Errors
+    /// [`StockError::Refused`] with [`Refusal::HasUnits`], [`Refusal::IsComponent`], [`Refusal::NestedBundle`] or
+    /// [`Refusal::TooManyBundles`]; otherwise as for [`Stock::adjust`].
+    pub async fn set_components(
+        &self,
+        sku: &str,
+        mut components: Vec<Line>,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<StockRow, StockError> {
+        check_sku(sku)?;
+        if components.len() > MAX_COMPONENTS || components.iter().any(|it| it.sku == sku) {
+            return Err(Invalid::Components.into());
+        }
+        if !components.is_empty() {
+            let sorted = Lines::new(components).map_err(Invalid::Lines)?;
+            components = sorted.iter().cloned().collect();
+        }
+        let sku = sku.to_owned();
+        row(self
+            .decide(Action::SetComponents { sku, components }, None, tx)
+            .await?)
+    }
+
+    /// Lists the SKUs of the bundles that contain a SKU, in order. It reads all bundles, so it is not meant for the path of a sale.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn bundles_of(
+        &self,
+        sku: &str,
+        tx: &mut dyn Transaction,
+    ) -> Result<Vec<String>, StockError> {
+        Ok(self.engine.backend.bundles_of(tx, sku).await?)
+    }
+
+    /// Moves the units at all locations, the shortfall, the settings and the components of a SKU to another one, and renames it in its
+    /// bundles. Without another SKU, the units are written off. So are units that an earlier product has left at the other SKU.
+    ///
+    /// The rows stay locked until the transaction ends.
+    ///
+    /// # Errors
+    /// [`StockError::Reserved`] if units of one of the SKUs are reserved. [`StockError::Refused`] with [`Refusal::Owed`] or
+    /// [`Refusal::IsComponent`] for the SKU that would be written off, or with [`Refusal::IsBundle`] if the other SKU is a bundle.
+    /// Otherwise as for [`Stock::adjust`].
+    pub async fn rename(
+        &self,
+        from: &str,
+        to: Option<&str>,
+        tx: &mut dyn Transaction,
+    ) -> Result<(), StockError> {
+        [from].into_iter().chain(to).try_for_each(check_sku)?;
+        if to == Some(from) {
+            return Ok(());
+        }
+        let (backend, mut bundles) = (&self.engine.backend, Vec::new());
+        for _ in 0..self.config().attempts.max(2) {
+            let action = Action::Rename {
+                from: from.to_owned(),
+                to: to.map(str::to_owned),
+                bundles: bundles.clone(),
+            };
+            match self.decide(action, None, Some(tx)).await? {
+                Outcome::Changed(_) => return Ok(()),
+                // The SKU has no row. If another client has added one by now, its units have to move too.
+                Outcome::Unchanged(_) if backend.lock_missing(tx, from).await? => return Ok(()),
+                Outcome::Unchanged(_) => {}
+                Outcome::Stale => bundles = backend.bundles_of(tx, from).await?,
+                Outcome::Refused(Refusal::HasUnits { current }) => {
+                    let until = backend.held_until(tx, &current.sku).await?;
+                    return Err(StockError::Reserved { current, until });
+                }
+                other => return Err(failure(other)),
+            }
+        }
+        Err(self.engine.busy())
+    }
+}
